@@ -1,4 +1,4 @@
-"""Principals that users type, such as User:ann."""
+"""Principals and hosts that users type for ACLs, such as User:ann and 10.0.0.7."""
 
 from kcli.errors import Failure
 
@@ -10,3 +10,16 @@ def parse_principal(text: str) -> str:
         message = f"expected a string in format principalType:principalName but got {text}"
         raise Failure(message, f"Write User:{text} for a user.")
     return text
+
+
+def address(host: str) -> str | None:
+    """An address as brokers write it, an IPv6 one in full; None if this is not an address."""
+    from ipaddress import ip_address  # few ACLs are for single hosts
+
+    try:
+        parsed = ip_address(host.strip())
+    except ValueError:
+        return None
+    if parsed.version == 4:
+        return host.strip()
+    return ":".join(f"{int(part, 16):x}" for part in parsed.exploded.split(":"))

@@ -15,8 +15,8 @@ from random import Random
 from time import perf_counter
 
 from kcli.commands.reassign_partitions.plan.balancing import balance, balance_leaders
-from kcli.commands.reassign_partitions.plan.next_batch import ClusterState, Pace, RunState, decide
-from kcli.commands.reassign_partitions.plan.preview import preview
+from kcli.common.reassignments.plan.next_batch import ClusterState, Pace, RunState, decide
+from kcli.common.reassignments.plan.preview import preview
 from kcli.model import Broker as Known
 from kcli.model.moves import TargetReplicas
 from kcli.model.replica_placement import ReplicaLayout

@@ -8,8 +8,8 @@ import click
 from kcli.client import Admin
 from kcli.command_line import options
 from kcli.command_line.printing import print_safely
-from kcli.commands.acls import authorizer, plan, render
-from kcli.common import change_history, confirmation
+from kcli.commands.acls import plan, render
+from kcli.common import authorizer, change_history, confirmation
 from kcli.errors import Failure, Refused
 from kcli.files import journal
 from kcli.files.journal import UNDO, Change

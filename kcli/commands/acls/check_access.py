@@ -6,7 +6,8 @@ import click
 
 from kcli.client import Admin
 from kcli.command_line import options, suggestions
-from kcli.commands.acls import authorizer, plan, render
+from kcli.commands.acls import plan, render
+from kcli.common import authorizer
 from kcli.errors import Failure, Usage
 from kcli.model.acls import (
     EVERY,
@@ -18,6 +19,7 @@ from kcli.model.acls import (
     ResourcePattern,
 )
 from kcli.plan import rights
+from kcli.plan.principals import address
 from kcli.plan.principals import parse_principal as parse_principal
 from kcli.report import Report
 
@@ -81,11 +83,11 @@ def _applicable_acls(admin: Admin, question: AccessQuestion) -> tuple[Acl, ...]:
 
 def _address(host: str) -> str:
     """Raises Usage: this is not an address, and brokers compare only addresses."""
-    if host != EVERY and plan.address(host) is None:
+    if host != EVERY and address(host) is None:
         raise Usage(
             f"--host {host}: this is not an address", "Brokers compare the addresses of clients, not their names."
         )
-    return plan.address(host) or host
+    return address(host) or host
 
 
 def _choose(kind: str) -> str:

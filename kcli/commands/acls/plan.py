@@ -8,7 +8,7 @@ from typing import Any
 
 from kcli.errors import Failure, Usage
 from kcli.model.acls import CLUSTER, EVERY, OPERATIONS, Acl, AclEntry, AclRemoval, ResourcePattern
-from kcli.plan.principals import parse_principal
+from kcli.plan.principals import address, parse_principal
 
 # The options that name resources, in the order of Kafka's tool.
 RESOURCE_OPTIONS = {
@@ -94,19 +94,6 @@ def entries(given: Given, operations: Iterable[str]) -> tuple[AclEntry, ...]:
     return tuple(
         dict.fromkeys(AclEntry(name, host, word, permission) for name, host, permission in rows for word in operations)
     )
-
-
-def address(host: str) -> str | None:
-    """An address as brokers write it, an IPv6 one in full; None if this is not an address."""
-    from ipaddress import ip_address  # few ACLs are for single hosts
-
-    try:
-        parsed = ip_address(host.strip())
-    except ValueError:
-        return None
-    if parsed.version == 4:
-        return host.strip()
-    return ":".join(f"{int(part, 16):x}" for part in parsed.exploded.split(":"))
 
 
 def unmatched_hosts(acls: Iterable[Acl]) -> dict[str, str | None]:

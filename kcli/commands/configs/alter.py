@@ -1,7 +1,5 @@
 """kcli configs --alter: change settings, quotas and passwords, after the former values were written to the journal."""
 
-import hashlib
-import secrets
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
@@ -14,17 +12,15 @@ from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
 from kcli.commands.configs.journal import Change, Values, keeping
 from kcli.common import confirmation
+from kcli.common.record_counts import count_records_before
+from kcli.common.scram_credentials import new_credential
 from kcli.connection import properties
-from kcli.connection.sasl import SCRAM
 from kcli.errors import Failure, Refused
 from kcli.model import ConfigResource, Setting
-from kcli.model.offsets import EARLIEST, LATEST
 from kcli.model.quotas import NewScram
 from kcli.names.spelling import did_you_mean
-from kcli.plan.passwords import new_password
+from kcli.plan.retention import RETENTION
 from kcli.report import Report
-
-SALT_BYTES = 24
 
 
 def new_values(texts: str | None, file: str | None) -> dict[str, str]:
@@ -109,7 +105,7 @@ def _alter_settings(
     kind, name = entities.types[0], entities.names[0]
     resource = ConfigResource(KINDS[kind], name)
     names = (*new, *deleted)
-    to_describe = None if kind == "broker-loggers" else (*names, *(plan.RETENTION if kind == "topics" else ()))
+    to_describe = None if kind == "broker-loggers" else (*names, *(RETENTION if kind == "topics" else ()))
     current = admin.describe_configs([resource], to_describe, synonyms=True)[resource]
     changed = {**new, **dict.fromkeys(deleted)}
     if kind == "brokers":
@@ -150,26 +146,10 @@ def _losses(admin: Admin, edit: SettingsEdit, current: Sequence[Setting]) -> tup
     expired = None
     if shorter.ms is not None:
         with suppress(Failure):  # an unknown count does not stop the change
-            expired = _count_before(admin, edit.entities.names[0], time.time_ns() // 1_000_000 - shorter.ms)
+            topic, oldest_ms = edit.entities.names[0], time.time_ns() // 1_000_000 - shorter.ms
+            expired = count_records_before(admin, {topic: oldest_ms}).get(topic)
     nothing_expires = shorter == (None, None) or (expired == 0 and shorter.bytes is None)
     return render.losses(shorter, expired), not nothing_expires
-
-
-def _count_before(admin: Admin, topic: str, since_ms: int) -> int | None:
-    """The number of offsets of a topic before a time; None if a leader does not answer."""
-    keys = [
-        (topic, partition.id)
-        for topic_description in admin.describe_topics([topic])
-        for partition in topic_description.partitions
-    ]
-    starts, ends, positions = (admin.list_offsets(dict.fromkeys(keys, at)) for at in (EARLIEST, LATEST, since_ms))
-    count = 0
-    for key in keys:
-        start, end, position = starts[key], ends[key], positions[key]
-        if isinstance(start, Refused) or isinstance(end, Refused) or isinstance(position, Refused):
-            return None
-        count += (end.offset if position.offset < 0 else position.offset) - start.offset
-    return count
 
 
 def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str]) -> None:
@@ -216,7 +196,4 @@ def _alter_passwords(
 
 
 def _salted(typed: plan.Password) -> NewScram:
-    salt = secrets.token_bytes(SALT_BYTES)
-    password = new_password(properties.read_secret(typed.password))
-    salted = hashlib.pbkdf2_hmac(SCRAM[typed.mechanism], password, salt, typed.iterations)
-    return NewScram(typed.mechanism, typed.iterations, salt, salted)
+    return new_credential(typed.mechanism, typed.iterations, properties.read_secret(typed.password))

@@ -33,13 +33,6 @@ class SettingsEdit(NamedTuple):
     defaults: Mapping[str, str | float | None] = {}
 
 
-class RetentionLimits(NamedTuple):
-    """The maximum age of records and size of partitions; None: no limit."""
-
-    ms: int | None
-    bytes: int | None
-
-
 class SettingDifference(NamedTuple):
     """A setting that differs between two entities; None: it is not set, or secret."""
 

@@ -9,10 +9,12 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities, RetentionLimits, SettingDifference, SettingsEdit
+from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities, SettingDifference, SettingsEdit
 from kcli.errors import Setup
 from kcli.model import Setting, SettingChange, Synonym
 from kcli.model.quotas import CLIENT, CLIENT_QUOTAS, IP, IP_QUOTAS, USER, Entity
+from kcli.plan import retention
+from kcli.plan.retention import RetentionLimits
 
 # In the order of Kafka's tool, with the options that name one of each.
 TYPES = {
@@ -43,9 +45,6 @@ FORMAT = (
 )
 SAMPLE = "Write e.g. --add-config retention.ms=3600000,cleanup.policy=[compact,delete]"
 _OUTSIDE_BRACKETS = r"(?=[^\]]*(?:\[|$))"
-
-
-RETENTION = ("cleanup.policy", "retention.ms", "retention.bytes")
 
 
 class Password(NamedTuple):
@@ -279,20 +278,7 @@ def shorter_retention(edit: SettingsEdit, settings: Iterable[Setting]) -> Retent
     """The new limits of a topic's records that are lower than before. settings: those of RETENTION before the edit"""
     before = {setting.name: setting.value for setting in settings}
     after = before | {name: edit.defaults.get(name) if value is None else value for name, value in edit.new.items()}
-    return RetentionLimits(
-        *(
-            new if new is not None and (old is None or new < old) else None
-            for old, new in zip(_retention_limits(before), _retention_limits(after), strict=True)
-        )
-    )
-
-
-def _retention_limits(settings: Mapping[str, object]) -> RetentionLimits:
-    policy = settings.get("cleanup.policy")
-    if policy is not None and "delete" not in str(policy):  # an empty policy keeps all records
-        return RetentionLimits(None, None)
-    limits = (str(settings.get(name)) for name in ("retention.ms", "retention.bytes"))
-    return RetentionLimits(*(int(limit) if limit.isdecimal() else None for limit in limits))
+    return retention.shorter_limits(before, after)
 
 
 def secret(settings: Iterable[Setting], names: Iterable[str]) -> list[str]:

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.commands.configs.entities import ConfigEntities, RetentionLimits, SettingDifference, SettingsEdit
+from kcli.commands.configs.entities import ConfigEntities, SettingDifference, SettingsEdit
 from kcli.model import Setting
 from kcli.model.quotas import CLIENT, IP, USER, Entity, Scram
+from kcli.plan.retention import RetentionLimits
 from kcli.render import java
 from kcli.render.units import format_duration
 

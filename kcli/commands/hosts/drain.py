@@ -12,7 +12,7 @@ from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.description_file import file_option, read_cluster
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.plan.lost_partitions import partitions_on
-from kcli.commands.hosts.results import run_kcli
+from kcli.common.other_commands import run_kcli
 from kcli.errors import SUCCESS, Failure
 from kcli.files import user_folders
 

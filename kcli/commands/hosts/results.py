@@ -1,12 +1,10 @@
-"""Reports of commands that do something on several hosts, and calls of other kcli commands."""
+"""Reports of commands that do something on several hosts."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-import click
-
 from kcli.commands.hosts import render
-from kcli.errors import SUCCESS, Failure
+from kcli.errors import Failure
 from kcli.report import Report
 from kcli.ssh import parallel
 
@@ -24,10 +22,3 @@ def report_results(results: Mapping[str, Any], success: str) -> Report:
 def failure_lines(failures: Mapping[str, Failure]) -> tuple[str, ...]:
     """A line for each host that failed."""
     return tuple(f"{name}: {'. '.join(failure.lines)}" for name, failure in failures.items())
-
-
-def run_kcli(words: Sequence[str]) -> int:
-    """Run another kcli command in this process; returns its exit code."""
-    root = click.get_current_context().find_root()
-    with root.command.make_context("kcli", [*words], obj=root.obj) as context:
-        return root.command.invoke(context) or SUCCESS

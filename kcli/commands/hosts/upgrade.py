@@ -11,8 +11,8 @@ from kcli.commands.hosts.apply_changes import PlannedChanges
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
 from kcli.commands.hosts.plan.description import parse_description
-from kcli.commands.hosts.results import run_kcli
 from kcli.commands.hosts.sessions import Sessions, connect
+from kcli.common.other_commands import run_kcli
 from kcli.errors import Failure, Usage
 from kcli.model.hosts import KAFKA, HostsCluster
 from kcli.plan.features import METADATA_VERSION

@@ -15,10 +15,10 @@ from kcli.commands.reassign_partitions import verify
 from kcli.commands.reassign_partitions.cancel import cancel
 from kcli.commands.reassign_partitions.execute import ExecuteOptions, execute
 from kcli.commands.reassign_partitions.generate import generate
-from kcli.commands.reassign_partitions.output import with_kafka_errors
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.subcommands import SUBCOMMANDS
-from kcli.commands.reassign_partitions.throttles import parse_rate
+from kcli.common.reassignments.output import with_kafka_errors
+from kcli.common.reassignments.throttles import parse_rate
 from kcli.errors import Failure, Usage
 from kcli.report import Report
 

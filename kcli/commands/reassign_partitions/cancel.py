@@ -1,12 +1,12 @@
 """--cancel: cancel the reassignments of a plan that are still in progress."""
 
 from kcli.client import Admin
-from kcli.commands.reassign_partitions import queries, render
-from kcli.commands.reassign_partitions.execute import move_log_dirs
-from kcli.commands.reassign_partitions.journal import record_cancellation
-from kcli.commands.reassign_partitions.output import print_text
-from kcli.commands.reassign_partitions.plan.partition_status import log_dir_statuses
-from kcli.commands.reassign_partitions.throttles import clear_throttles
+from kcli.common.reassignments import queries, render
+from kcli.common.reassignments.journal import record_cancellation
+from kcli.common.reassignments.log_dir_moves import move_log_dirs
+from kcli.common.reassignments.output import print_text
+from kcli.common.reassignments.plan.partition_status import log_dir_statuses
+from kcli.common.reassignments.throttles import clear_throttles
 from kcli.model.moves import ReassignmentPlan
 from kcli.report import Report
 

@@ -1,27 +1,23 @@
 """--execute: start to move partitions to other brokers, and replicas to other log directories."""
 
-import time
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.client import Admin
 from kcli.command_line.printing import print_safely
-from kcli.commands.reassign_partitions import queries, render
-from kcli.commands.reassign_partitions.journal import JOURNAL, record
-from kcli.commands.reassign_partitions.output import PlainFailure, print_text
-from kcli.commands.reassign_partitions.plan import checks
-from kcli.commands.reassign_partitions.plan.partition_status import current_targets, replicas_if_cancelled
-from kcli.commands.reassign_partitions.throttles import clear_throttles_silently, set_throttles, uncleared_throttle
+from kcli.common.reassignments import queries, render
+from kcli.common.reassignments.journal import JOURNAL, record
+from kcli.common.reassignments.log_dir_moves import move_log_dirs
+from kcli.common.reassignments.output import PlainFailure, print_text
+from kcli.common.reassignments.plan import checks
+from kcli.common.reassignments.plan.partition_status import current_targets, replicas_if_cancelled
+from kcli.common.reassignments.throttles import clear_throttles_silently, set_throttles, uncleared_throttle
 from kcli.errors import Failure, Refused
 from kcli.model import Cluster, Reassignment
-from kcli.model.moves import ANY, ReassignmentPlan, ReplicaKey, TargetReplicas, TopicPartition
+from kcli.model.moves import ANY, ReassignmentPlan, TargetReplicas, TopicPartition
 from kcli.model.replica_placement import Replicas
 from kcli.plan import throttles
 from kcli.report import Report
-from kcli_protocol.errors import ErrorCode
-
-RETRY_S = 0.1
-STALE_PLAN_ADVICE = "Make a new plan, or execute this one with --force."
 
 
 class ExecuteOptions(NamedTuple):
@@ -104,7 +100,7 @@ def _check_fit(
     without_moves = {(move.topic, move.partition): replicas_if_cancelled(move) for move in moves}
     changed = checks.changed_partitions(plan, {**replicas, **without_moves})
     if changed:
-        raise Failure(render.stale(changed), STALE_PLAN_ADVICE)
+        raise Failure(render.stale(changed), render.STALE_PLAN_ADVICE)
 
 
 def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
@@ -153,29 +149,3 @@ def _clear_throttles(
         remaining = (uncleared_throttle("the plan", failure.message),)
     for line in remaining:
         print_safely(line, err=True)
-
-
-def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int) -> None:
-    """Have brokers move replicas to other log directories. Retries for replicas that the broker does not have yet.
-
-    Raises PlainFailure: some moves have not started in time; Failure: a broker refuses.
-    """
-    pending, deadline = dict(moves), time.monotonic() + timeout_ms / 1000
-    while True:
-        started = {}
-        for broker in sorted({key[2] for key in pending}):
-            of_broker = {key[:2]: path for key, path in pending.items() if key[2] == broker}
-            for (topic, partition), refused in admin.alter_replica_log_dirs(broker, of_broker).items():
-                key = (topic, partition, broker)
-                if refused is None:
-                    started[key] = pending[key]
-                elif refused.code != ErrorCode.REPLICA_NOT_AVAILABLE:
-                    print_text(render.log_dir_moves_started(started))
-                    raise Failure(f"Failed to alter dir for {render.replica_name(key)}", refused.message)
-        print_text(render.log_dir_moves_started(started))
-        pending = {key: path for key, path in pending.items() if key not in started}
-        if not pending:
-            return
-        if time.monotonic() >= deadline:
-            raise PlainFailure(render.log_dir_moves_timed_out([*pending]))
-        time.sleep(RETRY_S)

@@ -4,8 +4,8 @@ import shlex
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcli.commands.reassign_partitions import render
-from kcli.commands.reassign_partitions.plan.documents import is_valid_plan, is_valid_row, parse_plan
+from kcli.common.reassignments import render
+from kcli.common.reassignments.plan.documents import is_valid_plan, is_valid_row, parse_plan
 from kcli.errors import Failure, Setup
 from kcli.files import documents
 from kcli.model.moves import ReassignmentPlan

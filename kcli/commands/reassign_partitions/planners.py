@@ -10,19 +10,19 @@ import click
 from kcli.client import Admin
 from kcli.command_line import options, suggestions
 from kcli.command_line.printing import print_safely
-from kcli.commands.reassign_partitions import batches, queries, render, render_batches
-from kcli.commands.reassign_partitions.apply import with_apply_options
-from kcli.commands.reassign_partitions.batches import ApplyOptions, Task
-from kcli.commands.reassign_partitions.output import print_text
 from kcli.commands.reassign_partitions.plan import balancing
-from kcli.commands.reassign_partitions.plan.partition_status import LogDirs
-from kcli.commands.reassign_partitions.plan.preview import copy_warnings, preview
 from kcli.commands.reassign_partitions.plan_files import write_plan
-from kcli.commands.reassign_partitions.throttles import warn_of_throttles
+from kcli.common.reassignments import batches, render, render_batches
+from kcli.common.reassignments.batches import ApplyOptions, Task
+from kcli.common.reassignments.layout import query_layout
+from kcli.common.reassignments.options import with_apply_options
+from kcli.common.reassignments.output import print_text
+from kcli.common.reassignments.plan.preview import copy_warnings, preview
+from kcli.common.reassignments.throttles import warn_of_throttles
 from kcli.errors import Failure, Usage
 from kcli.files import documents
 from kcli.model import ConfigResource
-from kcli.model.moves import ANY, ReassignmentPlan, TargetReplicas, TopicPartition
+from kcli.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.model.replica_placement import MovePreview, PlacementRule, ReplicaLayout
 from kcli.plan import replica_placement
 from kcli.plan.replica_placement import Moves
@@ -170,17 +170,7 @@ def parse_rule(row: Mapping[str, Any]) -> PlacementRule:
     )
 
 
-class ClusterLayout(NamedTuple):
-    """disks: (total, usable) bytes of the brokers that report them. leaderless: partitions that have no leader"""
-
-    cluster_id: str | None
-    layout: ReplicaLayout
-    disks: Mapping[int, tuple[int, int]]
-    leaderless: frozenset[TopicPartition]
-
-
-def _query_layout(admin: Admin) -> ClusterLayout:
-    """Where all replicas are, and how large. Raises Failure: a reassignment is in progress."""
+def _refuse_moves_in_progress(admin: Admin) -> None:
     moves = admin.list_partition_reassignments()
     if moves:
         raise Failure(
@@ -188,39 +178,6 @@ def _query_layout(admin: Admin) -> ClusterLayout:
             "To list them:",
             command=("reassign", "--list"),
         )
-    cluster, topics = admin.describe_cluster(), admin.describe_topics()
-    log_dirs = queries.describe_log_dirs(admin, [broker.id for broker in cluster.brokers])
-    partitions = {(topic.name, partition.id): partition for topic in topics for partition in topic.partitions}
-    layout = ReplicaLayout(
-        {broker.id: broker for broker in cluster.brokers},
-        {key: partition.replicas for key, partition in partitions.items()},
-        _sizes(log_dirs, {key: partition.leader for key, partition in partitions.items()}),
-        {key: partition.isr for key, partition in partitions.items()},
-    )
-    leaderless = frozenset(key for key, partition in partitions.items() if partition.leader is None)
-    return ClusterLayout(cluster.id, layout, _disks(log_dirs), leaderless)
-
-
-def _sizes(log_dirs: LogDirs, leaders: Mapping[TopicPartition, int | None]) -> dict[TopicPartition, int]:
-    """Bytes of each partition: of the leader's replica if it is known, else of the largest one."""
-    sizes = dict[TopicPartition, tuple[bool, int]]()  # whether it is the leader's, and the size
-    for broker, directories in log_dirs.items():
-        for directory in directories or ():
-            for stored in directory.replicas:
-                key = (stored.topic, stored.partition)
-                if not stored.future:
-                    sizes[key] = max(sizes.get(key, (False, 0)), (leaders.get(key) == broker, stored.size))
-    return {key: size for key, (_, size) in sizes.items()}
-
-
-def _disks(log_dirs: LogDirs) -> dict[int, tuple[int, int]]:
-    """(total, usable) bytes of the brokers that report them for all their log directories."""
-    disks = {}
-    for broker, directories in log_dirs.items():
-        online = [directory for directory in directories or () if not directory.error_code]
-        if online and all(directory.total_bytes >= 0 and directory.usable_bytes >= 0 for directory in online):
-            disks[broker] = (sum(d.total_bytes for d in online), sum(d.usable_bytes for d in online))
-    return disks
 
 
 def _min_isr(admin: Admin, topics: list[str]) -> dict[str, int]:
@@ -250,7 +207,8 @@ def _show_and_execute(
     """
     if plan_options.execute and not plan_options.yes and not sys.stdin.isatty():
         raise Usage("There is no terminal to ask for confirmation", "Use --yes, or --plan-file FILE to read it first.")
-    current = _query_layout(admin)
+    _refuse_moves_in_progress(admin)
+    current = query_layout(admin)
     moves = make_moves(current.layout)
     skipped = current.leaderless & moves.keys() if skip_leaderless else frozenset()
     failures = render_batches.skipped(sorted(skipped))

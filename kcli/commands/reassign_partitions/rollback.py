@@ -4,13 +4,13 @@ import click
 
 from kcli.client import Admin
 from kcli.command_line import options
-from kcli.commands.reassign_partitions import batches, render
-from kcli.commands.reassign_partitions.apply import with_apply_options
-from kcli.commands.reassign_partitions.batches import ApplyOptions, Task
-from kcli.commands.reassign_partitions.journal import JOURNAL
-from kcli.commands.reassign_partitions.output import with_kafka_errors
-from kcli.commands.reassign_partitions.throttles import unthrottle_cluster
 from kcli.common import change_history
+from kcli.common.reassignments import batches, render
+from kcli.common.reassignments.batches import ApplyOptions, Task
+from kcli.common.reassignments.journal import JOURNAL
+from kcli.common.reassignments.options import with_apply_options
+from kcli.common.reassignments.output import with_kafka_errors
+from kcli.common.reassignments.throttles import unthrottle_cluster
 from kcli.model.moves import ANY, ReassignmentPlan
 from kcli.report import Report
 

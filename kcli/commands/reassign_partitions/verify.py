@@ -5,14 +5,14 @@ import time
 from typing import NamedTuple
 
 from kcli.client import Admin
-from kcli.commands.reassign_partitions import queries, render
-from kcli.commands.reassign_partitions.output import CLEAR_LINE, print_text, terminal_width, write_stderr
-from kcli.commands.reassign_partitions.plan.partition_status import (
+from kcli.common.reassignments import queries, render
+from kcli.common.reassignments.output import CLEAR_LINE, print_text, terminal_width, write_stderr
+from kcli.common.reassignments.plan.partition_status import (
     log_dir_statuses,
     partition_statuses,
     replicas_by_partition,
 )
-from kcli.commands.reassign_partitions.throttles import ClearedThrottles, clear_throttles, warn_of_throttles
+from kcli.common.reassignments.throttles import ClearedThrottles, clear_throttles, warn_of_throttles
 from kcli.errors import FAILED, SUCCESS
 from kcli.model import Reassignment
 from kcli.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan

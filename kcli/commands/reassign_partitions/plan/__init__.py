@@ -1,1 +1,1 @@
-"""Decisions of `kcli reassign`, as pure functions: what a plan file asks for, where replicas go, what moves next."""
+"""Where `kcli reassign` places replicas for --generate and balance, as pure functions."""

@@ -14,7 +14,7 @@ Source: KIP-36 (racks), KIP-455; the striped placement of Kafka's controller, wh
 from collections.abc import Callable, Collection, Mapping, MutableSequence
 from typing import Any
 
-from kcli.commands.reassign_partitions.plan.documents import refuse_duplicates
+from kcli.common.reassignments.plan.documents import refuse_duplicates
 from kcli.errors import Failure
 from kcli.model import Broker, Topic
 from kcli.model.moves import ANY, TargetReplicas

@@ -5,8 +5,8 @@ from random import Random
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcli.commands.reassign_partitions.plan import next_batch
-from kcli.commands.reassign_partitions.plan.next_batch import (
+from kcli.common.reassignments.plan import next_batch
+from kcli.common.reassignments.plan.next_batch import (
     MISSING_MOVE_MS,
     MOVE_VANISHED,
     ClusterState,

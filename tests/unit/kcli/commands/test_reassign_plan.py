@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcli.commands.reassign_partitions.plan import checks, documents
-from kcli.commands.reassign_partitions.plan.partition_status import log_dir_statuses
+from kcli.common.reassignments.plan import checks, documents
+from kcli.common.reassignments.plan.partition_status import log_dir_statuses
 from kcli.model.moves import LogDirectory, ReassignmentPlan, StoredReplica, TargetReplicas
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/reassignment.schema.json").read_text())

@@ -1,6 +1,6 @@
 """The effects of a plan, before it is carried out."""
 
-from kcli.commands.reassign_partitions.plan.preview import preview
+from kcli.common.reassignments.plan.preview import preview
 from kcli.model.replica_placement import BrokerChange, BrokerLoad, MovePreview
 from tests.unit.kcli.plan.test_replica_placement import text
 

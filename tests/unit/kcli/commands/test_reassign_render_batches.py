@@ -1,6 +1,6 @@
 """The texts for progress."""
 
-from kcli.commands.reassign_partitions import render_batches
+from kcli.common.reassignments import render_batches
 from kcli.model.moves import PlanProgress
 
 

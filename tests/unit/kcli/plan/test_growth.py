@@ -12,10 +12,10 @@ import pytest
 
 from kcli.commands.leader_election import plan as elections
 from kcli.commands.reassign_partitions.plan import assignment, balancing
-from kcli.commands.reassign_partitions.plan.documents import refuse_duplicates
-from kcli.commands.reassign_partitions.plan.partition_status import current_targets
-from kcli.commands.reassign_partitions.plan.preview import preview
 from kcli.commands.reassign_partitions.plan_files import read_plan
+from kcli.common.reassignments.plan.documents import refuse_duplicates
+from kcli.common.reassignments.plan.partition_status import current_targets
+from kcli.common.reassignments.plan.preview import preview
 from kcli.errors import Failure
 from kcli.model import Broker, Partition, Topic
 from kcli.model.moves import ANY, TargetReplicas

@@ -1,8 +1,9 @@
 """Which records a change of a topic's settings deletes."""
 
-from kcli.commands.configs.entities import ConfigEntities, RetentionLimits, SettingsEdit
+from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
 from kcli.commands.configs.plan import shorter_retention
 from kcli.model import Setting
+from kcli.plan.retention import RetentionLimits
 
 LIMITS = [Setting("retention.ms", "604800000", "DEFAULT_CONFIG"), Setting("retention.bytes", "-1", "DEFAULT_CONFIG")]
 

@@ -6,9 +6,9 @@ from typing import NamedTuple
 from kcli.client import Admin
 from kcli.command_line import suggestions
 from kcli.command_line.printing import print_safely
-from kcli.commands.reassign_partitions import render
-from kcli.commands.reassign_partitions.output import print_text
-from kcli.commands.reassign_partitions.queries import change_settings
+from kcli.common.reassignments import render
+from kcli.common.reassignments.output import print_text
+from kcli.common.reassignments.queries import change_settings
 from kcli.errors import Failure
 from kcli.model import ConfigResource
 from kcli.model.moves import LeftoverThrottles, ReassignmentPlan

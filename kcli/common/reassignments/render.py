@@ -30,6 +30,7 @@ KEEP_VERIFYING = (
     "removed.\n"
 )
 NO_MOVES = "None of the specified partition moves are active."  # Kafka prints no line end after it
+STALE_PLAN_ADVICE = "Make a new plan, or execute this one with --force."
 MAX_LINES = 20  # of a message with a line for each partition
 MAX_SHOWN = 5  # partitions of an entry of the journal
 Refusals = Mapping[TopicPartition, Refused]

@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from kcli.command_line import printing
-from kcli.commands.reassign_partitions import render_batches
+from kcli.common.reassignments import render_batches
 from kcli.errors import Failure, Refused, exception_class
 from kcli.model.moves import PlanProgress
 

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Mapping
 
 from kcli.client import Admin
-from kcli.commands.reassign_partitions.plan.partition_status import LogDirs, copy_progress, replicas_by_partition
+from kcli.common.reassignments.plan.partition_status import LogDirs, copy_progress, replicas_by_partition
 from kcli.errors import Refused, Unreachable, few_of
 from kcli.model import Cluster, ConfigResource, Reassignment, SettingChange, Topic
 from kcli.model.moves import CopyProgress, LogDirectory, ReassignmentPlan, TopicPartition

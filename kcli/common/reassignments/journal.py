@@ -5,8 +5,8 @@ The outcome is added to an entry later: JOURNAL.complete(entry, outcome=...).
 
 from collections.abc import Collection, Iterable
 
-from kcli.commands.reassign_partitions import render
-from kcli.commands.reassign_partitions.plan.documents import is_valid_journal_entry, parse_targets
+from kcli.common.reassignments import render
+from kcli.common.reassignments.plan.documents import is_valid_journal_entry, parse_targets
 from kcli.files import journal
 from kcli.files.journal import Document, Journal
 from kcli.model.moves import RecordedReassignment, TargetReplicas, TopicPartition

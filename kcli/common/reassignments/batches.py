@@ -13,14 +13,14 @@ import click
 
 from kcli.client import Admin
 from kcli.command_line import suggestions
-from kcli.commands.reassign_partitions import queries, render, render_batches, throttles
-from kcli.commands.reassign_partitions.execute import STALE_PLAN_ADVICE, move_log_dirs
-from kcli.commands.reassign_partitions.journal import JOURNAL, record
-from kcli.commands.reassign_partitions.output import ProgressBar, print_message, write_stderr
-from kcli.commands.reassign_partitions.plan import checks, next_batch
-from kcli.commands.reassign_partitions.plan.next_batch import ClusterState, Pace, RunState
-from kcli.commands.reassign_partitions.plan.partition_status import log_dir_statuses
-from kcli.commands.reassign_partitions.stop_requests import Stopped, StopRequests
+from kcli.common.reassignments import queries, render, render_batches, throttles
+from kcli.common.reassignments.journal import JOURNAL, record
+from kcli.common.reassignments.log_dir_moves import move_log_dirs
+from kcli.common.reassignments.output import ProgressBar, print_message, write_stderr
+from kcli.common.reassignments.plan import checks, next_batch
+from kcli.common.reassignments.plan.next_batch import ClusterState, Pace, RunState
+from kcli.common.reassignments.plan.partition_status import log_dir_statuses
+from kcli.common.reassignments.stop_requests import Stopped, StopRequests
 from kcli.errors import Failure, Refused, Setup, Unreachable
 from kcli.model import Cluster, Reassignment, Topic
 from kcli.model.moves import ANY, PlanProgress, ReassignmentPlan, TargetReplicas, TopicPartition
@@ -133,7 +133,7 @@ class _Run:
         """Raises Failure: the cluster has changed since the plan was made, or moves partitions to other places."""
         changed = checks.changed_partitions(self._plan, self._first.cluster.replicas)
         if changed:
-            raise Failure(render.stale(changed), STALE_PLAN_ADVICE)
+            raise Failure(render.stale(changed), render.STALE_PLAN_ADVICE)
         conflicts = next_batch.conflicting_moves(self._plan, self._first.cluster)
         if conflicts:
             raise Failure(render_batches.conflicts(conflicts), CONFLICT_ADVICE)

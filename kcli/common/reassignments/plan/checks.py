@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 
-from kcli.commands.reassign_partitions.plan.partition_status import LogDirs
+from kcli.common.reassignments.plan.partition_status import LogDirs
 from kcli.errors import Failure
 from kcli.model.moves import ReassignmentPlan, TopicPartition
 from kcli.model.replica_placement import Replicas

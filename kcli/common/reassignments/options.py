@@ -1,0 +1,82 @@
+"""The options of commands that carry out reassignments: throttle, batches, and when to stop."""
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Any
+
+import click
+
+from kcli.common.reassignments.batches import ApplyOptions
+from kcli.common.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
+from kcli.common.reassignments.throttles import parse_rate
+
+ABORT_CONDITIONS = ("under-replicated", "none")
+INTERVAL_MS = 1000
+OPTIONS = (
+    click.option("--throttle", default="-1", metavar="BYTES/S", help="Limit for copying: 5000000, 50MB, 1GiB/s."),
+    click.option(
+        "--batch-size",
+        type=click.IntRange(1),
+        default=BATCH_SIZE,
+        metavar="N",
+        help=f"Partitions that move at the same time. Default: {BATCH_SIZE}.",
+    ),
+    click.option(
+        "--max-moving-bytes",
+        metavar="BYTES",
+        help="Bytes that move at the same time: 500MB, 10GiB. A larger partition moves alone.",
+    ),
+    click.option("--watch", is_flag=True, help="Show the progress: bytes copied, rate, time left."),
+    click.option(
+        "--abort-on",
+        type=click.Choice(ABORT_CONDITIONS),
+        default=ABORT_CONDITIONS[0],
+        help="Stop, and cancel the moves in progress, when partitions outside the plan become under-replicated; or "
+        f"never. Default: {ABORT_CONDITIONS[0]}.",
+    ),
+    click.option(
+        "--broker-timeout",
+        type=click.IntRange(1),
+        default=BROKER_TIMEOUT_MS,
+        metavar="MS",
+        help="Also stop when a broker that partitions move to has been offline for this long; not with --abort-on "
+        f"none. Default: {BROKER_TIMEOUT_MS}.",
+    ),
+    click.option(
+        "--interval",
+        type=click.IntRange(1),
+        default=INTERVAL_MS,
+        metavar="MS",
+        help=f"Time between two queries of the cluster. Default: {INTERVAL_MS}.",
+    ),
+    click.option("--no-elections", is_flag=True, help="Do not elect the preferred leaders that the plan changes."),
+    click.option("--force", is_flag=True, help="Also if the plan is for another cluster, or outdated."),
+)
+
+
+def with_apply_options(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Add these options; the function gets them as `apply_options`, an ApplyOptions."""
+
+    @wraps(function)
+    def run(**values: Any) -> Any:
+        max_bytes = values.pop("max_moving_bytes")
+        pace = Pace(
+            values.pop("batch_size"),
+            None if max_bytes is None else parse_rate("max-moving-bytes", max_bytes),
+            values.pop("abort_on") == ABORT_CONDITIONS[0],
+            values.pop("broker_timeout"),
+        )
+        parsed = ApplyOptions(
+            pace,
+            parse_rate("throttle", values.pop("throttle")),
+            values.pop("watch"),
+            not values.pop("no_elections"),
+            values.pop("interval"),
+            values.pop("force"),
+        )
+        return function(apply_options=parsed, **values)
+
+    decorated: Callable[..., Any] = run
+    for option in reversed(OPTIONS):
+        decorated = option(decorated)
+    return decorated
