@@ -104,6 +104,26 @@ class FetchedBatch:
         self.topic, self.partition, self.head, self._data = topic, partition, head, data
         self.start, self.end = start, head.next_offset
 
+    @property
+    def data(self) -> memoryview:
+        """The whole batch as it is in the log, with its header."""
+        return self._data
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether `start` and `end` leave out none of its offsets."""
+        return self.start <= self.head.base_offset and self.end >= self.head.next_offset
+
+    @property
+    def count(self) -> int:
+        """The number of records from `start` up to `end`."""
+        head = self.head
+        if self.is_whole:
+            return head.count
+        if head.count == head.last_offset_delta + 1:
+            return max(min(self.end, head.next_offset) - max(self.start, head.base_offset), 0)
+        return len(self.records())
+
     def verify(self) -> None:
         """Check the format and the CRC. Raises Corrupt."""
         header = self.head
@@ -137,7 +157,7 @@ class FetchedBatch:
         """The records from `start` up to `end`."""
         start, end = self.start, self.end
         records = self._read(_records)
-        if start <= self.head.base_offset and end >= self.head.next_offset:
+        if self.is_whole:
             return records
         return [record for record in records if start <= record.offset < end]
 

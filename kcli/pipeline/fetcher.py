@@ -35,6 +35,14 @@ Key = tuple[str, int]
 RESETS = {"earliest": EARLIEST, "latest": LATEST}
 
 
+class OffsetOutOfRange(Failure):
+    """A partition does not have the offset that was requested, and auto.offset.reset is none."""
+
+    def __init__(self, key: Key, offset: int) -> None:
+        super().__init__(f"Offset {offset} of {key[0]}-{key[1]} is out of range, and auto.offset.reset is none")
+        self.key, self.offset = key, offset
+
+
 class _PartitionState:
     """The position in a partition; negative offsets are EARLIEST or LATEST and have to be looked up."""
 
@@ -377,8 +385,7 @@ class Fetcher:
             self._network.notice(f"{message}; continuing at the {self._settings.reset} one")
             state.next_fetch = RESETS[self._settings.reset]
         elif error == ErrorCode.OFFSET_OUT_OF_RANGE:
-            message = f"Offset {state.next_fetch} of {topic}-{partition} is out of range"
-            self._failures.append(Failure(f"{message}, and auto.offset.reset is none"))
+            self._failures.append(OffsetOutOfRange(state.key, state.next_fetch))
         elif error not in RETRIABLE:
             self._failures.append(partition_failure(error, state.key))
         else:

@@ -2,9 +2,9 @@
 
 import select
 
-from kcli.commands.console_consumer.leaderless import LeaderlessPartitions
 from kcli.commands.console_consumer.printer import STDOUT, Printer
 from kcli.commands.console_consumer.reader import START_TIMEOUT_MS, ReadTask, TaskReader
+from kcli.common.ranges.leaderless import LeaderlessPartitions
 from kcli.pipeline.fetcher import Fetcher
 from kcli.pipeline.network import Network
 from kcli.pipeline.topic_subscription import Subscription

@@ -4,8 +4,8 @@ import os
 from collections.abc import Callable
 
 from kcli.commands.console_consumer.group_printer import GroupPrinter
-from kcli.commands.console_consumer.leaderless import LeaderlessPartitions
 from kcli.commands.console_consumer.reader import START_TIMEOUT_MS, ReadTask, TaskReader
+from kcli.common.ranges.leaderless import LeaderlessPartitions
 from kcli.errors import FAILED, Failure
 from kcli.pipeline.fetcher import Fetcher
 from kcli.pipeline.group.group_reader import GroupReader

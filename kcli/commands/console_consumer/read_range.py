@@ -6,16 +6,15 @@ one without a leader does not delay the others.
 
 from collections.abc import Sequence
 
-from kcli.command_line import options, suggestions
-from kcli.commands.console_consumer.last_records import LastRecords
-from kcli.errors import Setup, few_of
+from kcli.common.ranges.last_records import LastRecords
+from kcli.common.ranges.options import parse_time
+from kcli.common.ranges.source import describe_open_transactions
 from kcli.pipeline.api_versions import EARLIEST, LATEST
 from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.fetcher import Fetcher, Key
 from kcli.pipeline.network import FOREVER_MS
 from kcli.pipeline.offset_lookup import OffsetLookup
 from kcli.plan import console as plan
-from kcli.plan import timestamps
 
 END_WITH_OPEN_TRANSACTIONS = -100  # a key among the lookups; the others are timestamps, as in Kafka's protocol
 
@@ -32,9 +31,9 @@ class ReadRange:
         self, start: plan.StartOffset, *, until_end: bool, until_time: str | None = None, committed: bool = False
     ) -> None:
         self._start = start
-        self._end_ms = None if until_time is None else _parse_time(until_time)
+        self._end_ms = None if until_time is None else parse_time(until_time)
         self._until_end, self._committed = until_end, committed
-        self._time_ms = _parse_time(start.when) if start.when else 0
+        self._time_ms = parse_time(start.when) if start.when else 0
         self._lookups: dict[int, OffsetLookup] = {}
         self._requested: set[Key] = set()  # partitions whose lookups are not complete
         self._last = LastRecords(start.last or 0)
@@ -115,17 +114,11 @@ class ReadRange:
         """Lines about records that were not read, since their transactions are still open."""
         if END_WITH_OPEN_TRANSACTIONS not in self._lookups:
             return []
-        stable, ends = self._lookups[LATEST].found, self._lookups[END_WITH_OPEN_TRANSACTIONS].found
-        blocked = sorted(key for key in stable.keys() & ends.keys() if ends[key].offset > stable[key].offset)
-        if not blocked:
-            return []
-        positions = [f"{key[0]}-{key[1]} from offset {stable[key].offset} on" for key in blocked]
-        topic, partition = blocked[0]
-        command = ("transactions", "describe-producers", "--topic", topic, "--partition", str(partition))
-        return [
-            f"Open transactions hold back the records of {few_of(positions)}",
-            f"To see their producers: {suggestions.suggest_command(*command)}",
-        ]
+        stable, ends = (
+            {key: result.offset for key, result in self._lookups[time].found.items()}
+            for time in (LATEST, END_WITH_OPEN_TRANSACTIONS)
+        )
+        return describe_open_transactions(stable, ends)
 
     def limit(self, batch: FetchedBatch) -> bool:
         """Cut off the records outside of the range. Returns whether to print the batch."""
@@ -133,12 +126,3 @@ class ReadRange:
         if end is not None:
             batch.end = min(batch.end, end)
         return self._last.take(batch)
-
-
-def _parse_time(text: str) -> int:
-    """Parse a time, and print notes about it. Raises Setup."""
-    moment = timestamps.parse_timestamp(text, options.now_ms())
-    if moment is None:
-        raise Setup(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}.")
-    options.print_timestamp_notes(text, moment)
-    return moment.ms

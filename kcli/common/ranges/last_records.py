@@ -52,7 +52,8 @@ class LastRecords:
                 batch.start = batch.records()[to_skip].offset
             return True
         if batch.head.base_offset < window.end:
-            window.batches.append((batch.head.base_offset, batch.head.count))
+            batch.start, batch.end = max(batch.head.base_offset, window.first), min(batch.end, window.end)
+            window.batches.append((batch.start, batch.count))
         return False
 
     def advance(self, fetcher: Fetcher) -> None:

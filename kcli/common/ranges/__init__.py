@@ -1,0 +1,13 @@
+"""Reading fixed offset ranges of topics, batch by batch: without a group, and without any change to the cluster.
+
+with RangeSource(connection, committed=True, notice=warn) as source:
+    ranges = source.resolve(source.partitions(["orders"]), parse_bounds(since="-2h"))
+    confirm_size(total(source.estimate(ranges).values()), yes=False)
+    for batch in source.read(ranges):
+        ...
+
+offset_range               the values: bounds, ranges, estimates, progress
+options, progress          the options that choose ranges, the question before a large read; the progress bar
+source, reader             finding and estimating ranges; reading them
+last_records, leaderless   the offset of the last N records; partitions without a leader
+"""

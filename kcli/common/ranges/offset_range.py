@@ -1,0 +1,75 @@
+"""Which records of a partition are read, how many that are, and how far reading has come. Pure."""
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+Key = tuple[str, int]  # topic, partition
+
+
+class Bounds(NamedTuple):
+    """The same choice for every partition. None: no limit.
+
+    since_ms  begin at the first record of this time or later
+    until_ms  end before the first record of this time or later
+    last      only the last records between the two, at most this many
+    """
+
+    since_ms: int | None = None
+    until_ms: int | None = None
+    last: int | None = None
+
+
+EVERYTHING = Bounds()
+
+
+class OffsetRange(NamedTuple):
+    """The offsets of a partition from `start` up to `end` (exclusive)."""
+
+    topic: str
+    partition: int
+    start: int
+    end: int
+
+    @property
+    def key(self) -> Key:
+        return self.topic, self.partition
+
+    @property
+    def length(self) -> int:
+        """The number of offsets. There may be fewer records: after compaction, and with transactions."""
+        return self.end - self.start
+
+    def __str__(self) -> str:
+        return f"{self.topic}-{self.partition} from offset {self.start} to {self.end - 1}"
+
+
+class Estimate(NamedTuple):
+    """The size of ranges. `bytes` are those of their batches, compressed. `is_exact`: every batch was counted."""
+
+    records: int
+    bytes: int
+    is_exact: bool
+
+
+class ReadProgress(NamedTuple):
+    """`bytes` are those of the batches that were returned. While following, `offsets_read` exceeds `offsets`."""
+
+    offsets_read: int
+    offsets: int
+    records: int
+    bytes: int
+
+
+def total(estimates: Iterable[Estimate]) -> Estimate:
+    parts = list(estimates)
+    return Estimate(
+        sum(part.records for part in parts), sum(part.bytes for part in parts), all(part.is_exact for part in parts)
+    )
+
+
+def extrapolate(sample: ReadProgress, length: int) -> Estimate:
+    """The size of a range of `length` offsets, of which `sample` was read."""
+    if sample.offsets_read >= length:
+        return Estimate(sample.records, sample.bytes, is_exact=True)
+    factor = length / sample.offsets_read
+    return Estimate(round(sample.records * factor), round(sample.bytes * factor), is_exact=False)

@@ -1,0 +1,67 @@
+"""The options that choose ranges, and the question before much is read."""
+
+import click
+
+from kcli.command_line import options
+from kcli.common import confirmation
+from kcli.common.ranges.offset_range import Bounds, Estimate
+from kcli.errors import Setup
+from kcli.plan import throttles, timestamps
+from kcli.render.units import count_of, format_size
+
+LARGE_BYTES = 1_000_000_000  # a user at a terminal is asked before more is read
+SINCE_WORDS = {"earliest": None, "latest": (1 << 63) - 1}  # no record is as new as that
+
+since = click.option(
+    "--since", metavar="TIME", help=f"Start at the first record of this time or later: {timestamps.EXAMPLES}."
+)
+until = click.option("--until", metavar="TIME", help="Stop before the first record of this time or later.")
+last = click.option("--last", type=options.LONG, metavar="N", help="Only the last N records of each partition.")
+bounds = options.together(since, until, last)
+limit_rate = click.option("--limit-rate", metavar="RATE", help="Read at most so many bytes a second: 20MB.")
+
+
+def parse_bounds(since: str | None = None, until: str | None = None, last: int | None = None) -> Bounds:
+    """The bounds that the options describe. Raises Setup."""
+    since_word = "earliest" if since is None else since.strip().lower()
+    since_ms = SINCE_WORDS[since_word] if since_word in SINCE_WORDS else parse_time(since or "")
+    until_ms = None if until is None or until.strip().lower() == "latest" else parse_time(until)
+    if since_ms is not None and until_ms is not None and since_ms >= until_ms:
+        raise Setup(f"--since {since} is not before --until {until}", "No record can be between them.")
+    if last is not None and last < 0:
+        raise Setup(f"--last {last} is not a number of records", "Write it as --last 100.")
+    return Bounds(since_ms, until_ms, last)
+
+
+def parse_time(text: str) -> int:
+    """Parse a time, and print notes about it. Raises Setup."""
+    moment = timestamps.parse_timestamp(text, options.now_ms())
+    if moment is None:
+        raise Setup(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}.")
+    options.print_timestamp_notes(text, moment)
+    return moment.ms
+
+
+def parse_bytes(option: str, text: str | None) -> int | None:
+    """The value of an option such as --limit-rate 20MB; None if it was not given. Raises Setup."""
+    if text is None:
+        return None
+    try:
+        count = throttles.parse_rate(text)
+    except ValueError:
+        count = 0
+    if count <= 0:
+        raise Setup(f"{option} {text} is not a number of bytes", "Write it as 500kB, 20MB or 2GiB.")
+    return count
+
+
+def describe_size(estimate: Estimate) -> str:
+    """For example "about 1200000 records, 1.5 GB"."""
+    size = f"{count_of(estimate.records, 'record')}, {format_size(estimate.bytes)}"
+    return size if estimate.is_exact else f"about {size}"
+
+
+def confirm_size(estimate: Estimate, *, yes: bool) -> None:
+    """Ask a user at a terminal before more than LARGE_BYTES are read. Raises Setup: the answer is no."""
+    if estimate.bytes > LARGE_BYTES:
+        confirmation.confirm_plan((), f"Read {describe_size(estimate)}?", yes=yes)
