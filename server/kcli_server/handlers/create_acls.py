@@ -1,6 +1,7 @@
 """CreateAcls (key 30): create ACLs, each of which may fail alone.
 
-Errors: NOT_CONTROLLER, SECURITY_DISABLED (there is no authorizer); of an ACL: INVALID_REQUEST.
+Errors: NOT_CONTROLLER, SECURITY_DISABLED (there is no authorizer); of an ACL: INVALID_REQUEST, UNSUPPORTED_VERSION (a
+range of addresses before metadata.version 4.4-IV1).
 Source: KIP-140, KIP-290 (v1: patterns).
 """
 

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from kcli_protocol.acls import EVERYBODY, IMPLIED, WILDCARD, Operation, Pattern, Permission, Resource
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord as Acl
+from kcli_server.model.address_ranges import is_range, range_contains
 from kcli_server.model.client_addresses import java_address
 
 ANY_NAME = "hardcode"  # Apache Kafka uses this name to find out whether resources of a type are open
@@ -103,10 +104,12 @@ class StandardAuthorizer:
 
 
 def _applies_to(acl: Acl, principal: str, host: str) -> bool:
-    """host: of the client, as Java writes it. ACLs may contain an IPv6 address in any form."""
+    """host: of the client, as Java writes it. ACLs may contain a range, or an IPv6 address in any form."""
     if acl.principal not in (principal, EVERYBODY):
         return False
-    return acl.host in (WILDCARD, host) or (":" in acl.host and java_address(acl.host) == host)
+    if acl.host in (WILDCARD, host):
+        return True
+    return range_contains(acl.host, host) if is_range(acl.host) else java_address(acl.host) == host
 
 
 def _is_for_all_names(acl: Acl) -> bool:

@@ -20,6 +20,8 @@ from kcli_protocol.messages.delete_acls import (
 from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord, Record, RemoveAccessControlEntryRecord
+from kcli_server.model.address_ranges import is_range, parse_range
+from kcli_server.model.features import ACL_RANGES_SINCE, NAMES
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +90,7 @@ def create_acls(
     for creation in request.creations:
         try:
             acl = _acl_record(creation)
+            _check_host(acl.host, image.metadata_version)
         except Rejected as error:
             results.append(AclCreationResult(error.code, error.message))
             continue
@@ -179,3 +182,20 @@ def _acl_record(creation: AclCreation) -> AccessControlEntryRecord:
         creation.operation,
         creation.permission_type,
     )
+
+
+def _check_host(host: str, metadata_version: int) -> None:
+    """Raises Rejected."""
+    if not host:
+        raise Rejected(ErrorCode.INVALID_REQUEST, "Host pattern cannot be null or empty")
+    if not is_range(host):
+        return
+    if metadata_version < ACL_RANGES_SINCE:  # older brokers would not match the range, and so ignore a denial
+        raise Rejected(
+            ErrorCode.UNSUPPORTED_VERSION,
+            f"CIDR-based ACL host patterns require metadata version {NAMES[ACL_RANGES_SINCE]} or higher.",
+        )
+    try:
+        parse_range(host)
+    except ValueError as error:
+        raise Rejected(ErrorCode.INVALID_REQUEST, f"Invalid CIDR notation '{host}': {error}") from error

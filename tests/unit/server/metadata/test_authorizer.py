@@ -48,6 +48,12 @@ def acl(text: str) -> AccessControlEntryRecord:
         ("allow read orders User:Ann", "READ", False),
         ("allow read orders from 10.0.0.1", "READ", True),
         ("allow read orders from 10.0.0.2", "READ", False),
+        ("allow read orders from 10.0.0.0/8", "READ", True),
+        ("allow read orders from 10.0.0.99/24", "READ", True),
+        ("allow read orders from 10.0.0.2/31", "READ", False),
+        ("allow read orders from ::/0", "READ", False),
+        ("allow read orders from 10.0.0.1/33", "READ", False),
+        ("allow read orders from 0.0.0.0/0; deny read orders from 10.0.0.1/32", "READ", False),
         ("allow all *; deny read ord*", "READ", False),
         ("allow all *; deny read ord*", "DESCRIBE", True),
         ("allow read orders; deny describe orders", "READ", True),
@@ -63,7 +69,7 @@ def test_acls_allow_and_deny_operations(acls: str, operation: str, allowed: bool
 LONG = "2001:db8:0:0:0:0:0:7"  # as Java writes 2001:db8::7
 
 
-@pytest.mark.parametrize("host", [LONG, "2001:db8::7", "2001:DB8::0007"])
+@pytest.mark.parametrize("host", [LONG, "2001:db8::7", "2001:DB8::0007", "2001:db8::/125"])
 def test_an_ipv6_address_may_be_written_in_any_form(host: str) -> None:
     authorizer = StandardAuthorizer([acl("allow read orders"), acl(f"deny read orders User:* from {host}")])
     assert not authorizer.allows(ANN, LONG, Operation.READ, Resource.TOPIC, "orders")
