@@ -32,7 +32,6 @@ class Api:
     """
     handler             a module in kcli_server/handlers
     rights              the authorization that it needs
-    max_version         lower than Kafka's if a version needs something that is not built
     forwarded           answered by the active controller; brokers forward it (KIP-590)
     timed               refused if the client's timeout is not positive
     shared              the broker's handler does its part first, and forwards the rest itself
@@ -44,7 +43,6 @@ class Api:
     handler: str
     rights: AuthorizationRule
     planes: int = BROKER
-    max_version: int | None = None
     forwarded: bool = False
     timed: bool = False
     shared: bool = False
@@ -53,8 +51,7 @@ class Api:
 
     @property
     def versions(self) -> tuple[int, int]:
-        low, high = wire.served_versions(self.key)
-        return low, high if self.max_version is None else min(high, self.max_version)
+        return wire.served_versions(self.key)
 
 
 TABLE: Mapping[int, Api] = {
@@ -74,7 +71,7 @@ TABLE: Mapping[int, Api] = {
         Api(15, "describe_groups", group_rules.describe_classic),
         Api(16, "list_groups", group_rules.list_groups),
         Api(17, "sasl_handshake", cluster_rules.allow_everybody, BOTH),
-        Api(18, "api_versions", cluster_rules.allow_everybody, BOTH, max_version=4),
+        Api(18, "api_versions", cluster_rules.allow_everybody, BOTH),
         Api(19, "create_topics", topic_rules.create_topics, BOTH, forwarded=True, timed=True),
         Api(20, "delete_topics", topic_rules.delete_topics, BOTH, forwarded=True, timed=True),
         Api(21, "delete_records", topic_rules.require_on_topics("topics", Op.DELETE)),
@@ -166,6 +163,7 @@ TABLE: Mapping[int, Api] = {
         Api(91, "alter_share_group_offsets", group_rules.alter_share_offsets),
         Api(92, "delete_share_group_offsets", group_rules.delete_share_offsets),
         Api(93, "streams_group_topology_description_update", group_rules.require_group_read),
+        Api(94, "unregister_controller", cluster_rules.require_on_cluster(Op.ALTER), BOTH, forwarded=True),
         Api(10714, "read_telemetry", cluster_rules.require_on_cluster(Op.DESCRIBE)),
         Api(10966, "get_replica_log_info", cluster_rules.nodes_only),
     )

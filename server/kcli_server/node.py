@@ -157,7 +157,7 @@ class Node:
         self._listeners.serves.add(apis.CONTROLLER)
         self.quorum.start()
         if self.config.is_controller:
-            await self._wait_or_fail(lifecycle.register_controller(end_points))
+            await self._wait_or_fail(self.broker.controller_registration.register(end_points))
         if self.config.is_broker:
             await self._wait_or_fail(lifecycle.register_broker(end_points))
             await self._wait_or_fail(self._load_logs())

@@ -7,10 +7,12 @@ from kcli_server.quorum import metadata_snapshots
 from kcli_server.quorum.metadata_log_loader import METADATA_FOLDER
 
 
-def write_first_snapshot(disk: Disk, log_dir: str, now_ms: int) -> None:
-    records = bootstrap.bootstrap_records()
+def write_first_snapshot(
+    disk: Disk, log_dir: str, now_ms: int, metadata_version: int = LATEST_METADATA_VERSION
+) -> None:
+    records = bootstrap.bootstrap_records(metadata_version)
     data = metadata_snapshots.file_bytes(
-        records, (), LATEST_METADATA_VERSION, epoch=0, last_timestamp_ms=now_ms, now_ms=now_ms
+        records, (), metadata_version, epoch=0, last_timestamp_ms=now_ms, now_ms=now_ms
     )
     disk.make_dirs(f"{log_dir}/{METADATA_FOLDER}")
     disk.replace(f"{log_dir}/{METADATA_FOLDER}/{metadata_snapshots.FIRST.file_name}", data)

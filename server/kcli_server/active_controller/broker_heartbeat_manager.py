@@ -33,7 +33,7 @@ from kcli_server.active_controller.controller import ActiveController
 from kcli_server.active_controller.periodic_tasks import PeriodicTasks
 from kcli_server.active_controller.topic_creation import create_topics
 from kcli_server.config import NodeConfig
-from kcli_server.metadata.controller import alter_partition, brokers, producer_ids, replica_directories
+from kcli_server.metadata.controller import alter_partition, brokers, controllers, producer_ids, replica_directories
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Broker, Image
@@ -283,7 +283,7 @@ class BrokerHeartbeatManager:
         return all(other is not None and other.offset >= leaving.leaving_offset for other in others)
 
     async def register_controller(self, request: ControllerRegistrationRequest) -> ControllerRegistrationResponse:
-        return await self._controller.decide(lambda image: brokers.register_controller(image, request))
+        return await self._controller.decide(lambda image: controllers.register_controller(image, request))
 
     async def allocate_producer_ids(self, request: AllocateProducerIdsRequest) -> AllocateProducerIdsResponse:
         return await self._controller.decide(lambda image: producer_ids.allocate_producer_ids(image, request))

@@ -28,6 +28,7 @@ from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.membership.broker_connections import BrokerConnections
 from kcli_server.broker.membership.broker_lifecycle import BrokerLifecycle
 from kcli_server.broker.membership.controller_channel import AnswerForwarded, ControllerChannel
+from kcli_server.broker.membership.controller_registration import ControllerRegistration
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.partitions.preferred_read_replica import ReadReplicaSelector
 from kcli_server.broker.partitions.rejected_batches import RejectedBatches
@@ -107,9 +108,9 @@ class Broker:
         self.controller_channel = ControllerChannel(
             self.controller, self.members.local_handlers, answer_forwarded, network, self.clock, self.node_id
         )
-        self.lifecycle = BrokerLifecycle(
-            environment, self.controller_channel, lambda: self.applied_offset, self.rng.uuid()
-        )
+        incarnation = self.rng.uuid()
+        self.lifecycle = BrokerLifecycle(environment, self.controller_channel, lambda: self.applied_offset, incarnation)
+        self.controller_registration = ControllerRegistration(self.config, self.controller_channel, incarnation)
         self.broker_connections = BrokerConnections(
             environment.network, f"broker-{self.node_id}", self.metadata.address_of
         )
@@ -244,6 +245,7 @@ class Broker:
             self.share_coordinator.delete_states(delta)
         self.quotas.follow(image.quotas)
         self.lifecycle.metadata_changed(delta)
+        self.controller_registration.metadata_changed(delta, image)
 
     def _role_changed(self, partition: Partition, removed: bool) -> None:
         """A partition leads or follows now, its log has failed, or it was removed from this node."""
@@ -278,4 +280,5 @@ class Broker:
         self.broker_connections.close()
         self.replica_manager.close()
         self.controller_channel.close()
+        self.controller_registration.close()
         self.lifecycle.close()

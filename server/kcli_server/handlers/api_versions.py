@@ -1,10 +1,12 @@
 """ApiVersions (key 18): the APIs that this listener serves, and the features of the cluster.
 
 Made from the table of APIs, so that the two always agree. `dispatch` answers versions that this server does not have.
-The client may name its software.
+The client may name its software, and the cluster and broker that it expects at this address.
 
-Errors: INVALID_REQUEST (an invalid software name or version).
-Source: KIP-35, KIP-511 (v3), KIP-584 (features), KIP-1022 (v4: features whose lowest level is 0).
+Errors: INVALID_REQUEST (an invalid software name or version; a cluster without a node, or the reverse),
+REBOOTSTRAP_REQUIRED (this is another broker).
+Source: KIP-35, KIP-511 (v3), KIP-584 (features), KIP-1022 (v4: features whose lowest level is 0),
+KIP-1242 (v5: cluster and node).
 """
 
 import re
@@ -26,6 +28,7 @@ GET_REPLICA_LOG_INFO = 10966  # served to our nodes only, because Apache Kafka d
 # Nodes of version 0.2 send GetReplicaLogInfo with this key. Without the key in the response, they do not send it.
 FORMER_GET_REPLICA_LOG_INFO = 93
 FIRST_NAMED_VERSION, FIRST_ZERO_LEVEL_VERSION = 3, 4
+ANY_NODE = -1
 SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
 
 
@@ -35,6 +38,7 @@ def handle(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> 
         if not all(SOFTWARE.fullmatch(name) for name in names):
             raise Rejected(ErrorCode.INVALID_REQUEST)
         ctx.client.software_name, ctx.client.software_version = names
+    _check_destination(broker, ctx, request)
     image = broker.image
     levels = dict(image.features)
     if broker.controller.kraft_version:  # the quorum keeps the level of this feature
@@ -57,3 +61,13 @@ def handle(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> 
             if name in SUPPORTED  # the log may hold levels of features that this server does not have
         ],
     )
+
+
+def _check_destination(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> None:
+    """Refuse a client whose metadata is outdated. As in Apache Kafka, controllers do not compare. Raises Rejected."""
+    if (request.cluster_id is None) != (request.node_id == ANY_NODE):
+        raise Rejected(ErrorCode.INVALID_REQUEST)
+    if request.cluster_id is None or ctx.controller:
+        return
+    if (request.cluster_id, request.node_id) != (broker.cluster_id, broker.node_id):
+        raise Rejected(ErrorCode.REBOOTSTRAP_REQUIRED)

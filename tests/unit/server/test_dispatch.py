@@ -219,7 +219,7 @@ async def test_what_is_not_forwarded_is_refused_with_what_a_broker_of_kafkas_can
     assert refused.value.code is code
 
 
-@pytest.mark.parametrize("version", [5, 99, 32767, -1])
+@pytest.mark.parametrize("version", [6, 99, 32767, -1])
 async def test_a_client_that_is_too_new_learns_which_version_to_ask(version: int) -> None:
     """KIP-511: in version 0, whatever else it sent."""
 

@@ -1,8 +1,8 @@
-"""BrokerLifecycle: registration of this node, its heartbeats, and its controlled shutdown.
+"""BrokerLifecycle: registration of this broker, its heartbeats, and its controlled shutdown.
 
 All requests go to the active controller through the controller channel, on this node or another.
 
-Source: KIP-631 (registration, fencing, heartbeats), KIP-841 (shutdown), KIP-858 (directories), KIP-919 (controllers).
+Source: KIP-631 (registration, fencing, heartbeats), KIP-841 (shutdown), KIP-858 (directories).
 """
 
 import asyncio
@@ -13,9 +13,9 @@ from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import BrokerEpoch, NodeId
-from kcli_protocol.messages import broker_registration, controller_registration
+from kcli_protocol.messages import broker_registration
 from kcli_protocol.messages.broker_heartbeat import BrokerHeartbeatRequest, BrokerHeartbeatResponse
-from kcli_server.active_controller.broker_heartbeat_manager import HEARTBEAT, REGISTER_BROKER, REGISTER_CONTROLLER
+from kcli_server.active_controller.broker_heartbeat_manager import HEARTBEAT, REGISTER_BROKER
 from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.membership.controller_channel import ControllerChannel
 from kcli_server.log.log_dir import LogDir
@@ -68,33 +68,6 @@ class BrokerLifecycle:
         self._warnings: set[str] = set()  # those logged since the last accepted heartbeat
 
     # Start
-
-    async def register_controller(self, end_points: Mapping[str, EndPoint]) -> None:
-        """Register the end points of this node's controller. Raises Rejected."""
-        names = self._config.controller_listener_names
-        request = controller_registration.ControllerRegistrationRequest(
-            self._node_id,
-            self._incarnation,
-            listeners=[
-                controller_registration.Listener(
-                    end_point.name, end_point.host, end_point.port, end_point.security_protocol
-                )
-                for end_point in _select(end_points, names)
-            ],
-            features=[controller_registration.Feature(name, *levels) for name, levels in SUPPORTED.items()],
-        )
-        last_warning = ""
-        while True:
-            try:
-                await self._channel.request(REGISTER_CONTROLLER, request)
-            except Rejected as e:
-                if e.code != ErrorCode.NOT_CONTROLLER:
-                    raise
-                if str(e) != last_warning:  # log each reason once
-                    logger.warning("node %d waits until a majority of the controllers runs: %s", self._node_id, e)
-                last_warning = str(e)
-            else:
-                return
 
     async def register_broker(self, end_points: Mapping[str, EndPoint]) -> None:
         """Register this broker, still fenced, and wait until it has the metadata up to its registration.

@@ -1,4 +1,4 @@
-"""The registrations of brokers and controllers, and the heartbeats of brokers.
+"""The registrations and heartbeats of brokers.
 
 A broker registers as fenced, is unfenced when it has caught up with the metadata, and is fenced again when it stops, or
 sends no heartbeats for too long. Each of these changes may elect new leaders for its partitions; if these are many, the
@@ -6,7 +6,7 @@ controller decides about them piece by piece before (`prepare_fencing`). The cal
 brokers are silent.
 
 Source: KIP-631 (registration, heartbeats), KIP-841 (controlled shutdown), KIP-858 (directories), KIP-966 (unclean
-shutdown), KIP-919 (controllers), KIP-1066 (cordoned directories).
+shutdown), KIP-1066 (cordoned directories).
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -18,7 +18,6 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import RESERVED_UUIDS, BrokerEpoch, DirectoryId, NodeId, TopicId
 from kcli_protocol.messages.broker_heartbeat import BrokerHeartbeatRequest, BrokerHeartbeatResponse
 from kcli_protocol.messages.broker_registration import BrokerRegistrationRequest, BrokerRegistrationResponse
-from kcli_protocol.messages.controller_registration import ControllerRegistrationRequest, ControllerRegistrationResponse
 from kcli_protocol.messages.unregister_broker import UnregisterBrokerRequest, UnregisterBrokerResponse
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.leader_election import (
@@ -37,12 +36,10 @@ from kcli_server.metadata.metadata_records import (
     PartitionChangeRecord,
     Record,
     RegisterBrokerRecord,
-    RegisterControllerRecord,
     UnregisterBrokerRecord,
 )
 from kcli_server.metadata.settings_lookup import StaticSettings
 from kcli_server.model.features import (
-    CONTROLLER_REGISTRATION_SINCE,
     CORDONED_SINCE,
     DIRECTORIES_SINCE,
     ELR_VERSION,
@@ -378,22 +375,3 @@ def unregister_broker(
         raise Rejected(ErrorCode.BROKER_ID_NOT_REGISTERED, f"Broker ID {broker_id} is not currently registered")
     changes = partition_changes(image, static, partitions_in_isr(image, broker_id), remove=broker_id)
     return ControllerResult((*changes, UnregisterBrokerRecord(broker_id, broker.epoch)), UnregisterBrokerResponse())
-
-
-def register_controller(
-    image: Image, request: ControllerRegistrationRequest
-) -> ControllerResult[ControllerRegistrationResponse]:
-    """Raises Rejected(UNSUPPORTED_VERSION)."""
-    if image.metadata_version < CONTROLLER_REGISTRATION_SINCE:
-        raise Rejected(
-            ErrorCode.UNSUPPORTED_VERSION,
-            "The current MetadataVersion is too old to support controller registrations.",
-        )
-    record = RegisterControllerRecord(
-        NodeId(request.controller_id),
-        request.incarnation_id,
-        request.zk_migration_ready,
-        tuple(EndPoint(row.name, row.host, row.port, row.security_protocol) for row in request.listeners),
-        tuple(FeatureRange(row.name, row.min_supported_version, row.max_supported_version) for row in request.features),
-    )
-    return ControllerResult((record,), ControllerRegistrationResponse(error_message=None))

@@ -27,7 +27,7 @@ from kcli_protocol.messages.init_producer_id import InitProducerIdRequest, InitP
 from kcli_protocol.messages.list_config_resources import ListConfigResourcesRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from kcli_server import apis
-from kcli_server.handlers.api_versions import GET_REPLICA_LOG_INFO, NODES
+from kcli_server.handlers.api_versions import FORMER_GET_REPLICA_LOG_INFO, GET_REPLICA_LOG_INFO, NODES
 from kcli_server.handlers.describe_topic_partitions import SORTED_AT_ONCE
 from kcli_server.handlers.metadata import PORTION
 from kcli_server.log.partition_log import AppendOrigin
@@ -128,11 +128,13 @@ async def test_api_versions_are_those_of_the_table() -> None:
     answered = await versions(p, 3)
     # Java clients that miss the requests for telemetry never ask again, also where somebody subscribes later.
     assert answered.api_keys == [row for row in table if row.api_key != GET_REPLICA_LOG_INFO]
-    assert (await versions(p, 3, NODES)).api_keys == table
+    assert (await versions(p, 3, NODES)).api_keys == [
+        row for row in table if row.api_key != FORMER_GET_REPLICA_LOG_INFO
+    ]
     assert {(row.api_key, row.min_version, row.max_version) for row in answered.api_keys} >= {
         (0, 0, 13),
         (1, 4, 18),
-        (18, 0, 4),
+        (18, 0, 5),
         (22, 0, 5),
     }
 
@@ -166,6 +168,28 @@ async def test_a_client_may_not_be_called_anything(name: str) -> None:
             await versions(p, 3, *given)
         assert caught.value.code == ErrorCode.INVALID_REQUEST
     assert p.client.software_name == "unknown"
+
+
+@pytest.mark.parametrize(
+    ("is_same_cluster", "node_id", "code"),
+    [
+        (True, 7, ErrorCode.REBOOTSTRAP_REQUIRED),
+        (False, 0, ErrorCode.REBOOTSTRAP_REQUIRED),
+        (True, -1, ErrorCode.INVALID_REQUEST),
+        (None, 0, ErrorCode.INVALID_REQUEST),
+    ],
+)
+async def test_a_client_that_expects_another_broker_is_refused(
+    is_same_cluster: bool | None, node_id: int, code: ErrorCode
+) -> None:
+    """KIP-1242."""
+
+    p = plane()
+    assert (await p.ask(ApiVersionsRequest("a-client", "1.0", p.broker.cluster_id, p.broker.node_id), 5)).api_keys
+    cluster_id = {True: p.broker.cluster_id, False: "another-cluster", None: None}[is_same_cluster]
+    with pytest.raises(Rejected) as caught:
+        await p.ask(ApiVersionsRequest("a-client", "1.0", cluster_id, node_id), 5)
+    assert caught.value.code == code
 
 
 async def test_resources_with_settings_are_listed_by_kind() -> None:

@@ -6,7 +6,6 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, TopicId
 from kcli_protocol.messages.broker_heartbeat import BrokerHeartbeatRequest, BrokerHeartbeatResponse
 from kcli_protocol.messages.broker_registration import BrokerRegistrationRequest, Feature, Listener
-from kcli_protocol.messages.controller_registration import ControllerRegistrationRequest
 from kcli_protocol.messages.unregister_broker import UnregisterBrokerRequest, UnregisterBrokerResponse
 from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.controller import brokers
@@ -322,19 +321,6 @@ def test_a_running_broker_can_be_unregistered() -> None:
     with pytest.raises(Rejected) as refused:
         brokers.unregister_broker(controller.image, {}, UnregisterBrokerRequest(0))
     assert refused.value.message == "Broker ID 0 is not currently registered"
-
-
-def test_a_controller_registration_is_recorded() -> None:
-    decision = brokers.register_controller(
-        RandomController(0).image, ControllerRegistrationRequest(3, UUID(int=5), False)
-    )
-    assert decision.records == (r.RegisterControllerRecord(NodeId(3), UUID(int=5)),)
-
-
-def test_an_old_metadata_version_has_no_controller_registrations() -> None:
-    with pytest.raises(Rejected) as refused:
-        brokers.register_controller(Image(), ControllerRegistrationRequest(3))
-    assert refused.value.code is ErrorCode.UNSUPPORTED_VERSION
 
 
 def many() -> RandomController:
