@@ -1,7 +1,7 @@
 """kcli delete-records: delete the records of partitions before an offset (bin/kafka-delete-records.sh).
 
-Beyond Kafka: --dry-run shows how many records of each partition would be deleted, and a user at a terminal is asked
-first. The exit code is 1 if a partition fails.
+Beyond Kafka: --topic with --before needs no file; --dry-run shows how many records of each partition would be deleted,
+and a user at a terminal is asked first. The exit code is 1 if a partition fails.
 """
 
 from collections.abc import Collection, Mapping
@@ -12,14 +12,14 @@ from kcli.client import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.common import confirmation
-from kcli.errors import Refused
+from kcli.errors import Failure, Refused
 from kcli.files import documents
 from kcli.model import ConfigResource
 from kcli.model.moves import TopicPartition
 from kcli.model.offsets import EARLIEST, LATEST, LogPosition, RecordDeletion
 from kcli.names.spelling import did_you_mean
 from kcli.plan import offsets as plan
-from kcli.plan import topics
+from kcli.plan import timestamps, topics
 from kcli.render import offsets as render
 from kcli.render import topics as words
 from kcli.report import Report
@@ -29,13 +29,16 @@ EXAMPLES = """
     echo '{"partitions": [{"topic": "orders", "partition": 0, "offset": 100}], "version": 1}' > records.json
     kcli delete-records --offset-json-file records.json --dry-run
     kcli delete-records --offset-json-file records.json
+    kcli delete-records --topic orders --before -7d
+    kcli delete-records --topic orders --before latest
 """
 MAX_NAMED = 5  # mistyped topics
 POLICY = "cleanup.policy"
 
 
 def check_options(given: Given) -> None:
-    given.need("offset-json-file")
+    given.forbid("offset-json-file", "topic", "before")
+    given.need(*(("topic", "before") if given.has("topic") or given.has("before") else ("offset-json-file",)))
 
 
 @click.command(
@@ -50,19 +53,15 @@ def check_options(given: Given) -> None:
     help='What to delete as JSON: {"partitions": [{"topic": "orders", "partition": 0, "offset": 100}]}: the records '
     "before that offset; -1: all records.",
 )
+@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="Instead of a file: this topic.")
+@click.option("--before", metavar="TIME", help=f"With --topic: latest for all records, or {timestamps.EXAMPLES}.")
 @click.option("--dry-run", is_flag=True, help="Show how many records would be deleted, and delete none.")
 @click.option("--yes", is_flag=True, help="Do not ask. A script is asked only for internal topics.")
 @options.connection
 @options.output
-def command(admin: Admin, offset_json_file: str, dry_run: bool, yes: bool) -> Report:
+def command(admin: Admin, offset_json_file: str, topic: str | None, before: str, dry_run: bool, yes: bool) -> Report:
     """Delete the records of partitions before an offset."""
-    document = documents.load(
-        offset_json_file,
-        "delete-records",
-        empty="The input string is not a valid JSON",
-        lacking={"partitions": "Missing partitions field"},
-    )
-    offsets = plan.offsets_in_document(document)
+    offsets = _offsets_in_file(offset_json_file) if topic is None else _offsets_at(admin, topic, before)
     if dry_run:
         deletions, failed = _preview(admin, offsets)
         data = render.deleted_data(failed, deletions, dry_run=True)
@@ -81,6 +80,32 @@ def command(admin: Admin, offset_json_file: str, dry_run: bool, yes: bool) -> Re
     refused = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
     data = render.deleted_data(answers, (), dry_run=False)
     return Report(render.deleted(answers), data, _advice(admin, refused), bool(refused))
+
+
+def _offsets_in_file(path: str) -> dict[TopicPartition, int]:
+    lacking = {"partitions": "Missing partitions field"}
+    document = documents.load(path, "delete-records", empty="The input string is not a valid JSON", lacking=lacking)
+    return plan.offsets_in_document(document)
+
+
+def _offsets_at(admin: Admin, name: str, before: str) -> dict[TopicPartition, int]:
+    """For each partition of a topic, the first offset of this time or later, else its end. Raises Failure."""
+    from kcli.common.ranges.options import parse_time
+
+    time_ms = LATEST if before.lower() == "latest" else parse_time(before)
+    keys = [(name, partition.id) for topic in admin.describe_topics([name]) for partition in topic.partitions]
+    if not keys:
+        raise Failure(f"Topic '{name}' does not exist", did_you_mean(name, (row.name for row in admin.list_topics())))
+    # The ends first: a record that arrives between the two requests must not be taken for an old one.
+    ends, positions = (admin.list_offsets(dict.fromkeys(keys, place)) for place in (LATEST, time_ms))
+    offsets = {}
+    for key in keys:
+        position = positions[key]
+        position = ends[key] if isinstance(position, LogPosition) and position.offset < 0 else position
+        if isinstance(position, Refused):
+            raise Failure(f"The offset of {name}-{key[1]} is unknown: {position.message}", "Nothing was deleted.")
+        offsets[key] = position.offset
+    return offsets
 
 
 def _advice(admin: Admin, failed: Mapping[TopicPartition, Refused]) -> tuple[str, ...]:

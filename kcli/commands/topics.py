@@ -8,6 +8,7 @@ import click
 
 from kcli.client import PAGE, Admin
 from kcli.command_line import options
+from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
 from kcli.common import confirmation
@@ -34,6 +35,7 @@ EXAMPLES = """
     kcli topics --describe --under-replicated-partitions
     kcli topics --alter --topic orders --partitions 6 --dry-run
     kcli topics --delete --topic 'test-.*' --yes
+    kcli topics undo
 """
 COLLISION = (
     "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. "
@@ -95,7 +97,8 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
 
 
 @click.command(
-    cls=options.Tool,
+    cls=options.ToolWithSubcommands,
+    subcommands=LazySubcommands(dict.fromkeys(("history", "undo"), "kcli.common.topic_journal")),
     actions=ACTIONS,
     check=check_options,
     envelope="Error while executing topic command : ",
@@ -215,6 +218,10 @@ def create(
         if if_not_exists and created.code == ErrorCode.TOPIC_ALREADY_EXISTS:
             return Report("", {"created": [], "dryRun": dry_run})
         raise created
+    if not dry_run:
+        from kcli.common import topic_journal  # only changes need it
+
+        topic_journal.record_creation(admin, created, configs)
     return Report(
         render.created(created, dry_run=dry_run), {"created": [render.created_data(created)], "dryRun": dry_run}
     )
@@ -232,7 +239,12 @@ def alter(
     counts = {topic.name: partitions for topic in topics}
     # The option describes all partitions; the brokers want those of the added ones only.
     assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
-    _raise_first_refusal(admin.create_partitions(counts, assignments, validate_only=dry_run) if counts else {})
+    answers = admin.create_partitions(counts, assignments, validate_only=dry_run) if counts else {}
+    if not dry_run and (changed := [topic for topic in topics if not answers[topic.name]]):
+        from kcli.common import topic_journal
+
+        topic_journal.record_growth(admin, changed, partitions)
+    _raise_first_refusal(answers)
     grown = [(topic.name, len(topic.partitions), partitions) for topic in topics]
     return Report(
         render.grown_topics(grown) if dry_run else "", {"altered": render.grown_data(grown), "dryRun": dry_run}
@@ -242,11 +254,13 @@ def alter(
 def delete(admin: Admin, *, topic: str, yes: bool, dry_run: bool, **given: Any) -> Report:
     topics, by_expression = _topics_to_change(admin, topic=topic, **given)
     names = [deleted.name for deleted in topics]
-    if not dry_run:
+    if topics and not dry_run:
+        from kcli.common import topic_journal
+
         _confirm_internal("Delete", topics, yes=yes)
         if by_expression and not yes:
             _confirm_matches(topics, "Delete", "deleted")
-        _raise_first_refusal(admin.delete_topics(names))
+        _raise_first_refusal(topic_journal.delete_topics(admin, topics))
     return Report(render.deleted(topics) if dry_run else "", {"deleted": names, "dryRun": dry_run})
 
 

@@ -8,6 +8,8 @@
 
 The folders are in $XDG_STATE_HOME/kcli-kafka/journal/. An entry is named after its time in UTC, with a number if there
 are several in the same second. It is written completely before a request is sent to the cluster.
+
+A program that runs kcli learns of new entries from the file that $KCLI_JOURNAL_RECEIPTS names: each adds `TOOL ID`.
 """
 
 import json
@@ -24,6 +26,7 @@ from kcli.files import atomic_writes, documents, user_folders
 
 SUFFIX = ".json"
 MAX_SAME_SECOND = 1000
+RECEIPTS = "KCLI_JOURNAL_RECEIPTS"
 Document = dict[str, Any]
 
 
@@ -114,11 +117,15 @@ class Journal(Generic[EntryType]):
     def write(self, document: Document) -> str | None:
         """Write an entry; returns its id. None, and a warning: it cannot be written. The change is still made."""
         try:
-            return self._new_file(json.dumps(document, indent=self._indent))
+            entry = self._new_file(json.dumps(document, indent=self._indent))
+            if receipts := os.environ.get(RECEIPTS):
+                with open(receipts, "a", encoding="utf-8") as file:
+                    file.write(f"{self.tool} {entry}\n")
         except OSError as error:
             self._warn(error)
             click.echo("So this change cannot be undone by kcli.", err=True)
             return None
+        return entry
 
     def complete(self, entry: str, **rest: object) -> None:
         """Add fields to an entry that have become known. Errors are only reported."""

@@ -1,4 +1,4 @@
-"""kcli configs diff, history, undo: compare two entities, list changes and undo them."""
+"""kcli configs diff, copy, history, undo: compare two entities, copy settings, list changes and undo them."""
 
 from contextlib import ExitStack
 
@@ -14,6 +14,8 @@ from kcli.common import change_history
 from kcli.connection import contexts, target
 from kcli.errors import Failure, Refused, Usage
 from kcli.model import ConfigResource, Setting
+from kcli.names.spelling import did_you_mean
+from kcli.plan import throttles
 from kcli.report import Report
 
 SECRET = "secrets, which cannot be undone"
@@ -106,6 +108,36 @@ def diff(
     return Report(render.differences(labels[0], labels[1], differences), data)
 
 
+@click.command(cls=options.Tool, examples="kcli configs copy orders orders-2 --dry-run")
+@click.argument("source", metavar="FROM", shell_complete=options.topic_names)
+@click.argument("destination", metavar="TO", shell_complete=options.topic_names)
+@click.option("--dry-run", is_flag=True, help="Show what would change, and change nothing.")
+@click.option("--yes", is_flag=True, help="Do not ask before records are deleted; a script is never asked.")
+@options.connection
+@options.output
+def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) -> Report:
+    """Give the topic TO the settings of the topic FROM, and delete its others. Throttles are not copied."""
+    source_values, current = (_own_topic_settings(admin, topic) for topic in (source, destination))
+    new = {name: value for name, value in source_values.items() if current.get(name) != value}
+    deleted = [name for name in current if name not in source_values]
+    if not new and not deleted:
+        return Report("The topics have the same settings.\n", {"changed": False, "entity": [], "settings": []})
+    return alter.alter(admin, ConfigEntities(("topics",), (destination,)), new, deleted, dry_run=dry_run, yes=yes)
+
+
+def _own_topic_settings(admin: Admin, topic: str) -> dict[str, str]:
+    if not admin.describe_topics([topic]):
+        suggestion = did_you_mean(topic, (listed.name for listed in admin.list_topics()))
+        raise Failure(f"Topic '{topic}' does not exist", suggestion)
+    return {
+        setting.name: setting.value
+        for setting in _settings(admin, "topics", topic)
+        if setting.source == plan.source("topics", topic)
+        and setting.value is not None
+        and setting.name not in throttles.TOPIC_SETTINGS
+    }
+
+
 def _settings(admin: Admin, kind: str, name: str) -> tuple[Setting, ...]:
     resource = ConfigResource(KINDS[kind], name)
     settings = admin.describe_configs([resource])[resource]
@@ -120,4 +152,4 @@ def _entity_names(types: tuple[str, ...], names: tuple[str, ...]) -> str:
     )
 
 
-SUBCOMMANDS = {"diff": diff, "history": history, "undo": undo}
+SUBCOMMANDS = {"diff": diff, "copy": copy, "history": history, "undo": undo}

@@ -1,7 +1,7 @@
 """kcli delegation-tokens: create, renew, expire, describe delegation tokens (bin/kafka-delegation-tokens.sh).
 
-Beyond Kafka: --dry-run; and --describe without owners shows all tokens that the user may see, where Kafka's tool shows
-none.
+Beyond Kafka: --dry-run; --token-id, which keeps the secret off the command line; and --describe without owners shows
+all tokens that the user may see, where Kafka's tool shows none.
 """
 
 import base64
@@ -40,13 +40,15 @@ def check_options(given: Given) -> None:
     """Kafka's rules of usage, in its order. An address needs a login in addition; a context may have its own."""
     if given.has("bootstrap-server") and not given.has("command-property"):
         given.need("command-config")
+    token = "token-id" if given.has("token-id") else "hmac"
     for action, required in (
         ("create", ["max-life-time-period"]),
-        ("renew", ["hmac", "renew-time-period"]),
-        ("expire", ["hmac", "expiry-time-period"]),
+        ("renew", [token, "renew-time-period"]),
+        ("expire", [token, "expiry-time-period"]),
     ):
         if given.has(action):
             given.need(*required)
+    given.forbid("token-id", "hmac", "create", "describe")
     given.forbid("create", "hmac", "renew-time-period", "expiry-time-period")
     given.forbid("renew", "renewer-principal", "max-life-time-period", "expiry-time-period", "owner-principal")
     given.forbid("expire", "max-life-time-period", "renew-time-period", "owner-principal")
@@ -75,6 +77,7 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
 @_principals("--renewer-principal", "With --create: who may renew the token")
 @_principals("--owner-principal", "The owner")
 @click.option("--hmac", metavar="TEXT", help="With --renew, --expire: the secret of the token.")
+@click.option("--token-id", metavar="ID", help="Instead of --hmac: the id of a token that this user may describe.")
 @click.option(
     "--renew-time-period", type=options.LONG, metavar="MS", help="With --renew: from now on; -1: the brokers' period."
 )
@@ -97,7 +100,7 @@ def command(admin: Admin, action: str, **given: Any) -> Report:
         tokens = admin.describe_delegation_tokens(owners or None)
         return Report(render.described(tokens, _format_time), {"tokens": list(map(render.data, tokens))})
     period = given["renew_time_period" if action == "renew" else "expiry_time_period"]
-    return _change_expiry(admin, action, given["hmac"], period, dry_run=given["dry_run"])
+    return _change_expiry(admin, action, given["hmac"], given["token_id"], period, dry_run=given["dry_run"])
 
 
 def _create(admin: Admin, owners: list[str], renewers: list[str], lifetime_ms: int, *, dry_run: bool) -> Report:
@@ -111,24 +114,28 @@ def _create(admin: Admin, owners: list[str], renewers: list[str], lifetime_ms: i
     return Report(render.created(token, _format_time), {"changed": True, "token": render.data(token)})
 
 
-def _change_expiry(admin: Admin, action: str, hmac: str, period_ms: int, *, dry_run: bool) -> Report:
-    """Renew or expire a token."""
+def _change_expiry(
+    admin: Admin, action: str, hmac: str | None, token_id: str | None, period_ms: int, *, dry_run: bool
+) -> Report:
+    """Renew or expire the token with this secret, or else with this id."""
     if dry_run:
-        token = _find_token(admin, hmac)
+        token = _find_token(admin, hmac, token_id)
         expiry = _format_time(token.expires_ms)
         text = f"This would {action} the token {token.id} of {token.owner}, which expires at {expiry}.\n"
         return Report(text + NOTHING_CHANGED, {"changed": False, "expiresMs": token.expires_ms})
     name = "renew-time-period" if action == "renew" else "expire-time-period"
-    options.print_notice(f"Calling {action} token operation with hmac :{hmac} , {name} :{period_ms}")
+    named = f"token-id :{token_id}" if hmac is None else f"hmac :{hmac}"
+    options.print_notice(f"Calling {action} token operation with {named} , {name} :{period_ms}")
+    hmac = _find_token(admin, None, token_id).hmac if hmac is None else hmac
     send_request = admin.renew_delegation_token if action == "renew" else admin.expire_delegation_token
     expires_ms = send_request(_decode_hmac(hmac), period_ms)
     text = f"Completed {action} operation. New expiry date : {_format_time(expires_ms)}"
     return Report(text, {"changed": True, "expiresMs": expires_ms})
 
 
-def _find_token(admin: Admin, hmac: str) -> DelegationToken:
+def _find_token(admin: Admin, hmac: str | None, token_id: str | None) -> DelegationToken:
     for token in admin.describe_delegation_tokens():
-        if token.hmac == hmac:
+        if token.hmac == hmac or token.id == token_id:
             return token
     raise Failure("Delegation Token is not found on server.")
 

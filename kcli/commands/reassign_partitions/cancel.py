@@ -1,13 +1,17 @@
-"""--cancel: cancel the reassignments of a plan that are still in progress."""
+"""--cancel, kcli reassign stop: cancel the reassignments of a plan that are still in progress, or all."""
+
+import click
 
 from kcli.client import Admin
+from kcli.command_line import options
+from kcli.common import confirmation
 from kcli.common.reassignments import queries, render
 from kcli.common.reassignments.journal import record_cancellation
 from kcli.common.reassignments.log_dir_moves import move_log_dirs
-from kcli.common.reassignments.output import print_text
+from kcli.common.reassignments.output import print_text, with_kafka_errors
 from kcli.common.reassignments.plan.partition_status import log_dir_statuses
 from kcli.common.reassignments.throttles import clear_throttles
-from kcli.model.moves import ReassignmentPlan
+from kcli.model.moves import ReassignmentPlan, TargetReplicas
 from kcli.report import Report
 
 
@@ -19,6 +23,29 @@ def cancel(
     timeout_ms   how long moves between log directories may take to end
     controllers  whether `admin` is connected to controllers
     """
+    data, error = _cancel_reassignments(admin, plan, controllers=controllers)
+    if error:
+        return Report(error, data, failed=True)
+    log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
+    # A broker cancels the move of a replica when it is told to move it to its present directory.
+    present_directories = {
+        (status.topic, status.partition, status.broker): status.current
+        for status in log_dir_statuses(plan.directories, log_dirs)
+        if status.moving and status.current is not None
+    }
+    if present_directories:
+        move_log_dirs(admin, present_directories, timeout_ms)
+        data["logDirMoves"] = render.log_dir_moves_data(present_directories)
+    else:
+        print_text(render.NO_MOVES if not preserve_throttles else f"{render.NO_MOVES}\n")
+    if preserve_throttles:
+        return Report("", data)
+    cleared = clear_throttles(admin, plan, controllers=controllers)
+    return Report("", {**data, "clearedThrottles": cleared.data}, cleared.remaining)
+
+
+def _cancel_reassignments(admin: Admin, plan: ReassignmentPlan, *, controllers: bool) -> tuple[dict[str, object], str]:
+    """Returns the data of the report, and the text about refused partitions, if there are any."""
     keys = {target.key for target in plan.targets}
     active = {
         (move.topic, move.partition)
@@ -35,23 +62,35 @@ def cancel(
         "clearedThrottles": None,
     }
     if refused:
-        return Report(f"{render.not_cancelled(refused)}\n", data, failed=True)
+        return data, f"{render.not_cancelled(refused)}\n"
     if active:
         record_cancellation(admin.describe_cluster(controllers=controllers).id, keys)
     print_text(render.cancelled(active))
-    log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
-    # A broker cancels the move of a replica when it is told to move it to its present directory.
-    present_directories = {
-        (status.topic, status.partition, status.broker): status.current
-        for status in log_dir_statuses(plan.directories, log_dirs)
-        if status.moving and status.current is not None
-    }
-    if present_directories:
-        move_log_dirs(admin, present_directories, timeout_ms)
-        data["logDirMoves"] = render.log_dir_moves_data(present_directories)
-    else:
-        print_text(render.NO_MOVES if not preserve_throttles else f"{render.NO_MOVES}\n")
-    if preserve_throttles:
-        return Report("", data)
-    cleared = clear_throttles(admin, plan, controllers=controllers)
+    return data, ""
+
+
+@click.command(cls=options.Tool, examples="kcli reassign stop")
+@click.option("--yes", is_flag=True, help="Do not ask. Scripts are never asked.")
+@options.connection
+@options.output
+@with_kafka_errors
+def stop(admin: Admin, yes: bool) -> Report:
+    """Cancel all reassignments in progress, whoever has started them: the partitions keep their former replicas."""
+    moves = [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
+    if not moves:
+        lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
+        return Report("No partition is moving.\n", {"action": "cancel", **lists, "clearedThrottles": None})
+    targets = tuple(
+        TargetReplicas(
+            move.topic, move.partition, tuple(broker for broker in move.replicas if broker not in move.adding)
+        )
+        for move in moves
+    )
+    lines = [f"  {render.name(target.key)} stays on {','.join(map(str, target.replicas))}" for target in targets]
+    confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes)
+    plan = ReassignmentPlan(targets)
+    data, error = _cancel_reassignments(admin, plan, controllers=False)
+    if error:
+        return Report(error, data, failed=True)
+    cleared = clear_throttles(admin, plan)
     return Report("", {**data, "clearedThrottles": cleared.data}, cleared.remaining)

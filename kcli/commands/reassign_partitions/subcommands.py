@@ -1,9 +1,6 @@
 """The sub-commands in addition to the options of Kafka's tool. Modules are imported when used, to save time."""
 
-import importlib
-from collections.abc import Iterator, Mapping
-
-import click
+from kcli.command_line.lazy_subcommands import LazySubcommands
 
 MODULES = {
     "drain": "planners",
@@ -11,25 +8,9 @@ MODULES = {
     "balance": "planners",
     "place": "planners",
     "apply": "apply",
+    "stop": "cancel",
     "history": "rollback",
     "rollback": "rollback",
     "unthrottle": "rollback",
 }
-
-
-class Subcommands(Mapping[str, click.Command]):
-    """The sub-commands by name."""
-
-    def __getitem__(self, name: str) -> click.Command:
-        module = importlib.import_module(f"kcli.commands.reassign_partitions.{MODULES[name]}")
-        command: click.Command = getattr(module, name.replace("-", "_"))
-        return command
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(MODULES)
-
-    def __len__(self) -> int:
-        return len(MODULES)
-
-
-SUBCOMMANDS = Subcommands()
+SUBCOMMANDS = LazySubcommands({name: f"{__package__}.{module}" for name, module in MODULES.items()})
