@@ -104,9 +104,38 @@ class ModernGroup(Generic[M]):
 
 
 class ReconcilingGroup(ModernGroup[R]):
-    """A group whose members share out their work: none gets anything before its former owner has given it up."""
+    """A group whose members share out their work: none gets anything before its former owner has given it up.
+
+    static_members  member ids by instance id (KIP-345)
+    """
 
     target_assignments: dict[str, frozenset[Any]]
+
+    def __init__(self, group_id: str, topics: Topics) -> None:
+        super().__init__(group_id, topics)
+        self.static_members: dict[str, str] = {}
+
+    def require_sender(self, member_id: str, instance_id: str | None) -> R:
+        """The member that sends a request, and has joined before.
+
+        Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+        """
+        if instance_id is None:
+            return self.require_member(member_id)
+        owner_id = self.static_members.get(instance_id)
+        if owner_id is None:
+            raise Rejected(ErrorCode.UNKNOWN_MEMBER_ID, f"Instance id {instance_id} is unknown.")
+        if owner_id != member_id:
+            message = f"Static member {member_id} with instance id {instance_id} was fenced by member {owner_id}."
+            raise Rejected(ErrorCode.FENCED_INSTANCE_ID, message)
+        return self.members[owner_id]
+
+    def _set_instance_id(self, member_id: str, former_id: str | None, instance_id: str | None) -> None:
+        """A record has changed the instance id of a member from `former_id`, or removed the member."""
+        if former_id is not None and self.static_members.get(former_id) == member_id:
+            del self.static_members[former_id]
+        if instance_id is not None:
+            self.static_members[instance_id] = member_id
 
     @property
     def state_name(self) -> str:
@@ -176,3 +205,12 @@ class ReconcilingGroup(ModernGroup[R]):
 
     def check_offset_delete(self) -> None:
         """Allowed at any time: `is_subscribed_to` protects the topics that members read."""
+
+
+def unreleased_instance_error(member_id: str, instance_id: str | None, owner_id: str) -> Rejected:
+    """For a member that joins with the instance id of a static member that has not left."""
+    message = (
+        f"Static member {member_id} with instance id {instance_id} cannot join the group because the instance id is"
+        f" owned by {owner_id} member."
+    )
+    return Rejected(ErrorCode.UNRELEASED_INSTANCE_ID, message)

@@ -1,8 +1,10 @@
 """ModernGroupUpdate: what updates of consumer groups and of streams groups have in common."""
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, Generic, TypeVar
 
+from kcli_server.groups.consumer.consumer_group_member import STATIC_LEAVE_EPOCH
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.modern_group import ReconcilingGroup
 from kcli_server.groups.modern_group_records import CurrentKey, GroupKey, TargetEpochKey, TargetEpochValue, TargetKey
@@ -48,6 +50,12 @@ class ModernGroupUpdate(Generic[M]):
         """Record that a group without members has the assignment of its epoch: there is nothing to assign."""
         self.target_epoch = self.epoch
         self.add_record(TargetEpochKey(self.group_id), TargetEpochValue(self.epoch))
+
+    def record_absence(self, member: M) -> None:
+        """A static member restarts: it keeps its assignment until it returns, or its session ends."""
+        absent = replace(member, epoch=STATIC_LEAVE_EPOCH, state=MemberState.STABLE, revoking={})
+        self.add_record(CurrentKey(self.group_id, member.member_id), absent.to_current_value())
+        self.decision.cancel_timer((REBALANCE, self.group_id, member.member_id), if_recorded=True)
 
     def apply_step(self, member: M, step: ReconciliationStep[Any]) -> M:
         """Reconcile the member, record its new state, and limit the time in which it must give up partitions."""

@@ -2,9 +2,9 @@
 
 Missing internal topics of the application are created before the response, unless the controller takes too long. The
 response reports them all the same, and the member gets its tasks once the group knows the new topics.
-Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_MEMBER_EPOCH, GROUP_ID_NOT_FOUND,
-GROUP_MAX_SIZE_REACHED, INVALID_REQUEST, NOT_COORDINATOR, STREAMS_INVALID_TOPOLOGY, UNKNOWN_MEMBER_ID,
-UNSUPPORTED_VERSION.
+Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH,
+GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST, NOT_COORDINATOR, STREAMS_INVALID_TOPOLOGY,
+UNKNOWN_MEMBER_ID, UNRELEASED_INSTANCE_ID, UNSUPPORTED_VERSION.
 Source: KIP-1071.
 """
 
@@ -102,29 +102,23 @@ def _is_valid(name: str) -> bool:
     return True
 
 
-def _unsupported(request: StreamsGroupHeartbeatRequest) -> Iterator[str]:
-    """Parts of the protocol that this server does not support; regular expressions: neither does Apache Kafka."""
-    if request.instance_id is not None:
-        yield "Static membership is not yet supported."
+def _wrong(request: StreamsGroupHeartbeatRequest) -> Iterator[str]:
+    """Errors in the request itself, with Kafka's messages."""
     if request.topology is not None and any(
         subtopology.source_topic_regex for subtopology in request.topology.subtopologies
     ):
         yield "Regular expressions for source topics are not supported yet."
-
-
-def _wrong(request: StreamsGroupHeartbeatRequest) -> Iterator[str]:
-    """Errors in the request itself, with Kafka's messages."""
-    yield from _unsupported(request)
     epoch = request.member_epoch
     tasks = (request.active_tasks, request.standby_tasks, request.warmup_tasks)
-    for name, value in (("MemberId", request.member_id), ("GroupId", request.group_id), ("RackId", request.rack_id)):
+    ids = (request.member_id, request.group_id, request.instance_id, request.rack_id)
+    for name, value in zip(("MemberId", "GroupId", "InstanceId", "RackId"), ids, strict=True):
         if value is not None and not value.strip():
             yield f"{name} can't be empty."
     if epoch == JOIN_EPOCH:
         yield from _wrong_in_joining(request, tasks)
     elif epoch < STATIC_LEAVE_EPOCH:
         yield f"MemberEpoch is {epoch}, but must be greater than or equal to -2."
-    elif epoch == STATIC_LEAVE_EPOCH:
+    elif epoch == STATIC_LEAVE_EPOCH and request.instance_id is None:
         yield "InstanceId can't be null."
     if any(some is not None for some in tasks) and any(some is None for some in tasks):
         yield "If one task-type is non-null, all must be non-null."

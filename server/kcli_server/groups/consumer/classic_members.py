@@ -24,7 +24,7 @@ from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember
 from kcli_server.groups.consumer.consumer_group_records import ClassicMember
 from kcli_server.groups.consumer.consumer_group_update import REJOIN, SYNC, ConsumerGroupUpdate
-from kcli_server.groups.consumer.joining_member import joining_member, require_member
+from kcli_server.groups.consumer.joining_member import joining_member
 from kcli_server.groups.consumer.migration import classic_metadata, encode_assignment, existing_partitions
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
@@ -58,7 +58,7 @@ def join_group(
     except Malformed as e:
         raise Rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL) from e
     if instance_id is not None and request.member_id != UNKNOWN_MEMBER:
-        former = require_member(group, member_id, instance_id)
+        former = group.require_sender(member_id, instance_id)
     else:
         former = joining_member(update, member_id, instance_id, uses_classic_protocol=True)
     described = replace(
@@ -142,7 +142,7 @@ def leave_group(
         # An administrator names a static member by its instance id alone.
         static_id = group.static_members.get(identity.group_instance_id or "", UNKNOWN_MEMBER)
         try:
-            member = require_member(group, identity.member_id or static_id, identity.group_instance_id)
+            member = group.require_sender(identity.member_id or static_id, identity.group_instance_id)
         except Rejected as e:
             result.error_code = e.code
             continue
@@ -156,7 +156,7 @@ def _require_classic_member(
     group: ConsumerGroup, request: SyncGroupRequest | HeartbeatRequest
 ) -> tuple[ConsumerGroupMember, ClassicMember]:
     """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION."""
-    member = require_member(group, request.member_id, request.group_instance_id)
+    member = group.require_sender(request.member_id, request.group_instance_id)
     if member.classic_metadata is None:
         raise Rejected(ErrorCode.UNKNOWN_MEMBER_ID)
     if request.generation_id != member.epoch:

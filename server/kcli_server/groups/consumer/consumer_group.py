@@ -42,7 +42,6 @@ CLASSIC_MEMBER, MODERN_MEMBER = 0, 1  # member types in ConsumerGroupDescribe
 class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
     """
     target_assignments        of target_epoch, by member id
-    static_members            member ids by instance id
     partition_owners          the members that have a partition, or have not given it up yet
     resolved_regexes          the topics that the members' regular expressions match
     In memory:
@@ -56,7 +55,6 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
     def __init__(self, group_id: str, topics: Topics) -> None:
         super().__init__(group_id, topics)
         self.target_assignments: dict[str, TopicIdPartitions] = {}
-        self.static_members: dict[str, str] = {}
         self.partition_owners: dict[TopicIdPartition, str] = {}
         self.resolved_regexes: dict[str, frozenset[str]] = {}
         self.next_regex_resolution_ms = 0
@@ -147,19 +145,15 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
 
     def _replay_member(self, member_id: str, value: records.MemberValue | None) -> None:
         former = self.members.get(member_id)
-        instance_id = None if former is None else former.instance_id
-        if instance_id is not None and self.static_members.get(instance_id) == member_id:
-            del self.static_members[instance_id]
+        former_instance_id = None if former is None else former.instance_id
+        self._set_instance_id(member_id, former_instance_id, None if value is None else value.instance_id)
         if value is None:
             if former is not None:
                 self._remove_ownership(former)
                 del self.members[member_id]
                 self.rejoining_members.discard(member_id)
             return
-        member = (former or ConsumerGroupMember(member_id)).with_description(value)
-        if member.instance_id is not None:
-            self.static_members[member.instance_id] = member_id
-        self.members[member_id] = member
+        self.members[member_id] = (former or ConsumerGroupMember(member_id)).with_description(value)
 
     def _set_member(self, member: ConsumerGroupMember) -> None:
         former = self.members.get(member.member_id)

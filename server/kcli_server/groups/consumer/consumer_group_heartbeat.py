@@ -26,10 +26,9 @@ from kcli_server.groups.consumer.consumer_group_member import (
     partitions_by_topic,
 )
 from kcli_server.groups.consumer.consumer_group_update import REJOIN, SYNC, ConsumerGroupUpdate
-from kcli_server.groups.consumer.joining_member import joining_member, require_member
+from kcli_server.groups.consumer.joining_member import joining_member
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
-from kcli_server.groups.modern_group_records import CurrentKey
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION
 from kcli_server.groups.reconciliation import MemberState
 
@@ -73,7 +72,7 @@ def heartbeat(
         member_id = request.member_id or caller.new_member_id
         former = joining_member(update, member_id, request.instance_id, uses_classic_protocol=False)
     else:
-        former = require_member(group, request.member_id, request.instance_id)
+        former = group.require_sender(request.member_id, request.instance_id)
         group.check_epoch(former, request.member_epoch, owned)
     member = update.update_member(former, _updated_member(former, request, caller), owned)
     decision.set_timer((SESSION, group.group_id, member.member_id), settings.consumer.session_ms)
@@ -132,12 +131,9 @@ def _updated_member(
 
 def _leave(update: ConsumerGroupUpdate, request: ConsumerGroupHeartbeatRequest) -> ConsumerGroupHeartbeatResponse:
     """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
-    group_id = update.group.group_id
-    member = require_member(update.group, request.member_id, request.instance_id)
+    member = update.group.require_sender(request.member_id, request.instance_id)
     if request.member_epoch == STATIC_LEAVE_EPOCH:
-        absent = replace(member, epoch=STATIC_LEAVE_EPOCH, state=MemberState.STABLE, revoking={})
-        update.add_record(CurrentKey(group_id, member.member_id), absent.to_current_value())
-        update.decision.cancel_timer((REBALANCE, group_id, member.member_id), if_recorded=True)
+        update.record_absence(member)
     else:
         update.fence_members(member.member_id)
     return ConsumerGroupHeartbeatResponse(member_id=request.member_id, member_epoch=request.member_epoch)

@@ -1,14 +1,13 @@
-"""Finding the member that sends a request: an existing one, a new one, or one that replaces a static member.
+"""Finding the member that joins: an existing one, a new one, or one that replaces a static member.
 
 Source: KIP-848 (static membership), KIP-345.
 """
 
 from dataclasses import replace
 
-from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH, STATIC_LEAVE_EPOCH, ConsumerGroupMember
 from kcli_server.groups.consumer.consumer_group_update import ConsumerGroupUpdate
+from kcli_server.groups.modern_group import unreleased_instance_error
 
 
 def joining_member(
@@ -25,11 +24,7 @@ def joining_member(
         # In the classic protocol a static member does not announce that it leaves, so the next one replaces it.
         is_classic = uses_classic_protocol or former.classic_metadata is not None
         if former.epoch != STATIC_LEAVE_EPOCH and not is_classic:
-            message = (
-                f"Static member {member_id} with instance id {instance_id} cannot join the group because the instance"
-                f" id is owned by {owner_id} member."
-            )
-            raise Rejected(ErrorCode.UNRELEASED_INSTANCE_ID, message)
+            raise unreleased_instance_error(member_id, instance_id, owner_id)
         return update.replace_static_member(former, member_id)
     member = group.members.get(member_id)
     if member is None:
@@ -38,18 +33,3 @@ def joining_member(
     if member.epoch == STATIC_LEAVE_EPOCH:
         return replace(member, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
     return member
-
-
-def require_member(group: ConsumerGroup, member_id: str, instance_id: str | None) -> ConsumerGroupMember:
-    """A member that has joined before. Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
-    return group.require_member(member_id) if instance_id is None else _require_static(group, member_id, instance_id)
-
-
-def _require_static(group: ConsumerGroup, member_id: str, instance_id: str) -> ConsumerGroupMember:
-    owner_id = group.static_members.get(instance_id)
-    if owner_id is None:
-        raise Rejected(ErrorCode.UNKNOWN_MEMBER_ID, f"Instance id {instance_id} is unknown.")
-    if owner_id != member_id:
-        message = f"Static member {member_id} with instance id {instance_id} was fenced by member {owner_id}."
-        raise Rejected(ErrorCode.FENCED_INSTANCE_ID, message)
-    return group.members[owner_id]

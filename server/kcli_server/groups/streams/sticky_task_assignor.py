@@ -1,9 +1,9 @@
 """The sticky assignor of streams groups: which member runs which copies of which tasks.
 
 Active tasks are distributed evenly. A member keeps its active tasks first, then gets those whose state it has as a
-standby or warm-up; the others go to the members with the fewest tasks. Standby copies go to processes without a copy of
-the task: first to those that have its state, then to those with the fewest tasks. With too few processes there are
-fewer standby copies than requested.
+standby, as a warm-up, or on its disk; the others go to the members with the fewest tasks. Standby copies go to
+processes without a copy of the task: first to those that have its state, then to those with the fewest tasks. With too
+few processes there are fewer standby copies than requested.
 
 Source: KIP-1071, KIP-441 (standby tasks); Apache Kafka's StickyTaskAssignor.
 """
@@ -19,10 +19,14 @@ ASSIGNOR = "sticky"  # its name in settings and responses
 
 
 class AssignorMember(NamedTuple):
-    """current_target: its target assignment so far."""
+    """
+    current_target  its target assignment so far
+    task_offsets    how far it has the state of tasks, also of those that it does not run
+    """
 
     process_id: str
     current_target: TaskCopies
+    task_offsets: Mapping[Task, int] = {}
 
 
 class SubtopologyTasks(NamedTuple):
@@ -57,7 +61,7 @@ class _TaskAssignment:
     """
     copies             by member id
     processes          the processes that have a copy of each task
-    former_member_ids  the members that had each copy so far
+    former_member_ids  the members that had each copy so far; state on a member's disk counts as a warm-up
     """
 
     def __init__(self, members: Mapping[str, AssignorMember]) -> None:
@@ -68,6 +72,11 @@ class _TaskAssignment:
         for member_id, member in self.members.items():
             for copy in member.current_target:
                 self.former_member_ids.setdefault(copy, []).append(member_id)
+        reports = (
+            (-offset, id_, task) for id_, member in members.items() for task, offset in member.task_offsets.items()
+        )
+        for _, member_id, task in sorted(reports):  # the most state first
+            self.former_member_ids.setdefault(TaskCopy(Role.WARMUP, task), []).append(member_id)
 
     def _assign(self, member_id: str, copy: TaskCopy) -> None:
         self.copies[member_id].append(copy)

@@ -179,6 +179,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
         member = self.members.pop(member_id, None)
         if member is not None:
             self._remove_holder(member)
+            self._set_instance_id(member_id, member.instance_id, None)
         if not self.members:
             self.shutdown_by = None
 
@@ -186,6 +187,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
         former = self.members.get(member.member_id)
         if former is not None:
             self._remove_holder(former)
+        self._set_instance_id(member.member_id, None if former is None else former.instance_id, member.instance_id)
         self.members[member.member_id] = member
         for role, task in (*member.assigned, *member.revoking):
             self.task_holders.setdefault(task, {})[member.member_id] = role

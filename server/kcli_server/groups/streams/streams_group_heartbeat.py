@@ -14,6 +14,7 @@ from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
 from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import StreamsSettings
+from kcli_server.groups.modern_group import unreleased_instance_error
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION
 from kcli_server.groups.reconciliation import MemberState
 from kcli_server.groups.streams import streams_group_records as records
@@ -53,8 +54,8 @@ def heartbeat(
 ) -> StreamsHeartbeatResult:
     """A member joins, stays or leaves.
 
-    Raises Rejected: FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST, STREAMS_INVALID_TOPOLOGY,
-    UNKNOWN_MEMBER_ID.
+    Raises Rejected: FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST,
+    STREAMS_INVALID_TOPOLOGY, UNKNOWN_MEMBER_ID, UNRELEASED_INSTANCE_ID.
     """
     update = StreamsGroupUpdate(group, decision, settings)
     if request.member_epoch in (LEAVE_EPOCH, STATIC_LEAVE_EPOCH):
@@ -62,7 +63,7 @@ def heartbeat(
     owned = _owned_tasks(request)
     former = _requesting_member(update, request, owned)
     described = _updated_member(former, request, caller)
-    is_new = described.member_id not in group.members
+    is_new = described.member_id not in update.members
     if is_new or described != former:
         update.set_member(described)
     if request.topology is not None:
@@ -97,7 +98,8 @@ def heartbeat(
     if api_version >= FIRST_DESCRIPTION_VERSION and not is_stale:
         response.topology_description_required = update.request_description()
     # The object of a new group is replaced when its records are replayed, so its endpoint epoch would be lost.
-    if has_new_tasks and member.endpoint is not None and group.topology is not None:
+    has_new_endpoint = member.endpoint != former.endpoint or (has_new_tasks and member.endpoint is not None)
+    if has_new_endpoint and group.topology is not None:
         group.endpoint_epoch += 1
     if group.endpoint_epoch != request.endpoint_information_epoch:
         members = {**update.members, member.member_id: member}
@@ -107,8 +109,12 @@ def heartbeat(
 
 
 def _leave(update: StreamsGroupUpdate, request: messages.StreamsGroupHeartbeatRequest) -> StreamsHeartbeatResult:
-    """Raises Rejected(UNKNOWN_MEMBER_ID)."""
-    update.fence_member(update.group.require_member(request.member_id).member_id)
+    """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
+    member = update.group.require_sender(request.member_id, request.instance_id)
+    if request.member_epoch == STATIC_LEAVE_EPOCH:
+        update.record_absence(member)
+    else:
+        update.fence_member(member.member_id)
     _note_shutdown(update.group, request)
     return StreamsHeartbeatResult(
         messages.StreamsGroupHeartbeatResponse(member_id=request.member_id, member_epoch=request.member_epoch)
@@ -132,14 +138,27 @@ def _requesting_member(
     update: StreamsGroupUpdate, request: messages.StreamsGroupHeartbeatRequest, owned: TaskCopies | None
 ) -> StreamsGroupMember:
     """The member as it was before the request; a new one is not added to the group yet. Raises Rejected."""
-    group = update.group
     if request.member_epoch == JOIN_EPOCH:
-        if request.member_id not in group.members:
-            update.check_max_size()
-            return StreamsGroupMember(request.member_id)
-        return group.members[request.member_id]
-    member = group.require_member(request.member_id)
-    group.check_epoch(member, request.member_epoch, owned)
+        return _joining_member(update, request.member_id, request.instance_id)
+    member = update.group.require_sender(request.member_id, request.instance_id)
+    update.group.check_epoch(member, request.member_epoch, owned)
+    return member
+
+
+def _joining_member(update: StreamsGroupUpdate, member_id: str, instance_id: str | None) -> StreamsGroupMember:
+    """Raises Rejected: GROUP_MAX_SIZE_REACHED, UNRELEASED_INSTANCE_ID."""
+    group = update.group
+    owner_id = None if instance_id is None else group.static_members.get(instance_id)
+    if owner_id is not None and owner_id != member_id:
+        if group.members[owner_id].epoch != STATIC_LEAVE_EPOCH:
+            raise unreleased_instance_error(member_id, instance_id, owner_id)
+        return update.replace_static_member(group.members[owner_id], member_id)
+    member = group.members.get(member_id)
+    if member is None:
+        update.check_max_size()
+        return StreamsGroupMember(member_id)
+    if member.epoch == STATIC_LEAVE_EPOCH:
+        return replace(member, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
     return member
 
 
@@ -148,15 +167,17 @@ def _updated_member(
 ) -> StreamsGroupMember:
     """The member with the new values of the request; a field that the request leaves out is unchanged."""
     timeout_ms, endpoint = request.rebalance_timeout_ms, request.user_endpoint
+    former_endpoint = None if request.member_epoch == JOIN_EPOCH else member.endpoint  # a joining member tells all
     return replace(
         member,
+        instance_id=member.instance_id if request.instance_id is None else request.instance_id,
         rack_id=member.rack_id if request.rack_id is None else request.rack_id,
         client_id=caller.client_id,
         client_host=caller.client_host,
         rebalance_timeout_ms=member.rebalance_timeout_ms if timeout_ms == -1 else timeout_ms,
         topology_epoch=member.topology_epoch if request.topology is None else request.topology.epoch,
         process_id=member.process_id if request.process_id is None else request.process_id,
-        endpoint=member.endpoint if endpoint is None else records.Endpoint(endpoint.host, endpoint.port),
+        endpoint=former_endpoint if endpoint is None else records.Endpoint(endpoint.host, endpoint.port),
         tags=member.tags if request.client_tags is None else pairs(request.client_tags),
     )
 

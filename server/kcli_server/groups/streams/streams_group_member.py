@@ -25,12 +25,14 @@ _STATES = {number: state for state, number in _STATE_NUMBERS.items()}
 @dataclass(frozen=True, slots=True)
 class StreamsGroupMember(ReconcilingMember[TaskCopy]):
     """
+    instance_id     of a static member, which keeps its tasks while it restarts
     process_id      of the process that the member is a thread of; the process has the state of its tasks
     topology_epoch  of the topology that the member runs
     endpoint        where the state of its process can be queried, if it can
     """
 
     member_id: str
+    instance_id: str | None = None
     rack_id: str | None = None
     client_id: str = ""
     client_host: str = ""
@@ -44,6 +46,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
         """The member with the description that a record contains."""
         return replace(
             self,
+            instance_id=value.instance_id,
             rack_id=value.rack_id,
             client_id=value.client_id,
             client_host=value.client_host,
@@ -56,7 +59,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
 
     def to_member_value(self) -> records.MemberValue:
         return records.MemberValue(
-            None,
+            self.instance_id,
             self.rack_id,
             self.client_id,
             self.client_host,
@@ -94,6 +97,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
         return describe_messages.Member(
             member_id=self.member_id,
             member_epoch=self.epoch,
+            instance_id=self.instance_id,
             rack_id=self.rack_id,
             client_id=self.client_id,
             client_host=self.client_host,

@@ -7,15 +7,19 @@ Source: KIP-1071.
 """
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages import streams_group_heartbeat as messages
 from kcli_protocol.messages.streams_group_topology_description_update import TopologyDescription
+from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import StreamsSettings
 from kcli_server.groups.modern_group_records import (
+    CurrentKey,
     EpochKey,
     MemberKey,
+    TargetKey,
     member_tombstones,
 )
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION, ModernGroupUpdate
@@ -25,6 +29,7 @@ from kcli_server.groups.streams.configured_topology import ConfiguredTopology
 from kcli_server.groups.streams.sticky_task_assignor import AssignorMember, SubtopologyTasks, assign_tasks
 from kcli_server.groups.streams.streams_group import StreamsGroup
 from kcli_server.groups.streams.streams_group_member import StreamsGroupMember
+from kcli_server.groups.streams.task_offsets import NO_OFFSETS
 from kcli_server.groups.streams.tasks import NO_TASKS, Role, TaskCopies, by_subtopology
 from kcli_server.groups.streams.topology import topology_from_request
 from kcli_server.groups.streams.topology_description import check_description, pause_ms
@@ -54,13 +59,29 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         self.members = {**self.members, member.member_id: member}
         self.add_record(MemberKey(self.group.group_id, member.member_id), member.to_member_value())
 
-    def fence_member(self, member_id: str) -> None:
-        """Remove a member. Others get its tasks with the next target assignment."""
+    def replace_static_member(self, former: StreamsGroupMember, new_id: str) -> StreamsGroupMember:
+        """A static member comes back with another member id: it keeps its tasks, and the group its epoch."""
+        target = self.target_assignments.get(former.member_id)
+        self._remove_member(former.member_id)
+        member = replace(former, member_id=new_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
+        self.set_member(member)
+        if target is not None:
+            self.target_assignments = {**self.target_assignments, new_id: target}
+            self.add_record(TargetKey(self.group_id, new_id), target_value(target))
+        self.add_record(CurrentKey(self.group_id, new_id), member.to_current_value())
+        return member
+
+    def _remove_member(self, member_id: str) -> None:
+        self.members = {id_: member for id_, member in self.members.items() if id_ != member_id}
         self.decision.records += member_tombstones(records.STREAMS_TYPES, self.group.group_id, member_id)
         for kind in (SESSION, REBALANCE):
             self.decision.cancel_timer((kind, self.group.group_id, member_id), if_recorded=True)
+
+    def fence_member(self, member_id: str) -> None:
+        """Remove a member. Others get its tasks with the next target assignment."""
+        self._remove_member(member_id)
         self._bump_epoch(self.group.metadata_hash, self.group.validated_epoch, self.group.configs)
-        if self.group.members.keys() == {member_id}:
+        if not self.members:
             self.record_empty_assignment()
 
     # the topology
@@ -174,7 +195,11 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
             if configured.is_ready
         }
         members = {
-            member_id: AssignorMember(member.process_id, self.group.target_assignment(member_id))
+            member_id: AssignorMember(
+                member.process_id,
+                self.target_assignments.get(member_id, NO_TASKS),
+                self.group.task_offsets.get(member_id, NO_OFFSETS).offsets,
+            )
             for member_id, member in self.members.items()
         }
         self.set_target_assignments(assign_tasks(members, tasks, self.settings.standbys), target_value)

@@ -59,7 +59,7 @@ async def beat(made: DataPlane, member_id: str, epoch: int, version: int = 0, **
     [
         ("", 0, JOIN, "MemberId can't be empty."),
         ("a", 0, JOIN | {"rack_id": " "}, "RackId can't be empty."),
-        ("a", 0, JOIN | {"instance_id": "i"}, "Static membership is not yet supported."),
+        ("a", 0, JOIN | {"instance_id": ""}, "InstanceId can't be empty."),
         ("a", 0, JOIN | {"task_offsets": [TaskOffset("0", 1, 5), TaskOffset("0", 1, 6)]},
          "Task offsets contain a duplicate entry for subtopology 0 and partition 1."),
         ("a", 0, JOIN | {"topology": topology(source_topic_regex=["a.*"])},

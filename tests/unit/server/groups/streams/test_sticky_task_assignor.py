@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from kcli_server.groups.streams.sticky_task_assignor import AssignorMember, SubtopologyTasks, assign_tasks
-from kcli_server.groups.streams.tasks import NO_TASKS, Role, TaskCopies
+from kcli_server.groups.streams.tasks import NO_TASKS, Role, Task, TaskCopies
 
 SOME = {"0": SubtopologyTasks(4, is_stateful=False), "1": SubtopologyTasks(4, is_stateful=True)}
 
@@ -42,6 +42,15 @@ def test_standby_tasks_are_in_other_processes() -> None:
         "a": "a0_0 s0_1",
         "b": "a0_1 s0_0",
     }
+
+
+def test_a_task_goes_to_the_member_with_the_most_of_its_state_on_disk() -> None:
+    members = {
+        "a": AssignorMember("p", NO_TASKS, {Task("0", 0): 10}),
+        "b": AssignorMember("q", NO_TASKS, {Task("0", 0): 900, Task("gone", 0): 5}),
+    }
+    tasks = {"0": SubtopologyTasks(2, is_stateful=True)}
+    assert format_assignment(assign_tasks(members, tasks, 0)) == {"a": "a0_1", "b": "a0_0"}
 
 
 def test_a_task_moves_to_the_process_that_has_its_state() -> None:

@@ -1,0 +1,63 @@
+"""Static members of streams groups keep their tasks while they restart."""
+
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.streams_group_heartbeat import Endpoint
+from kcli_server.groups.group_settings import GroupSettings, StreamsSettings
+from tests.unit.server.groups.streams.streams_group_simulation import WORD_COUNT, StreamsGroupSimulation, task_fields
+
+AT_ONCE = GroupSettings(streams=StreamsSettings(initial_delay_ms=0, assignment_ms=0, max_size=2))
+JOIN = {"topology": WORD_COUNT, "rebalance_timeout_ms": 60_000, **task_fields(frozenset())}
+
+
+def group_of_two() -> StreamsGroupSimulation:
+    """The member a has the instance id `host-1`; b is dynamic. The group is full."""
+    sim = StreamsGroupSimulation(AT_ONCE, lines=2)
+    sim.add_thread("a", "p", instance_id="host-1", user_endpoint=Endpoint("old", 80))
+    sim.add_thread("b", "q")
+    sim.run_thread_rounds()
+    assert sim.running_tasks() == {"a": "a0_0 a1_0", "b": "a0_1 a1_1"}
+    return sim
+
+
+def stop_static_member(sim: StreamsGroupSimulation) -> None:
+    assert sim.streams_heartbeat("a", -2, instance_id="host-1").response.member_epoch == -2
+    del sim.threads["a"]
+
+
+def test_a_restarted_member_gets_its_tasks_at_once_without_a_rebalance() -> None:
+    sim = group_of_two()
+    epoch = sim.streams_group.epoch
+    stop_static_member(sim)
+    sim.run_thread_rounds()
+    sim.restart()
+    sim.add_thread("c", "p", instance_id="host-1")
+    assert sim.running_tasks() == {"b": "a0_1 a1_1", "c": "a0_0 a1_0"}
+    assert (sim.streams_group.epoch, sim.streams_group.state_name) == (epoch, "Stable")
+    members = sim.streams_group.describe().members
+    assert {member.member_id: member.instance_id for member in members} == {"b": None, "c": "host-1"}
+
+
+def test_the_others_learn_the_new_endpoint_of_a_restarted_member() -> None:
+    sim = group_of_two()
+    known_epoch = sim.streams_group.endpoint_epoch
+    stop_static_member(sim)
+    sim.add_thread("c", "p", instance_id="host-1", user_endpoint=Endpoint("new", 80))
+    response = sim.poll_thread(sim.threads["b"], endpoint_information_epoch=known_epoch).response
+    assert [row.user_endpoint.host for row in response.partitions_by_user_endpoint or ()] == ["new"]
+
+
+def test_the_tasks_move_when_the_session_of_an_absent_member_ends() -> None:
+    sim = group_of_two()
+    stop_static_member(sim)
+    sim.run_thread_rounds(50)
+    assert sim.running_tasks() == {"b": "a0_0 a0_1 a1_0 a1_1"}
+    assert sim.streams_group.static_members == {}
+
+
+def test_an_instance_id_has_one_owner() -> None:
+    sim = group_of_two()
+    assert sim.streams_heartbeat_error("c", 0, instance_id="host-1", **JOIN) is ErrorCode.UNRELEASED_INSTANCE_ID
+    assert sim.streams_heartbeat_error("b", 1, instance_id="host-2") is ErrorCode.UNKNOWN_MEMBER_ID
+    stop_static_member(sim)
+    successor = sim.add_thread("c", "p", instance_id="host-1")
+    assert sim.streams_heartbeat_error("a", successor.epoch, instance_id="host-1") is ErrorCode.FENCED_INSTANCE_ID
