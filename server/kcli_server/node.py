@@ -160,6 +160,11 @@ class Node:
             await self._wait_or_fail(self.broker.controller_registration.register(end_points))
         if self.config.is_broker:
             await self._wait_or_fail(lifecycle.register_broker(end_points))
+        try:  # the node knows the cluster's metadata.version by now
+            self.broker.listener_security.check_token_claims(self.broker.image.metadata_version)
+        except SecurityError as unusable:
+            raise CannotStart(unusable.message) from unusable
+        if self.config.is_broker:
             await self._wait_or_fail(self._load_logs())
             for _ in self.broker.open_replicas():
                 await asyncio.sleep(0)

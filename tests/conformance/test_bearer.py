@@ -51,6 +51,7 @@ def node(
     given["listener.name.signed.oauthbearer.sasl.server.callback.handler.class"] = HANDLERS.format("Validator")
     given["listener.name.signed.sasl.oauthbearer.jwks.endpoint.url"] = keys.as_uri()
     given["listener.name.signed.sasl.oauthbearer.expected.issuer"] = "tests"
+    given["listener.name.signed.sasl.oauthbearer.allow.unverified.audience"] = "true"
     with pytest.MonkeyPatch.context() as patch:
         # Java reads this; Kafka takes tokens and keys from nowhere else.
         patch.setenv("JDK_JAVA_OPTIONS", f"{ALLOWED}.urls={keys.as_uri()},{server.url} {ALLOWED}.files={keys}")

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.support import kafka
-from tests.support.token_table import SETTING, TABLE, UNSECURED, Row, key_set, token
+from tests.support.token_table import SETTING, TABLE, UNSECURED, UNVERIFIED, Row, key_set, token
 
 JUDGE = Path(__file__).with_name("clients") / "tokens" / "Judge.java"
 ALLOWED = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="
@@ -19,7 +19,7 @@ def test_apache_kafka_takes_the_same_tokens(tmp_path: Path) -> None:
         keys = tmp_path / str(number)
         keys.write_text(key_set(row.keys))
         urls.append(keys.as_uri())
-        lines.append(line({f"{SETTING}jwks.endpoint.url": keys.as_uri(), **row.settings}, row))
+        lines.append(line({f"{SETTING}jwks.endpoint.url": keys.as_uri(), **UNVERIFIED, **row.settings}, row))
     lines += [line({"unsecured": "", **row.settings}, row) for row in UNSECURED.values()]
     try:
         command = kafka.java(str(JUDGE), "-Xmx256m", ALLOWED + ",".join(urls))

@@ -13,6 +13,7 @@ from kcli_protocol.ids import DirectoryId, NodeId
 from kcli_server import apis
 from kcli_server import config as node_config
 from kcli_server.log import meta_properties
+from kcli_server.model.features import LATEST_METADATA_VERSION
 from kcli_server.node import Node
 from kcli_server.request_context import ClientConnection, RequestContext
 from tests.sim.disk import MemoryDisk
@@ -34,7 +35,7 @@ log.dirs=/data
 
 
 class OneNode:
-    def __init__(self, seed: int = 0, properties: str = "") -> None:
+    def __init__(self, seed: int = 0, properties: str = "", metadata_version: int = LATEST_METADATA_VERSION) -> None:
         self.rng = Random(seed)
         self.clock = SimClock()
         self.network = MemoryNetwork(self.rng)
@@ -43,7 +44,7 @@ class OneNode:
         self.node: Node
         self._process = Process("node")
         self.format_directory("/data")
-        write_first_snapshot(self.disk, "/data", BIRTH_MS)
+        write_first_snapshot(self.disk, "/data", BIRTH_MS, metadata_version)
 
     def format_directory(self, path: str) -> None:
         """Make a log directory as `kcli storage format` does."""

@@ -1,4 +1,4 @@
-"""Tokens of many kinds, and whom Apache Kafka 4.3.1 took their clients for.
+"""Tokens of many kinds, and whom Apache Kafka 4.4.0 took their clients for.
 
 `tests/unit/server/security/test_token_table.py` puts them to this project's broker,
 `tests/conformance/test_token_table.py` to the classes that Apache Kafka's broker checks them with.
@@ -19,6 +19,9 @@ AUDIENCE, ISSUER, SKEW, SUBJECT, SCOPE = (
     f"{SETTING}{name}"
     for name in ("expected.audience", "expected.issuer", "clock.skew.seconds", "sub.claim.name", "scope.claim.name")
 )
+
+# Without these, a broker needs an expected audience and issuer. Those that a row expects are checked all the same.
+UNVERIFIED = {f"{SETTING}allow.unverified.{claim}": "true" for claim in ("audience", "issuer")}
 
 
 class Row(NamedTuple):
@@ -85,8 +88,8 @@ TABLE: Mapping[str, Row] = {
     "typ at+jwt": Row("ann", header={"typ": "at+jwt"}),
     "a critical parameter that nobody knows": Row(None, header={"crit": ["x"], "x": 1}),
     # Audience and issuer
-    "an audience, none expected": Row(None, {"aud": "billing"}),
-    "no audience in a list, none expected": Row(None, {"aud": []}),
+    "an audience, none expected": Row("ann", {"aud": "billing"}),
+    "no audience in a list, none expected": Row("ann", {"aud": []}),
     "the expected audience": Row("ann", {"aud": "kafka"}, settings={AUDIENCE: "kafka"}),
     "the expected audience in a list": Row("ann", {"aud": ["billing", "kafka"]}, settings={AUDIENCE: "kafka"}),
     "one of two expected audiences": Row("ann", {"aud": "b"}, settings={AUDIENCE: "a, b"}),

@@ -24,6 +24,7 @@ from kcli_server.security.sasl_mechanisms import KerberosAccess
 
 Texts = Mapping[str, str]
 PREFIX, SECTION = "listener.name.", "KafkaServer"
+MECHANISMS = "sasl.enabled.mechanisms"
 FILE_REFRESH_S = 1.0
 USER = "user_"  # before the names of accounts in PLAIN's JAAS entry
 # Java classes that decide who may log in. They cannot be loaded here, so a listener that has one must not start: it
@@ -35,6 +36,8 @@ SIGNED, KAFKAS = "OAuthBearerValidatorCallbackHandler", "org.apache.kafka."
 KNOWN = (SIGNED, "OAuthBearerLoginCallbackHandler", "OAuthBearerUnsecuredValidatorCallbackHandler",
          "OAuthBearerUnsecuredLoginCallbackHandler")  # fmt: skip
 JWT_VALIDATOR, JWT_VALIDATORS = "sasl.oauthbearer.jwt.validator.class", ("DefaultJwtValidator", "BrokerJwtValidator")
+AUDIENCE, ANY_AUDIENCE = "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.allow.unverified.audience"
+ISSUER, ANY_ISSUER = "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer"
 TRUST_MANAGER, STANDARD_TRUST = "ssl.trustmanager.algorithm", ("pkix", "sunpkix", "sunx509", "x509", "x.509")
 PLUGINS = ("principal.builder.class", "sasl.server.callback.handler.class", "sasl.login.callback.handler.class",
            "sasl.login.class")  # fmt: skip
@@ -85,7 +88,7 @@ def listener_access(texts: Texts, listener: Listener) -> ListenerAccess:
         _value(settings, name)
     has_sasl = listener.protocol.startswith("SASL")
     context = tls.server_context(settings) if listener.protocol.endswith("SSL") else None
-    mechanisms = _words(settings, "sasl.enabled.mechanisms") if has_sasl else ()
+    mechanisms = _words(settings, MECHANISMS) if has_sasl else ()
     for mechanism in mechanisms:
         _check_mechanism(mechanism, f"sasl.enabled.mechanisms of listener {listener.name}")
     accounts = {}
@@ -120,7 +123,7 @@ def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator
         _for_mechanism(settings, oauthbearer.MECHANISM),
         jaas.options(_entry(settings, listener, oauthbearer.MECHANISM) or ""),
     )
-    if mechanism_settings.get(VALIDATOR, "").rpartition(".")[2] != SIGNED:
+    if not _has_signed_tokens(mechanism_settings):
         return token_validators.UnsecuredTokenValidator(options)
     validator_class = mechanism_settings.get(JWT_VALIDATOR, "")
     if validator_class and not (
@@ -145,14 +148,39 @@ def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator
     )
     if is_file := address.file is not None:  # so that a key that is removed from the file soon becomes invalid
         refresh_s = min(refresh_s, FILE_REFRESH_S)
+    audience = _words(mechanism_settings, AUDIENCE)
+    accepts_any_audience = not audience and _value(mechanism_settings, ANY_AUDIENCE)
     return token_validators.SignedTokenValidator(
         published_keys.PublishedKeys(address.read, refresh_s, backoff_s, backoff_max_s, now=is_file),
-        _words(mechanism_settings, "sasl.oauthbearer.expected.audience"),
-        mechanism_settings.get("sasl.oauthbearer.expected.issuer") or None,
+        None if accepts_any_audience else audience,
+        mechanism_settings.get(ISSUER) or None,
         _number(mechanism_settings, "sasl.oauthbearer.clock.skew.seconds"),
         mechanism_settings.get("sasl.oauthbearer.sub.claim.name", "sub"),
         mechanism_settings.get("sasl.oauthbearer.scope.claim.name", "scope"),
     )
+
+
+def unverified_claims(texts: Texts, listener: Listener) -> list[str]:
+    """A message, in Kafka's words, for each claim of signed tokens that the settings neither check nor waive."""
+    settings = settings_of(texts, listener)
+    if not listener.protocol.startswith("SASL") or oauthbearer.MECHANISM not in _words(settings, MECHANISMS):
+        return []
+    settings = _for_mechanism(settings, oauthbearer.MECHANISM)
+    claims = (
+        ("audience", "aud", AUDIENCE, ANY_AUDIENCE, "the audience(s) that identify this cluster"),
+        ("issuer", "iss", ISSUER, ANY_ISSUER, "the issuer URL of the OAuth/OIDC provider that signs the tokens"),
+    )
+    return [
+        f'The OAuth validator for the broker requires "{expected}" to be configured so that the token\'s {name} '
+        f'("{claim}") claim can be verified, but it was not set. Set "{expected}" to {value}, or set "{waiver}" to '
+        f"true to accept tokens regardless of their {name}."
+        for name, claim, expected, waiver, value in claims
+        if _has_signed_tokens(settings) and not _value(settings, expected) and not _value(settings, waiver)
+    ]
+
+
+def _has_signed_tokens(mechanism_settings: Texts) -> bool:
+    return mechanism_settings.get(VALIDATOR, "").rpartition(".")[2] == SIGNED
 
 
 def _tickets(settings: Texts, listener: Listener) -> KerberosAccess:

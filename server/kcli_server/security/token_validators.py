@@ -65,14 +65,20 @@ class UnsecuredTokenValidator:
 class SignedTokenValidator:
     """Accepts tokens that a key of the authorization server has signed.
 
-    audience  a token for an audience must name one of these. Empty: tokens for any audience are refused
+    audience  a token must name one of these. Empty: it must name no audience. None: it may name any
     issuer    the required issuer; None: any
     subject   the claim with the client's name
     scope     the claim with the scopes
     """
 
     def __init__(
-        self, keys: PublishedKeys, audience: Sequence[str], issuer: str | None, skew_s: int, subject: str, scope: str
+        self,
+        keys: PublishedKeys,
+        audience: Sequence[str] | None,
+        issuer: str | None,
+        skew_s: int,
+        subject: str,
+        scope: str,
     ) -> None:
         self._keys, self._audience, self._issuer, self._skew_s = keys, audience, issuer, skew_s
         self._subject, self._scope = subject, scope
@@ -102,6 +108,8 @@ class SignedTokenValidator:
 
     def _check_audience(self, audience: object) -> None:
         """Refuse tokens for other audiences. Source: RFC 7519, 4.1.3."""
+        if self._audience is None:
+            return
         names = audience if isinstance(audience, list) else [audience]
         if audience is None:
             if self._audience:

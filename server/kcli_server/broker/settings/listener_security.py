@@ -12,13 +12,20 @@ from functools import partial
 from kcli_security import scram, tls
 from kcli_security.security_error import SecurityError
 from kcli_server.config import NodeConfig
+from kcli_server.model.features import VERIFIED_CLAIMS_SINCE
 from kcli_server.model.listener_config import Listener
 from kcli_server.model.settings.dynamic import KEY_STORES
 from kcli_server.model.settings.effective import BrokerSettings
 from kcli_server.net.authenticated_network import AuthenticatedNetwork
 from kcli_server.ports import Network
 from kcli_server.security import certificate_renewal
-from kcli_server.security.listener_access import ListenerAccess, listener_access, node_login, settings_of
+from kcli_server.security.listener_access import (
+    ListenerAccess,
+    listener_access,
+    node_login,
+    settings_of,
+    unverified_claims,
+)
 
 logger = logging.getLogger(__name__)
 BETWEEN_BROKERS, TO_CONTROLLERS = "sasl.mechanism.inter.broker.protocol", "sasl.mechanism.controller.protocol"
@@ -56,6 +63,21 @@ class ListenerSecurity:
         access = self._access.get(listener.name)
         with_certificate = access is not None and access.tls is not None and access.tls.verify_mode is ssl.CERT_REQUIRED
         return access is None or not (access.mechanisms or with_certificate)
+
+    def check_token_claims(self, metadata_version: int) -> None:
+        """Refuse to start if a listener would not check audience and issuer of signed tokens. Raises SecurityError.
+
+        Older clusters ran with such settings, and must be able to update their nodes: they only get a warning.
+        """
+        problems = [
+            f"Listener {listener.name}: {message}"
+            for listener in self._config.listeners
+            for message in unverified_claims(self._config.static, listener)
+        ]
+        if problems and metadata_version >= VERIFIED_CLAIMS_SINCE:
+            raise SecurityError("\n".join(problems))
+        for problem in problems:
+            logger.warning("%s This node will not start without that once metadata.version is 4.4.", problem)
 
     def access(self, listener: str) -> ListenerAccess | None:
         """How clients authenticate at a listener; None: they are all anonymous."""

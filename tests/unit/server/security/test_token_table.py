@@ -8,7 +8,7 @@ import pytest
 from kcli_server.model.listener_config import Listener
 from kcli_server.security.bearer_tokens import TokenRefused
 from kcli_server.security.listener_access import listener_access
-from tests.support.token_table import SETTING, TABLE, UNSECURED, Row, key_set, token
+from tests.support.token_table import SETTING, TABLE, UNSECURED, UNVERIFIED, Row, key_set, token
 
 NOW_S = 1_800_000_000
 LISTENER = Listener("CLIENTS", "", 9094, "SASL_PLAINTEXT")
@@ -30,7 +30,9 @@ def test_signed_tokens(tmp_path: Path, name: str) -> None:
     row, keys = TABLE[name], tmp_path / "keys.json"
     keys.write_text(key_set(row.keys))
     settings = {"sasl.server.callback.handler.class": HANDLER, f"{SETTING}jwks.endpoint.url": keys.as_uri()}
-    assert owner(row, {**settings, **row.settings}) == row.owner
+    assert owner(row, {**settings, **UNVERIFIED, **row.settings}) == row.owner
+    if "aud" in row.claims and not row.settings:  # as on nodes of an older cluster, which start without the settings
+        assert owner(row, settings) is None
 
 
 @pytest.mark.parametrize("name", UNSECURED)
