@@ -37,6 +37,20 @@ def check_records(data: Buffer, head: Header, count: int, *, keyed: bool = False
     )
 
 
+def check_record_sizes(data: Buffer, max_bytes: int) -> None:
+    """Check records that `check_records` has accepted against max.decompressed.message.bytes.
+
+    Raises Rejected(INVALID_RECORD).
+    """
+    at = 0
+    while len(data) - at > max_bytes:
+        size, at = body.varint(data, at)
+        if size > max_bytes:
+            message = f"Invalid record size: {size} exceeds the configured maximum record size of {max_bytes}."
+            raise Rejected(ErrorCode.INVALID_RECORD, message)
+        at += size
+
+
 def _all_valid(data: bytes, head: Header, keyed: bool) -> bool:
     """The same as `_valid` for all records of a large batch, in a fraction of the time."""
     try:

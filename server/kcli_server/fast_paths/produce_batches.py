@@ -9,7 +9,7 @@ from struct import Struct
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.records import batch
-from kcli_protocol.records.batch import CRC_FROM, HEADER_SIZE, LENGTH_END, MAGIC, MAX_SEQUENCE, NO_PRODUCER_ID, ZSTD
+from kcli_protocol.records.batch import CRC_FROM, HEADER_SIZE, LENGTH_END, MAGIC, MAX_SEQUENCE, NO_PRODUCER_ID
 from kcli_server.log.appendable_log import BatchPositions
 from kcli_server.log.batch_validator import BatchValidator
 from kcli_server.log.log_segment import LogSegment, SegmentLimits
@@ -34,14 +34,14 @@ def place(
 ) -> tuple[list[int], int]:
     """Do what `log.appending.Place` says, up to the first batch that is invalid or special.
 
-    Special are: a new producer, repeated or missing sequence numbers, transactions, the end of a segment, and batches
-    that the topic's settings would change.
+    Special are: a new producer, repeated or missing sequence numbers, transactions, the end of a segment, batches
+    that the topic's settings would change, and compressed ones if the topic limits the size of their records.
     """
     bases: list[int] = []
     fields, crc32c, takes, largest = batch.sent_fields, batch.crc32c, segment.note_if_fits, admission.plain_bytes
     newest, oldest = timestamp_ms + admission.after_max_ms, timestamp_ms - admission.before_max_ms
     producer, known_id = None, NO_PRODUCER_ID
-    attention = admission.inspection_budget
+    attention, last_codec = admission.inspection_budget, admission.last_plain_codec
     looks = attention.allows_inspection(timestamp_ms)
     for _, begin, end in run:
         size = end - begin
@@ -54,7 +54,7 @@ def place(
         if (
             length != size - LENGTH_END
             or magic != MAGIC
-            or not 0 <= attributes <= ZSTD  # a codec, and no flag
+            or not 0 <= attributes <= last_codec  # a codec, and no flag
             or not 0 < count == delta + 1
             or latest > newest
             or first < oldest

@@ -16,11 +16,13 @@ from kcli_server.ports import Disk
 
 class BatchRequirements(NamedTuple):
     """
-    keyed         each record must have a key
-    codec, level  the compression to apply; None: keep the batch's own
+    keyed             each record must have a key
+    max_record_bytes  the largest record, after decompression; None: any
+    codec, level      the compression to apply; None: keep the batch's own
     """
 
     keyed: bool
+    max_record_bytes: int | None
     codec: int | None
     level: int | None
 
@@ -41,12 +43,14 @@ class ExamineBatch:
 
     def steps(self, disk: Disk) -> Iterator[ExaminedBatch]:
         """Raises Rejected(INVALID_RECORD)."""
-        head, (keyed, codec, level) = batch.header(self.data), self.demands
+        head, (keyed, max_record_bytes, codec, level) = batch.header(self.data), self.demands
         try:
             plain = compression.decompress(head.codec, memoryview(self.data)[HEADER_SIZE:])
             record_validation.check_records(plain, head, head.count, keyed=keyed)
         except Rejected as e:
             raise as_invalid(e) from e
+        if max_record_bytes is not None:
+            record_validation.check_record_sizes(plain, max_record_bytes)
         yield ExaminedBatch(self.demands, None if codec is None else build.recompress(self.data, codec, level))
 
 

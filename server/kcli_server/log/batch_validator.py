@@ -10,7 +10,7 @@ from functools import lru_cache
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, batch_validation, build, compression, record_validation
-from kcli_protocol.records.batch import APPEND_TIME, HEADER_SIZE, Header
+from kcli_protocol.records.batch import APPEND_TIME, HEADER_SIZE, NONE, ZSTD, Header
 from kcli_server.log.batch_examination import (
     BatchRequirements,
     ExamineBatch,
@@ -20,7 +20,7 @@ from kcli_server.log.batch_examination import (
 )
 from kcli_server.log.inspection_budget import InspectionBudget
 from kcli_server.log.producer_state_manager import AppendOrigin
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_settings import ARRAY_MAX, LogSettings
 
 MAX_RECORDS = 4_000  # of one batch that are inspected on the event loop
 MAX_BYTES = 4 << 20  # the same, in decompressed bytes
@@ -45,6 +45,9 @@ class BatchValidator:
         changes = self.append_time or self._compacted or self._codec is not None
         # The largest batch that is appended unchanged, without reading its records; 0: there is none.
         self.plain_bytes = 0 if changes else min(settings.max_message_bytes, settings.segment_bytes)
+        limit = settings.max_decompressed_message_bytes
+        self._max_record_bytes = limit if limit < ARRAY_MAX else None
+        self.last_plain_codec = ZSTD if self._max_record_bytes is None else NONE  # the same for codecs, by number
         self.inspection_budget = InspectionBudget()
         self.before_max_ms = settings.message_timestamp_before_max_ms
         self.after_max_ms = settings.message_timestamp_after_max_ms
@@ -93,21 +96,29 @@ class BatchValidator:
     def _needs_recompression(self, head: Header) -> bool:
         return self._codec is not None and self._codec != head.codec and not head.is_control
 
+    def _record_limit(self, head: Header) -> int | None:
+        """The largest record of this batch; None: any. As in Apache Kafka, only compressed batches have a limit."""
+        return self._max_record_bytes if head.codec else None
+
+    def _needs_full_inspection(self, head: Header) -> bool:
+        """Whether the topic has a rule for every record, so that the budget does not apply."""
+        return self._compacted or self._record_limit(head) is not None
+
     def _requirements(self, head: Header) -> BatchRequirements:
-        return BatchRequirements(
-            self._compacted, *((self._codec, self._level) if self._needs_recompression(head) else (None, None))
-        )
+        codec, level = (self._codec, self._level) if self._needs_recompression(head) else (None, None)
+        return BatchRequirements(self._compacted, self._record_limit(head), codec, level)
 
     def _needs_examination(self, data: Buffer, head: Header) -> NeedsExamination:
         return NeedsExamination(ExamineBatch(bytes(data), self._requirements(head)))
 
     def _inspect_client_batch(self, data: Buffer, head: Header, timestamp_ms: int) -> None:
         """Inspect a client's batch as closely as the budget allows. Raises RecordsRejected, NeedsExamination."""
-        if (self._compacted and head.count > MAX_RECORDS) or (
+        in_full = self._needs_full_inspection(head)
+        if (in_full and head.count > MAX_RECORDS) or (
             self._needs_recompression(head) and head.size > MAX_RECODED_BYTES
         ):
             raise self._needs_examination(data, head)
-        if self._compacted or self.inspection_budget.allows_inspection(timestamp_ms):
+        if in_full or self.inspection_budget.allows_inspection(timestamp_ms):
             self._inspect(data, head, timestamp_ms)
         elif not head.codec:
             record_validation.check_records(memoryview(data)[HEADER_SIZE:], head, 1)
@@ -119,13 +130,15 @@ class BatchValidator:
             plain = compression.decompress(head.codec, memoryview(data)[HEADER_SIZE:], MAX_BYTES)
             record_validation.check_records(plain, head, count, keyed=self._compacted)
         except compression.TooLarge:
-            if self._compacted:
+            if self._needs_full_inspection(head):
                 raise self._needs_examination(data, head) from None
         except Rejected as e:
             self.inspection_budget.inspect_all(timestamp_ms)
             raise as_invalid(e) from e
         else:
             self.inspection_budget.charge(timestamp_ms, count, len(plain) if head.codec else 0)
+            if (max_record_bytes := self._record_limit(head)) is not None:
+                record_validation.check_record_sizes(plain, max_record_bytes)
 
     def _check_size(self, size: int) -> None:
         limit = self._settings.max_message_bytes

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 LONG_MAX = (1 << 63) - 1
+ARRAY_MAX = (1 << 31) - 9  # the length of Java's longest array
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,6 +21,7 @@ class LogSettings:
     flush_ms: int = LONG_MAX
     index_interval_bytes: int = 4096
     max_compaction_lag_ms: int = LONG_MAX
+    max_decompressed_message_bytes: int = ARRAY_MAX
     max_message_bytes: int = 1_048_588
     message_timestamp_after_max_ms: int = 3_600_000
     message_timestamp_before_max_ms: int = LONG_MAX

@@ -3,6 +3,7 @@
 Source: KIP-354, KIP-58 (compaction), KIP-937 (timestamps), KIP-1066 (cordoned directories).
 """
 
+from kcli_server.model.log_settings import ARRAY_MAX
 from kcli_server.model.settings.declare import (
     CLUSTER,
     HIGH,
@@ -18,7 +19,7 @@ from kcli_server.model.settings.declare import (
     text,
     words,
 )
-from kcli_server.model.settings.definition import ARRAY_MAX, DOUBLE_MAX, LONG_MAX, Table, table
+from kcli_server.model.settings.definition import DOUBLE_MAX, LONG_MAX, Table, table
 from kcli_server.model.settings.validators import AT_LEAST_0, AT_LEAST_1, EachOf, GzipLevel, OneOf, Range
 
 STORAGE: Table = table(
@@ -117,7 +118,7 @@ STORAGE: Table = table(
         long("log.segment.delete.delay.ms", 60_000, AT_LEAST_0,
              "How long the file of a deleted segment stays on disk.", HIGH, CLUSTER, HONOURED),
         integer("max.decompressed.message.bytes", ARRAY_MAX, Range(1, ARRAY_MAX),
-             "The largest record that is accepted in a compressed batch, after decompression.", CLUSTER),
+             "The largest record that is accepted in a compressed batch, after decompression.", CLUSTER, HONOURED),
         integer("message.max.bytes", 1_048_588, AT_LEAST_0,
              "The largest record batch that is accepted, unless the topic sets max.message.bytes.",
              HIGH, CLUSTER, HONOURED),

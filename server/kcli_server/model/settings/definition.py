@@ -13,7 +13,6 @@ from typing import Final, Protocol
 from kcli_protocol.errors import ErrorCode, Rejected
 
 INT_MAX = (1 << 31) - 1
-ARRAY_MAX = INT_MAX - 8  # the length of Java's longest array
 LONG_MAX = (1 << 63) - 1
 DOUBLE_MAX = 1.7976931348623157e308
 

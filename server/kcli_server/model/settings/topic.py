@@ -8,8 +8,9 @@ KIP-1191 (dead letters), KIP-1241 (copy lag).
 from collections.abc import Mapping
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_server.model.log_settings import ARRAY_MAX
 from kcli_server.model.settings.declare import HONOURED, INTERNAL, NO_RULE, boolean, double, integer, long, text, words
-from kcli_server.model.settings.definition import ARRAY_MAX, LONG_MAX, Table, Value, parse, table
+from kcli_server.model.settings.definition import LONG_MAX, Table, Value, parse, table
 from kcli_server.model.settings.validators import (
     AT_LEAST_0,
     AT_LEAST_1,
@@ -81,7 +82,7 @@ TOPIC: Table = table(
              "The longest time that a record may stay in the log without being compacted.", HONOURED, like=_LAG),
         integer("max.decompressed.message.bytes", ARRAY_MAX, Range(1, ARRAY_MAX),
              "The largest record that is accepted in a compressed batch, after decompression.",
-             like="max.decompressed.message.bytes"),
+             HONOURED, like="max.decompressed.message.bytes"),
         integer("max.message.bytes", 1_048_588, AT_LEAST_0,
              "The largest record batch that is accepted, after compression.", HONOURED, like="message.max.bytes"),
         long("message.timestamp.after.max.ms", HOUR_MS, AT_LEAST_0,

@@ -14,7 +14,7 @@ from kcli_server.log.batch_examination import BatchRequirements, ExamineBatch, E
 from kcli_server.log.os_disk import OsDisk
 from kcli_server.ports import Disk, ProcessJob, WorkerDied
 
-SAME = BatchRequirements(False, None, None)
+SAME = BatchRequirements(False, None, None, None)
 
 
 class Counting(NamedTuple):
@@ -71,7 +71,9 @@ def test_exceptions_of_a_job_are_passed_on() -> None:
 
 def test_errors_of_individual_records_are_passed_on_completely() -> None:
     data = build([Record(0, 0, key, b"") for key in (b"k", None)])
-    (_, refusal), (found, _) = run(ExamineBatch(data, BatchRequirements(True, None, None)), ExamineBatch(data, SAME))
+    (_, refusal), (found, _) = run(
+        ExamineBatch(data, BatchRequirements(True, None, None, None)), ExamineBatch(data, SAME)
+    )
     assert isinstance(refusal, RecordsRejected)
     assert refusal.record_errors == ((1, "Compacted topic cannot accept message without key"),)
     assert found == [ExaminedBatch(SAME, None)]
