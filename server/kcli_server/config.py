@@ -270,7 +270,12 @@ class _Reading:
 
     def checked(self) -> NodeConfig:
         is_same = self.number("broker.id") in (-1, self.number("node.id"))
-        self.require("broker.id", is_same, "You must set `node.id` to the same value as `broker.id`.")
+        self.require(
+            "broker.id",
+            is_same,
+            "`node.id` and `broker.id` must be set to the same value. `broker.id` is deprecated, please use `node.id` "
+            "instead.",
+        )
         self.check_guards()
         voters = self.voters()
         is_broker, is_controller = BROKER_ROLE in self.roles, CONTROLLER_ROLE in self.roles
@@ -420,6 +425,11 @@ class _Reading:
         for name, setting in self.given.items():
             if setting.repeats:
                 yield f"{setting.where}: {name} contains duplicates"
+            if name == "broker.id" and not setting.is_alias:
+                yield (
+                    f"{setting.where}: The 'broker.id' configuration is deprecated and will be removed in Apache Kafka "
+                    "5.0. Please use 'node.id' instead."
+                )
             if setting.lost:
                 yield f"{setting.where}: {name} has lost the backslash before {setting.lost!r}; write two"
             if name == SUPER_USERS and re.search(r",\s*User:", setting.value):

@@ -2,6 +2,7 @@
 
 import asyncio
 
+from kcli_protocol.messages.create_topics import CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsRequest
 from kcli_protocol.messages.incremental_alter_configs import (
     AlterableConfig,
@@ -10,7 +11,7 @@ from kcli_protocol.messages.incremental_alter_configs import (
 )
 from tests.support.one_node import OneNode
 
-DESCRIBE_LOG_DIRS, ALTER = 35, 44
+CREATE_TOPICS, DESCRIBE_LOG_DIRS, ALTER = 19, 35, 44
 
 
 async def test_the_controller_hears_of_it() -> None:
@@ -23,4 +24,10 @@ async def test_the_controller_hears_of_it() -> None:
     assert broker.cordoned_directories == broker.directories
     (described,) = (await world.ask(DESCRIBE_LOG_DIRS, DescribeLogDirsRequest())).results
     assert described.is_cordoned
+    assigned = CreatableTopic("orders", -1, -1, [CreatableReplicaAssignment(0, [0])])
+    (refusal,) = (await world.ask(CREATE_TOPICS, CreateTopicsRequest([assigned]))).topics
+    assert (
+        refusal.error_message
+        == "The manual partition assignment includes broker 0, but all its log directories are cordoned."
+    )
     await world.node.stop()

@@ -231,13 +231,12 @@ class ShareCoordinatorShard:
     def _record(self, stored: StoredShareState, write: StateWrite, leader_epoch: int, now: Now) -> Entry:
         """An update with the changes, or a new snapshot after many updates."""
         state = stored.state
-        update = UpdateValue(
-            state.snapshot_epoch,
-            leader_epoch,
-            write.start_offset,
-            combine_batches((), write.batches, write.start_offset),
-            write.complete_count,
+        # Writes of Apache Kafka's leaders may overtake one another: a late one must not undo any progress.
+        start_offset, complete_count = max(
+            (write.start_offset, write.complete_count), (state.start_offset, state.delivery_complete_count)
         )
+        batches = combine_batches((), write.batches, start_offset)
+        update = UpdateValue(state.snapshot_epoch, leader_epoch, start_offset, batches, complete_count)
         if stored.updates < self._settings.updates:
             return TYPES.entry(UpdateKey(*write.key), update)
         snapshot = replace(

@@ -95,6 +95,10 @@ def test_numbers_flags_and_words_come_from_the_file_or_the_default() -> None:
 def test_the_old_name_of_the_node_id_still_works() -> None:
     found = load(node_id=None, broker_id="1")
     assert (found.node_id, found.static["node.id"], found.static["broker.id"]) == (NodeId(1), "1", "1")
+    assert found.warnings == (
+        "server.properties:6: The 'broker.id' configuration is deprecated and will be removed in Apache Kafka 5.0. "
+        "Please use 'node.id' instead.",
+    )
 
 
 def test_a_file_for_zookeeper_is_refused_with_the_new_settings() -> None:
@@ -146,7 +150,12 @@ KRAFT = "configuration when running the KRaft controller role"
 @pytest.mark.parametrize(
     ("changes", "line", "message"),
     [
-        ({"broker_id": "2"}, 7, "You must set `node.id` to the same value as `broker.id`."),
+        (
+            {"broker_id": "2"},
+            7,
+            "`node.id` and `broker.id` must be set to the same value. `broker.id` is deprecated, please use `node.id` "
+            "instead.",
+        ),
         (
             {"controller_quorum_voters": "2@localhost:9093"},
             3,

@@ -6,6 +6,7 @@ Source: KIP-546, KIP-612 (addresses).
 """
 
 from collections.abc import Iterator, Mapping
+from math import isfinite
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.alter_client_quotas import (
@@ -99,6 +100,8 @@ def _check_value(quota_types: QuotaTypes, op: OpData) -> None:
     """Raises Rejected."""
     if op.key not in quota_types:
         raise _invalid_request(f"Invalid configuration key {op.key}")
+    if not isfinite(op.value):
+        raise _invalid_request(f"Quota {op.key} must be a finite number")
     if op.value <= 0:
         raise _invalid_request(f"Quota {op.key} must be greater than 0")
     whole_number = quota_types[op.key]

@@ -28,8 +28,13 @@ def add_partitions(
 
     charge_quota: raises Rejected if the client's quota does not allow so many partitions
     Errors of single topics: INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT,
-    INVALID_REQUEST, POLICY_VIOLATION, THROTTLING_QUOTA_EXCEEDED, UNKNOWN_TOPIC_OR_PARTITION.
+    INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED, UNKNOWN_TOPIC_OR_PARTITION.
+    Raises Rejected(POLICY_VIOLATION): too many partitions in all.
     """
+    existing = (topic for topic in request.topics if topic.name in image.topics)
+    added = sum(max(0, topic.count - len(image.topics[topic.name].partitions)) for topic in existing)
+    if added > MAX_PARTITIONS_A_REQUEST:
+        raise Rejected(ErrorCode.POLICY_VIOLATION, "Excessively large number of additional partitions per request.")
     records: list[PartitionRecord] = []
     results = []
     name_counts = Counter(topic.name for topic in request.topics)
@@ -37,7 +42,7 @@ def add_partitions(
         try:
             if name_counts[topic.name] > 1:
                 raise Rejected(ErrorCode.INVALID_REQUEST, "Duplicate topic name.")
-            new_records = _new_partition_records(image, topic, random_below, MAX_PARTITIONS_A_REQUEST - len(records))
+            new_records = _new_partition_records(image, topic, random_below)
             charge_quota(len(new_records))
         except Rejected as error:
             results.append(CreatePartitionsTopicResult(topic.name, error.code, error.message))
@@ -49,7 +54,7 @@ def add_partitions(
 
 
 def _new_partition_records(
-    image: Image, request: CreatePartitionsTopic, random_below: RandomBelow, max_partitions: int
+    image: Image, request: CreatePartitionsTopic, random_below: RandomBelow
 ) -> tuple[PartitionRecord, ...]:
     """Raises Rejected."""
     topic = image.topics.get(request.name)
@@ -71,8 +76,6 @@ def _new_partition_records(
             f"Attempted to add {new_count} additional partition(s), but only {len(request.assignments)} assignment(s) "
             "were specified.",
         )
-    if new_count > max_partitions:
-        raise Rejected(ErrorCode.POLICY_VIOLATION, "Excessively large number of partitions per request.")
     replication_factor = len(topic.partitions[0].replicas)
     if request.assignments is None:
         return place_partitions(image, topic.topic_id, current_count, new_count, replication_factor, random_below)

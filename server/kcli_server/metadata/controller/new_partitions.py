@@ -9,6 +9,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import DirectoryId, LeaderEpoch, NodeId, TopicId
 from kcli_server.metadata.controller.replica_placement import (
     RandomBelow,
+    is_cordoned,
     new_directory,
     place_replicas,
     usable_brokers,
@@ -73,6 +74,10 @@ def check_assignment(image: Image, brokers: Sequence[int], replication_factor: i
         if broker not in image.brokers:
             raise _invalid_assignment(
                 f"The manual partition assignment includes broker {broker}, but no such broker is registered."
+            )
+        if is_cordoned(image.brokers[NodeId(broker)]):
+            raise _invalid_assignment(
+                f"The manual partition assignment includes broker {broker}, but all its log directories are cordoned."
             )
         if broker == previous:
             raise _invalid_assignment(f"The manual partition assignment includes the broker {broker} more than once.")

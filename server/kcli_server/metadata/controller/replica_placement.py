@@ -47,11 +47,12 @@ def usable_brokers(image: Image) -> tuple[UsableBroker, ...]:
     return tuple(
         UsableBroker(broker.broker_id, broker.rack, broker.fenced)
         for broker in image.brokers.values()
-        if not broker.in_controlled_shutdown and not _is_cordoned(broker)
+        if not broker.in_controlled_shutdown and not is_cordoned(broker)
     )
 
 
-def _is_cordoned(broker: Broker) -> bool:
+def is_cordoned(broker: Broker) -> bool:
+    """Whether none of the broker's directories takes new replicas."""
     return bool(broker.directories) and set(broker.directories) <= set(broker.cordoned_directories)
 
 

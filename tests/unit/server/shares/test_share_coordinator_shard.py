@@ -57,6 +57,16 @@ def code(result):
     return result.code
 
 
+def test_a_late_write_does_not_undo_progress():
+    coordinator = ShardWithLog()
+    coordinator.initialize()
+    coordinator.write(5, StateBatch(7, 8, RecordState.ACKNOWLEDGED, 1), complete_count=2)
+    coordinator.write(0, StateBatch(3, 4, RecordState.ACKNOWLEDGED, 1), complete_count=4)
+    coordinator.write(5, StateBatch(7, 7, RecordState.ACKNOWLEDGED, 1), complete_count=1)
+    state = coordinator.read(0)
+    assert (state.start_offset, state.delivery_complete_count) == (5, 2)
+
+
 def test_written_state_survives_a_restart():
     coordinator = ShardWithLog()
     assert coordinator.initialize() is None

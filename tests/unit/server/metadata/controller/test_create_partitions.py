@@ -5,7 +5,7 @@ from uuid import UUID
 
 import pytest
 
-from kcli_protocol.errors import ErrorCode
+from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicId
 from kcli_protocol.messages.create_partitions import (
     CreatePartitionsAssignment,
@@ -107,11 +107,6 @@ BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
             None,
         ),
-        (
-            CreatePartitionsTopic("first", MAX_PARTITIONS_A_REQUEST + 4, None),
-            ErrorCode.POLICY_VIOLATION,
-            "Excessively large number of partitions per request.",
-        ),
     ],
 )
 def test_invalid_requests_are_rejected(
@@ -120,6 +115,12 @@ def test_invalid_requests_are_rejected(
     before = controller.image
     assert grow(controller, row) == [CreatePartitionsTopicResult(row.name, code, message)]
     assert controller.image is before
+
+
+def test_a_request_for_too_many_partitions_is_rejected_as_a_whole(controller: RandomController) -> None:
+    with pytest.raises(Rejected, match="Excessively large number of additional partitions per request") as refused:
+        grow(controller, CreatePartitionsTopic("first", MAX_PARTITIONS_A_REQUEST + 4, None))
+    assert refused.value.code is ErrorCode.POLICY_VIOLATION
 
 
 def test_duplicate_topics_are_rejected(controller: RandomController) -> None:
