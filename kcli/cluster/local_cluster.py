@@ -15,6 +15,7 @@ from kcli_protocol.properties import format_properties
 
 LOCK, PARTITION, REMOVED = ".lock", "partition", "removed"
 CERTIFICATE, USERS = "ca.pem", "users"  # of a secured cluster: its authority, and who has a client.properties here
+CLONE_STATE, CLONE_SCHEMAS, PENDING_SNAPSHOT = "clone.json", "clone-schemas", "pending-snapshot"  # of a clone
 
 
 class LocalCluster:
@@ -118,7 +119,9 @@ class LocalCluster:
     def remove(self) -> None:
         """Remove the cluster. Its folder goes when the lock is released, if nothing else is in it."""
         self.delete_folders(self.folders())
-        files = [self._path(name) for name in (REMOVED, PARTITION, CERTIFICATE, USERS)]
+        files = [self._path(name) for name in (REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE)]
+        for name in (CLONE_SCHEMAS, PENDING_SNAPSHOT):
+            shutil.rmtree(self._path(name), ignore_errors=not os.path.exists(self._path(name)))
         for path in (*map(self.client_properties, self._users()), *files):
             if os.path.exists(path):
                 os.remove(path)

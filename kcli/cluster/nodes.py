@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from kcli.cluster import network_partition, node_settings, ports, processes, servers
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPING, NodeFolder
+from kcli.cluster.offline import pending_snapshot
 from kcli.cluster.progress_line import ProgressLine
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.cluster.status_text import NodeRow
@@ -36,6 +37,7 @@ def start_nodes(folders: Sequence[NodeFolder]) -> set[int]:
             folder.wait_stopped()
     if folders:
         _cluster_of(folders[0]).protect()
+        pending_snapshot.install(_cluster_of(folders[0]))
     stopped = [folder for folder in folders if not folder.is_alive]
     if stopped:
         check_ports([read_node(folder) for folder in stopped], _cluster_of(stopped[0]), PORT_RELEASE_S)

@@ -99,7 +99,7 @@ def first_listener(path: str, overrides: Mapping[str, str]) -> Endpoint:
 
     Raises Setup, Failure.
     """
-    config = _config(properties.read(path), path, overrides)
+    config = load_config(properties.read(path), path, overrides)
     first = next(
         (listener for listener in config.listeners if listener.name not in config.controller_listener_names),
         config.listeners[0],
@@ -108,7 +108,8 @@ def first_listener(path: str, overrides: Mapping[str, str]) -> Endpoint:
     return Endpoint(first.protocol, host, first.port)
 
 
-def _config(text: bytes, path: str, overrides: Mapping[str, str]) -> node_config.NodeConfig:
+def load_config(text: bytes, path: str, overrides: Mapping[str, str]) -> node_config.NodeConfig:
+    """All settings of a node, from the text of its server.properties. Raises Failure."""
     try:
         return node_config.load(text, path, overrides, properties.provider_sources())
     except node_config.ConfigError as error:

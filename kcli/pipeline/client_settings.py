@@ -248,6 +248,7 @@ class FetchSettings(NamedTuple):
     check_crcs: bool = True
     rack: str = ""  # client.rack
     api_ms: int = 60_000  # the longest wait for an offset look-up
+    markers: bool = False  # whether transaction markers are returned like other batches; no client setting
 
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:

@@ -408,7 +408,7 @@ class Fetcher:
             is_visible = not head.attributes & (CONTROL | TRANSACTIONAL) or visibility.is_visible(batch)
             if batch.end > position:
                 position = batch.end
-                if is_visible:
+                if is_visible or (self._settings.markers and head.is_control):
                     visible_batches.append(batch)
         state.position = position
         return visible_batches

@@ -120,10 +120,12 @@ class RangeSource:
                 samples[part.key] = samples[part.key]._replace(offsets_read=offsets_read)
         return {key: extrapolate(sample, sample.offsets) for key, sample in samples.items()}
 
-    def read(self, ranges: Sequence[OffsetRange], *, follow: bool = False, rate: int | None = None) -> RangeReader:
-        """Start to read ranges, at most one for each partition."""
+    def read(
+        self, ranges: Sequence[OffsetRange], *, follow: bool = False, rate: int | None = None, markers: bool = False
+    ) -> RangeReader:
+        """Start to read ranges, at most one for each partition. markers: also return those of transactions."""
         self._keep_metadata_of(offset_range.key for offset_range in ranges)
-        return RangeReader(self.network, self._settings, ranges, follow=follow, rate=rate)
+        return RangeReader(self.network, self._settings._replace(markers=markers), ranges, follow=follow, rate=rate)
 
     def _keep_metadata_of(self, keys: Iterable[Key]) -> None:
         if new_topics := {topic for topic, _ in keys} - self._topics:

@@ -26,6 +26,7 @@ from kcli_protocol.records.batch import (
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
 _ATTRIBUTES_AT, _MAX_TIMESTAMP_AT, _CRC_AT = 21, 35, 17
+MAX_OFFSET_DELTA = 0x7FFFFFFF
 
 
 def build(
@@ -97,6 +98,29 @@ def rebuild(
         attributes=attributes, base_timestamp=base_timestamp, max_timestamp=largest, count=len(remaining)
     )
     return assemble(changed, compression.compress(head.codec, data, level))
+
+
+def cut(head: Header, records: Iterable[Record], start: int, end: int) -> bytes:
+    """The part of a batch with the offsets from `start` up to `end` (exclusive), which has these records."""
+    sequence = head.base_sequence
+    if sequence >= 0:
+        sequence = (sequence + start - head.base_offset) & batch.MAX_SEQUENCE
+    part = head._replace(base_offset=start, last_offset_delta=end - 1 - start, base_sequence=sequence)
+    return rebuild(part, records)
+
+
+def empty(start: int, end: int, leader_epoch: int) -> bytes:
+    """A batch without records and timestamps that takes up the offsets from `start` up to `end` (exclusive)."""
+    no_time, no_producer = (batch.NO_TIMESTAMP,) * 2, (batch.NO_PRODUCER_ID, -1, -1)
+    return assemble(Header(start, 0, leader_epoch, MAGIC, 0, 0, end - 1 - start, *no_time, *no_producer, 0), b"")
+
+
+def without_transaction(buf: Buffer) -> bytearray:
+    """A copy of a batch whose records belong to no transaction, so that they need no marker."""
+    copy = bytearray(buf)
+    struct.pack_into(">h", copy, _ATTRIBUTES_AT, batch.header(copy).attributes & ~TRANSACTIONAL)
+    struct.pack_into(">I", copy, _CRC_AT, batch.crc32c(memoryview(copy)[CRC_FROM:]))
+    return copy
 
 
 def recompress(

@@ -1,0 +1,107 @@
+"""Changes of the metadata of a stopped cluster. Pure: each function returns the new image.
+
+Partitions are left as after a clean stop: without a leader, and with the replica that is to lead when its broker is
+back. The other replicas then fetch what they lack from it, as after any outage.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from uuid import UUID
+
+from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.ids import NO_LEADER, BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, ProducerId, TopicId
+from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from kcli_server.metadata import bootstrap
+from kcli_server.metadata.controller import new_partitions, topics
+from kcli_server.metadata.delta import apply_records
+from kcli_server.metadata.image import RECOVERED, Image
+from kcli_server.metadata.metadata_records import FeatureRange, Record, RegisterBrokerRecord
+from kcli_server.metadata.settings_lookup import StaticSettings
+from kcli_server.metadata.snapshot_records import partition_record
+from kcli_server.model.features import ELR_VERSION, SUPPORTED
+
+FIRST_BROKER_EPOCH = BrokerEpoch(0)
+
+
+def first_image(formatted: Sequence[Record], min_insync_replicas: int) -> Image:
+    """The metadata that the first controller of a new cluster would write."""
+    return apply_records(Image(), bootstrap.first_records(formatted, str(min_insync_replicas)))
+
+
+def register_broker(image: Image, broker: NodeId, incarnation: UUID, directories: Sequence[DirectoryId]) -> Image:
+    """Register a broker that has never run. The controller would not trust the logs of an unknown one."""
+    features = tuple(FeatureRange(name, *levels) for name, levels in SUPPORTED.items())
+    record = RegisterBrokerRecord(
+        broker, False, incarnation, FIRST_BROKER_EPOCH, (), features, None, log_dirs=tuple(directories)
+    )
+    return apply_records(image, [record])
+
+
+def create_topics(
+    image: Image,
+    static: StaticSettings,
+    definitions: Mapping[TopicId, CreatableTopic],
+    random_below: Callable[[int], int],
+    *,
+    ignores_case: bool,
+) -> Image:
+    """Create topics with these ids, by the rules of the controller. Raises Rejected."""
+    result = topics.create_topics(
+        _with_active_brokers(image),
+        static,
+        CreateTopicsRequest(list(definitions.values())),
+        iter(definitions).__next__,
+        random_below,
+        sum(definition.num_partitions for definition in definitions.values()),
+        ignores_case=ignores_case,
+    )
+    for row in result.response.topics:
+        if row.error_code:
+            raise Rejected(ErrorCode(row.error_code), f"Topic {row.name} cannot be created here: {row.error_message}")
+    return apply_records(image, result.records)
+
+
+def add_partitions(image: Image, name: str, count: int, random_below: Callable[[int], int]) -> Image:
+    """Give a topic `count` partitions in all. Raises Rejected."""
+    topic = image.topics[name]
+    present, replication_factor = len(topic.partitions), len(topic.partitions[0].replicas)
+    records = new_partitions.place_partitions(
+        _with_active_brokers(image), topic.topic_id, present, count - present, replication_factor, random_below
+    )
+    return apply_records(image, records)
+
+
+def choose_leaders(image: Image, leaders: Mapping[tuple[str, int], tuple[NodeId, int]]) -> Image:
+    """Make one replica of each partition the only one that may lead, in a new epoch.
+
+    leaders  the broker, and the lowest leader epoch that the partition is to have
+    """
+    has_elr, records = image.feature(ELR_VERSION) > 0, []
+    for (name, index), (broker, min_epoch) in leaders.items():
+        topic = image.topics[name]
+        partition = topic.partitions[index]
+        stopped = replace(
+            partition,
+            leader=NO_LEADER,
+            isr=() if has_elr else (broker,),
+            elr=(broker,) if has_elr else (),
+            last_known_elr=(broker,) if has_elr else (),
+            leader_epoch=LeaderEpoch(max(partition.leader_epoch + 1, min_epoch)),
+            partition_epoch=partition.partition_epoch + 1,
+            leader_recovery_state=RECOVERED,
+        )
+        records.append(partition_record(topic.topic_id, index, stopped))
+    return apply_records(image, records)
+
+
+def skip_producer_ids(image: Image, first_id: int) -> Image:
+    """Give new producers no id below `first_id`."""
+    return replace(image, next_producer_id=ProducerId(max(image.next_producer_id or 0, first_id)))
+
+
+def _with_active_brokers(image: Image) -> Image:
+    """The image for the placement of replicas, which uses running brokers only."""
+    brokers = {
+        node: replace(broker, fenced=False, in_controlled_shutdown=False) for node, broker in image.brokers.items()
+    }
+    return replace(image, brokers=brokers)

@@ -1,0 +1,52 @@
+"""A snapshot of the metadata that all nodes of a stopped cluster get, or none.
+
+It is written once in the cluster's folder, then copied to each node, and removed last. A node that starts with a
+snapshot beyond the end of its metadata log continues from there. If only some nodes had it, their logs would diverge,
+so no node starts before `install` has finished what a crash interrupted.
+"""
+
+import os
+import shutil
+
+from kcli.cluster.atomic_files import writing
+from kcli.cluster.local_cluster import PENDING_SNAPSHOT, LocalCluster
+
+METADATA_FOLDER, SUFFIX = "__cluster_metadata-0", ".checkpoint"
+
+
+def publish(cluster: LocalCluster, file_name: str, data: bytes) -> None:
+    """Give all nodes this snapshot. Raises Failure."""
+    _write(os.path.join(cluster.path, PENDING_SNAPSHOT), file_name, data)
+    install(cluster)
+
+
+def install(cluster: LocalCluster) -> None:
+    """Copy the pending snapshot to all nodes, if there is one; it replaces their older ones. Raises Failure."""
+    pending = os.path.join(cluster.path, PENDING_SNAPSHOT)
+    if not os.path.isdir(pending):
+        return
+    with writing(pending):
+        for name in _snapshots(pending):
+            with open(os.path.join(pending, name), "rb") as file:
+                data = file.read()
+            for node in cluster.folders():
+                folder = os.path.join(node.log_dirs[0], METADATA_FOLDER)
+                _write(folder, name, data)
+                for older in _snapshots(folder):
+                    if older < name:
+                        os.remove(os.path.join(folder, older))
+        shutil.rmtree(pending)
+
+
+def _snapshots(folder: str) -> list[str]:
+    return sorted(name for name in os.listdir(folder) if name.endswith(SUFFIX))
+
+
+def _write(folder: str, name: str, data: bytes) -> None:
+    from kcli_server.log.os_disk import OsDisk
+
+    disk = OsDisk()
+    with writing(folder):
+        disk.make_dirs(folder)
+        os.chmod(folder, 0o700)  # the metadata of a secured cluster has credentials
+        disk.replace(os.path.join(folder, name), data)

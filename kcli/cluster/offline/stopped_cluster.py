@@ -1,0 +1,282 @@
+"""The metadata and the logs of a local cluster whose nodes are all stopped.
+
+    with open_stopped_cluster(cluster) as stopped:
+        stopped.create_topics([...])
+        stopped.prepare_writing({("orders", 0): 7})      # the only change of metadata on disk
+        stopped.append(("orders", 0), batches)
+
+Only one replica of a partition is written: the one with the longest log, which becomes its leader. The metadata is
+written before the records, so the cluster can start after a crash at any moment, with a prefix of the records.
+"""
+
+import logging
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from typing import NamedTuple
+
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.offline import metadata_changes, pending_snapshot
+from kcli.cluster.offline.stopped_node import StoppedNode
+from kcli.errors import Failure
+from kcli.model.groups import CommittedOffset
+from kcli.model.moves import TopicPartition
+from kcli_protocol.buffers import Buffer
+from kcli_protocol.errors import Rejected
+from kcli_protocol.hashing import partition_for
+from kcli_protocol.ids import OFFSETS_TOPIC, TopicId, uuid_of, uuid_text
+from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicConfig
+from kcli_protocol.records import batch, build
+from kcli_server.broker.topics.internal_topics import topic_definition
+from kcli_server.groups.offset_store import StoredOffset, offset_record
+from kcli_server.log.partition_log import AppendOrigin, PartitionLog
+from kcli_server.metadata.controller.topics import DEFAULT
+from kcli_server.metadata.snapshot_records import image_records
+from kcli_server.quorum import metadata_snapshots
+from kcli_server.quorum.metadata_snapshots import SnapshotId
+from kcli_server.system_ports import SystemClock, SystemRng
+
+SYNC_BYTES = 1 << 30  # after a crash, at most about so much has to be read again
+OFFSETS_PER_BATCH = 100  # with their metadata of up to 4 kB each, they fit into a batch
+MAX_EMPTY_BATCHES = 100  # that are skipped in the search for the last record
+
+
+class TopicDefinition(NamedTuple):
+    name: str
+    id: str
+    partitions: int
+    settings: Mapping[str, str] = {}
+
+
+class LocalLog(NamedTuple):
+    """The longest replica of a partition.
+
+    epochs       of its records, each with its first offset
+    last_record  the last offset of the last batch with records, and its leader epoch
+    """
+
+    start: int = 0
+    end: int = 0
+    epochs: Sequence[tuple[int, int]] = ()
+    last_record: tuple[int, int] | None = None
+
+
+@contextmanager
+def open_stopped_cluster(cluster: LocalCluster) -> Iterator["StoppedCluster"]:
+    """Lock and open the directories of all nodes. Raises Failure, also for errors of the logs in the block."""
+    logging.getLogger("kcli_server").addHandler(logging.NullHandler())  # what matters is raised
+    pending_snapshot.install(cluster)
+    try:
+        with ExitStack() as locks:
+            nodes = []
+            for folder in cluster.folders():
+                nodes.append(StoppedNode(folder))
+                locks.callback(nodes[-1].logs.release)
+            stopped = StoppedCluster(cluster, nodes)
+            try:
+                yield stopped
+            finally:
+                stopped.close()
+    except Rejected as error:
+        raise Failure(error.message or error.code.name) from error
+    except OSError as error:
+        if error.filename is None:  # not of a file: standard error may be closed
+            raise
+        raise Failure(f"Cannot use {error.filename}: {error.strerror}.") from error
+
+
+class StoppedCluster:
+    def __init__(self, cluster: LocalCluster, nodes: Sequence[StoppedNode]) -> None:
+        self._cluster, self._nodes = cluster, {node.id: node for node in nodes}
+        self._clock, self._rng = SystemClock(), SystemRng()
+        self._writable: dict[TopicPartition, PartitionLog] = {}
+        self._unsynced_bytes = 0
+        self._is_consistent = True
+        # Like a new leader of the quorum, this continues the most recent log: that has all committed records.
+        voters = [node for node in nodes if node.config.is_controller]
+        self._controller = max(voters, key=lambda node: (node.metadata_end.epoch, node.metadata_end.end_offset))
+        if self._controller.metadata_end.end_offset:
+            self._image = self._controller.read_image()
+        else:
+            min_isr = self._controller.config.number("min.insync.replicas")
+            self._image = metadata_changes.first_image(self._controller.formatted_records(), min_isr)
+        for node in nodes:
+            if node.config.is_broker:
+                node.load_logs(self._image)
+                if node.id not in self._image.brokers:
+                    self._image = metadata_changes.register_broker(
+                        self._image, node.id, self._rng.uuid(), node.directory_ids
+                    )
+
+    def close(self) -> None:
+        """Close the logs cleanly, unless a change was interrupted: then they are recovered as after a crash."""
+        if self._is_consistent:
+            for node in self._nodes.values():
+                node.close(self._image)
+
+    @contextmanager
+    def _changing_logs(self) -> Iterator[None]:
+        self._is_consistent = False
+        yield
+        self._is_consistent = True
+
+    # -- reading
+
+    def topic(self, name: str) -> TopicDefinition | None:
+        """The id and the number of partitions of a topic; None if there is no such topic."""
+        topic = self._image.topics.get(name)
+        return None if topic is None else TopicDefinition(name, uuid_text(topic.topic_id), len(topic.partitions))
+
+    def leader_epoch(self, key: TopicPartition) -> int:
+        return self._image.topics[key[0]].partitions[key[1]].leader_epoch
+
+    def describe_log(self, key: TopicPartition) -> LocalLog:
+        log = self._longest_replica(key).logs.get(*key)
+        if log is None:
+            return LocalLog()
+        return LocalLog(log.log_start_offset, log.leo, log.epochs.entries, _last_record(log))
+
+    def open_transaction(self, key: TopicPartition) -> int | None:
+        """The first offset of a transaction without a marker in a partition that was written."""
+        log = self._writable[key]
+        stable_offset = log.lso(log.leo)
+        return stable_offset if stable_offset < log.leo else None
+
+    def _replicas(self, key: TopicPartition) -> list[StoppedNode]:
+        brokers = self._image.topics[key[0]].partitions[key[1]].replicas
+        if nodes := [self._nodes[broker] for broker in brokers if broker in self._nodes]:
+            return nodes
+        raise Failure(f"The brokers that had the replicas of {key[0]}-{key[1]} were removed from this cluster.")
+
+    def _longest_replica(self, key: TopicPartition) -> StoppedNode:
+        """Among equal ones, the preferred leader."""
+
+        def extent(node: StoppedNode) -> tuple[int, int]:
+            log = node.logs.get(*key)
+            return (-1, 0) if log is None else (-1 if log.epochs.latest is None else log.epochs.latest, log.leo)
+
+        return max(self._replicas(key), key=extent)
+
+    # -- changing the metadata, in memory until `prepare_writing`
+
+    def create_topics(self, topics: Sequence[TopicDefinition]) -> None:
+        """Create topics, with the cluster's default replication factor."""
+        definitions = {}
+        for name, topic_id, partitions, settings in topics:
+            configs = [CreatableTopicConfig(*setting) for setting in settings.items()]
+            definitions[TopicId(uuid_of(topic_id))] = CreatableTopic(name, partitions, DEFAULT, configs=configs)
+        self._create(definitions)
+
+    def _create(self, definitions: Mapping[TopicId, CreatableTopic]) -> None:
+        static, ignores_case = self._controller.config.static, self._controller.logs.ignores_case
+        self._image = metadata_changes.create_topics(
+            self._image, static, definitions, self._rng.below, ignores_case=ignores_case
+        )
+
+    def add_partitions(self, topic: str, count: int) -> None:
+        self._image = metadata_changes.add_partitions(self._image, topic, count, self._rng.below)
+
+    def skip_producer_ids(self, first_id: int) -> None:
+        self._image = metadata_changes.skip_producer_ids(self._image, first_id)
+
+    def offsets_partition(self, group: str) -> TopicPartition:
+        """The partition with the committed offsets of a group. Its topic is created if necessary."""
+        if OFFSETS_TOPIC not in self._image.topics:
+            self._create({TopicId(self._rng.uuid()): topic_definition(self._controller.config, OFFSETS_TOPIC)})
+        return OFFSETS_TOPIC, partition_for(group, len(self._image.topics[OFFSETS_TOPIC].partitions))
+
+    def prepare_writing(self, min_epochs: Mapping[TopicPartition, int]) -> None:
+        """Save the metadata, and open these partitions for writing. Call it once.
+
+        min_epochs  the lowest leader epoch that each partition is to have from now on
+        """
+        nodes = {key: self._longest_replica(key) for key in min_epochs}
+        leaders = {key: (node.id, min_epochs[key]) for key, node in nodes.items()}
+        self._image = metadata_changes.choose_leaders(self._image, leaders)
+        self._save_metadata()
+        with self._changing_logs():
+            for (name, index), node in nodes.items():
+                topic, log = self._image.topics[name], node.logs.get(name, index)
+                if log is None:
+                    directory = topic.partitions[index].directory(node.id)
+                    settings = node.log_settings(self._image, name)
+                    log = node.logs.create_log(name, index, topic.topic_id, settings, directory)
+                elif log.topic_id is None:  # a crash came between its folder and its partition.metadata
+                    log.assign_topic_id(topic.topic_id)
+                self._writable[name, index] = log
+
+    def _save_metadata(self) -> None:
+        ends, now_ms = [node.metadata_end for node in self._nodes.values()], self._clock.timestamp_ms()
+        # Elections begin with epoch 1: in epoch 0 a log has no records.
+        snapshot = SnapshotId(max(end.end_offset for end in ends) + 1, max(1, *(end.epoch for end in ends)))
+        records, version = image_records(self._image), self._image.metadata_version
+        data = metadata_snapshots.file_bytes(
+            records, (), version, epoch=snapshot.epoch, last_timestamp_ms=now_ms, now_ms=now_ms
+        )
+        pending_snapshot.publish(self._cluster, snapshot.file_name, data)
+
+    # -- changing logs
+
+    def truncate(self, key: TopicPartition, offset: int) -> None:
+        """Remove the records from `offset` on from all replicas, the longest last. Call it before `prepare_writing`."""
+        longest = self._longest_replica(key)
+        with self._changing_logs():
+            for node in sorted(self._replicas(key), key=lambda node: node is longest):
+                if (log := node.logs.get(*key)) is not None:
+                    log.truncate_to(offset)
+
+    def skip_to(self, key: TopicPartition, offset: int) -> None:
+        """Let a log without records begin at a later offset. One with records gets a gap with the next append."""
+        log = self._writable[key]
+        if log.log_start_offset == log.leo < offset:
+            with self._changing_logs():
+                log.truncate_fully_and_start_at(offset, self._clock.timestamp_ms())
+                log.hw = offset
+
+    def append(self, key: TopicPartition, batches: Buffer) -> None:
+        """Append whole batches with their own offsets and leader epochs, as a follower does."""
+        log = self._writable[key]
+        with self._changing_logs():
+            log.append_as_follower(batches, self._clock.timestamp_ms())
+            log.hw = log.leo
+            self._unsynced_bytes += len(batches)
+            if self._unsynced_bytes >= SYNC_BYTES:
+                self._sync()
+
+    def extend_to(self, key: TopicPartition, end: int) -> None:
+        """Let a log end at a later offset, with a batch without records, as compaction leaves them."""
+        log = self._writable[key]
+        if log.leo < end:
+            self.append(key, build.empty(max(log.leo, end - build.MAX_OFFSET_DELTA), end, log.epochs.latest or 0))
+
+    def commit_offsets(self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
+        """Write committed offsets. `prepare_writing` must have opened the group's `offsets_partition`."""
+        key, now_ms = self.offsets_partition(group), self._clock.timestamp_ms()
+        log, records = self._writable[key], []
+        for (topic, partition), committed in offsets.items():
+            stored = StoredOffset(*committed, now_ms, topic_id=self._image.topics[topic].topic_id)
+            records.append(batch.Record(0, now_ms, *offset_record(group, topic, partition, stored)))
+        with self._changing_logs():
+            for first in range(0, len(records), OFFSETS_PER_BATCH):
+                data = build.build(records[first : first + OFFSETS_PER_BATCH])
+                log.append(data, self.leader_epoch(key), now_ms, origin=AppendOrigin.COORDINATOR)
+            log.hw = log.leo
+
+    def _sync(self) -> None:
+        self._unsynced_bytes = 0
+        for log in self._writable.values():
+            log.flush()
+        for node in self._nodes.values():
+            node.logs.checkpoint()
+
+
+def _last_record(log: PartitionLog) -> tuple[int, int] | None:
+    offset = log.leo - 1
+    for _ in range(MAX_EMPTY_BATCHES):
+        data = log.read(offset, 1, log.leo).data if offset >= log.log_start_offset else b""
+        if not data:
+            break
+        head = batch.header(data)
+        if head.count:
+            return head.last_offset, head.partition_leader_epoch
+        offset = min(offset, head.base_offset) - 1
+    return None
