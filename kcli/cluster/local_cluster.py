@@ -79,6 +79,9 @@ class LocalCluster:
     def folder(self, node: int) -> NodeFolder:
         return NodeFolder(self._path(f"{PREFIX}{node}"), node)
 
+    def has_file(self, name: str) -> bool:
+        return os.path.exists(self._path(name))
+
     def partition_text(self) -> str:
         """The network partition in force, as the user wrote it; empty if there is none."""
         try:

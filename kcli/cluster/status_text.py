@@ -119,7 +119,7 @@ def summary(
     return f"{controller}; {health}\n"
 
 
-def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: str) -> object:
+def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: str) -> dict[str, object]:
     """partition: the network partition in force, as `kcli cluster partition` reads it; empty: none"""
     return {
         "directory": path,

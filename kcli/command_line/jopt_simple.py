@@ -26,6 +26,7 @@ GROUP_COMMANDS = ("consumer-groups", "groups", "lag")  # a plain word is taken f
 FILE, FOLDER = "FILE", "DIR"  # the metavars of options that take one
 PAIR = "KEY=VALUE"  # the metavar of options that take one or more: --command-property acks=1 linger.ms=10
 CONTEXT = "kcli.context"  # the key in click's context for the value of --context
+EXPLAIN_HELP = "If brokers refuse, print the commands that add the missing ACLs."
 
 
 class Given:
@@ -448,8 +449,7 @@ def _version_option(version: str) -> click.Option:
 
 
 def _explain_option() -> click.Option:
-    help_text = "If brokers refuse, print the commands that add the missing ACLs."
-    return click.Option(["--explain"], is_flag=True, expose_value=False, help=help_text)
+    return click.Option(["--explain"], is_flag=True, expose_value=False, help=EXPLAIN_HELP)
 
 
 def _debug_option() -> click.Option:

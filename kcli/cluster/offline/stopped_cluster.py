@@ -48,16 +48,11 @@ class TopicDefinition(NamedTuple):
 
 
 class LocalLog(NamedTuple):
-    """The longest replica of a partition.
-
-    epochs       of its records, each with its first offset
-    last_record  the last offset of the last batch with records, and its leader epoch
-    """
+    """The longest replica of a partition. epochs: of its records, each with its first offset."""
 
     start: int = 0
     end: int = 0
     epochs: Sequence[tuple[int, int]] = ()
-    last_record: tuple[int, int] | None = None
 
 
 @contextmanager
@@ -133,7 +128,19 @@ class StoppedCluster:
         log = self._longest_replica(key).logs.get(*key)
         if log is None:
             return LocalLog()
-        return LocalLog(log.log_start_offset, log.leo, log.epochs.entries, _last_record(log))
+        return LocalLog(log.log_start_offset, log.leo, log.epochs.entries)
+
+    def last_record(self, key: TopicPartition, before: int) -> tuple[int, int] | None:
+        """The last offset of the last batch with records before an offset, and its leader epoch."""
+        log, offset = self._longest_replica(key).logs.get(*key), before - 1
+        for _ in range(MAX_EMPTY_BATCHES):
+            if log is None or offset < log.log_start_offset or not (data := log.read(offset, 1, before).data):
+                break
+            head = batch.header(data)
+            if head.count:
+                return head.last_offset, head.partition_leader_epoch
+            offset = min(offset, head.base_offset) - 1
+        return None
 
     def open_transaction(self, key: TopicPartition) -> int | None:
         """The first offset of a transaction without a marker in a partition that was written."""
@@ -173,7 +180,9 @@ class StoppedCluster:
         )
 
     def add_partitions(self, topic: str, count: int) -> None:
-        self._image = metadata_changes.add_partitions(self._image, topic, count, self._rng.below)
+        """Give a topic at least `count` partitions."""
+        if len(self._image.topics[topic].partitions) < count:
+            self._image = metadata_changes.add_partitions(self._image, topic, count, self._rng.below)
 
     def skip_producer_ids(self, first_id: int) -> None:
         self._image = metadata_changes.skip_producer_ids(self._image, first_id)
@@ -262,21 +271,9 @@ class StoppedCluster:
             log.hw = log.leo
 
     def _sync(self) -> None:
+        """Make what was written survive a power cut."""
         self._unsynced_bytes = 0
         for log in self._writable.values():
             log.flush()
         for node in self._nodes.values():
             node.logs.checkpoint()
-
-
-def _last_record(log: PartitionLog) -> tuple[int, int] | None:
-    offset = log.leo - 1
-    for _ in range(MAX_EMPTY_BATCHES):
-        data = log.read(offset, 1, log.leo).data if offset >= log.log_start_offset else b""
-        if not data:
-            break
-        head = batch.header(data)
-        if head.count:
-            return head.last_offset, head.partition_leader_epoch
-        offset = min(offset, head.base_offset) - 1
-    return None

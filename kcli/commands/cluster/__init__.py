@@ -3,7 +3,7 @@
 import click
 
 from kcli.command_line import argparse4j
-from kcli.commands.cluster import add_remove, kafka_cluster, partition, single_nodes, up
+from kcli.commands.cluster import add_remove, clone, kafka_cluster, partition, single_nodes, up
 from kcli.commands.cluster.rolling_restart import rolling_restart
 from kcli.commands.cluster.status import status
 from kcli.commands.cluster.user import user
@@ -11,6 +11,7 @@ from kcli.commands.cluster.user import user
 EXAMPLES = """
     kcli cluster up --brokers 3
     kcli cluster up --port 19092 --dir /tmp/other --config log.retention.hours=1
+    kcli cluster up --from prod --topic orders --since -2h; kcli cluster pull
     kcli cluster status
     kcli cluster kill 0; kcli cluster start 0
     kcli cluster rolling-restart
@@ -34,6 +35,7 @@ def command() -> None:
 for _subcommand in (
     up.up,
     up.down,
+    clone.pull,
     status,
     single_nodes.start,
     single_nodes.stop,

@@ -81,8 +81,8 @@ def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeFolder]:
     return [folders[node] for node in dict.fromkeys(ids)]
 
 
-def report(cluster: LocalCluster, text: str) -> Report:
-    """The report of a command that changed nodes: a text, or the new state as data."""
+def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
+    """The report of a command that changed nodes: a text, or the new state as data, with further fields."""
     rows = local.node_rows(cluster)
     bootstrap = node_settings.bootstrap_servers([row.node for row in rows])
-    return Report(text, status_text.status_data(rows, cluster.path, bootstrap, cluster.partition_text()))
+    return Report(text, status_text.status_data(rows, cluster.path, bootstrap, cluster.partition_text()) | more_data)

@@ -12,7 +12,7 @@ from kcli.cluster.node_folder import PAUSED
 from kcli.cluster.node_settings import CONTROLLER_OFFSET, HOST, NodeAddresses
 from kcli.cluster.security_settings import ADMIN
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster import cluster_folder
+from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
 from kcli.connection import contexts
@@ -21,10 +21,14 @@ from kcli.render.units import count_of
 from kcli.report import Report
 from kcli_protocol.properties import format_properties
 
+EXAMPLES = """
+    kcli cluster up --brokers 4
+    kcli cluster up --port 19092 --dir /tmp/other
+    kcli cluster up --from prod --topic orders --since -2h --group billing
+"""
 
-@click.command(
-    cls=argparse4j.Tool, examples="kcli cluster up --brokers 4\nkcli cluster up --port 19092 --dir /tmp/other"
-)
+
+@click.command(cls=argparse4j.Tool, examples=EXAMPLES)
 @click.option(
     "--brokers",
     type=options.INT,
@@ -69,6 +73,7 @@ from kcli_protocol.properties import format_properties
 )
 @dir_option
 @cluster_folder.config_option
+@clone.clone_options
 @foreground_option
 @options.output
 def up(
@@ -81,10 +86,12 @@ def up(
     secure: bool,
     path: str | None,
     config: Sequence[str],
+    clone_request: clone.Request | None,
 ) -> Report:
     """Start the local cluster, and create it first if there is none. Returns when all nodes serve clients.
 
-    Ctrl-C while they start stops those that it has started.
+    Ctrl-C while they start stops those that it has started. With --from, it first copies topics from another cluster;
+    kcli cluster pull later copies what is new there.
     """
     cluster, settings = cluster_at(path), node_settings.parse_config(config)
     places = NodeAddresses(port, controller_port, host, advertised_host)
@@ -94,7 +101,8 @@ def up(
                 f"{missing} is missing: the cluster is incomplete.",
                 f"Put it back, or remove {cluster.path} and create the cluster again.",
             )
-        if cluster.folders():
+        is_new = not cluster.folders()
+        if not is_new:
             if secure and not local.read_node(cluster.folders()[0]).login:
                 raise Failure(
                     "--secure: the existing cluster is not secured.", "Create another one with --dir, or wipe this one."
@@ -106,6 +114,7 @@ def up(
             # Metrics need no password, so a secured cluster has them only if the user asks for them.
             metrics = {} if secure else {node_settings.METRICS: f"{node_settings.HOST}:0"}
             membership.create_cluster(cluster, nodes, metrics | settings, secure=secure)
+        cloned = clone_request and clone.fill(cluster, clone_request, is_new=is_new)
         has_started = membership.start_on_free_ports(cluster) if port == 0 else local.start_nodes(cluster.folders())
         folders = cluster.folders()
         nodes = tuple(map(local.read_node, folders))
@@ -123,7 +132,7 @@ def up(
         is_default=contexts.leads_to(bootstrap) and admin_properties is None,
         admin_properties=admin_properties,
     )
-    return cluster_folder.report(cluster, text)
+    return clone.report(cluster, cloned, text) if cloned else cluster_folder.report(cluster, text)
 
 
 def _change(

@@ -1,0 +1,166 @@
+"""kcli cluster up --from, kcli cluster pull: a local cluster with the records of another one, at the same offsets."""
+
+import functools
+from collections.abc import Sequence
+
+import click
+
+from kcli.cluster import nodes as local
+from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
+from kcli.command_line import argparse4j, options
+from kcli.command_line.connecting import Body
+from kcli.command_line.jopt_simple import EXPLAIN_HELP
+from kcli.commands.cluster import cluster_folder
+from kcli.commands.cluster.clone import render
+from kcli.commands.cluster.clone.plan import READ_COMMITTED, READ_UNCOMMITTED, Origin, Outcome, Request
+from kcli.common.ranges import options as range_options
+from kcli.connection import contexts
+from kcli.errors import Failure, Setup
+from kcli.report import Report
+
+__all__ = ["Request", "clone_options", "fill", "pull", "report"]
+
+PULL_EXAMPLES = "kcli cluster pull\nkcli cluster pull --dir /backup/orders --limit-rate 20MB"
+
+_source_options = options.together(
+    click.option(
+        "--from",
+        "from_context",
+        metavar="CONTEXT",
+        shell_complete=contexts.complete_name,
+        help="Clone from the cluster of this context: the same records at the same offsets. It is only read.",
+    ),
+    click.option("--from-bootstrap-server", metavar="HOST:PORT,...", help="Clone from these brokers instead."),
+    click.option("--from-config", metavar="FILE", help="Client properties for the source, with its login."),
+)
+_selection_options = options.together(
+    click.option("--topic", metavar="NAME", multiple=True, help="A topic to clone; repeatable."),
+    click.option(
+        "--group",
+        metavar="NAME",
+        multiple=True,
+        help="Copy the committed offsets of this group; without --topic, also its topics. Repeatable.",
+    ),
+    range_options.since,
+    range_options.last,
+    click.option(
+        "--isolation-level",
+        type=click.Choice([READ_COMMITTED, READ_UNCOMMITTED]),
+        help=f"{READ_UNCOMMITTED} also copies aborted records, open transactions and markers. "
+        f"Default: {READ_COMMITTED}.",
+    ),
+)
+_run_options = options.together(
+    range_options.until,
+    click.option(
+        "--max-size",
+        metavar="SIZE",
+        help="Copy at most so much: 2GB. Of a new topic without --since, its newest records.",
+    ),
+    range_options.limit_rate,
+    click.option("--schemas", is_flag=True, help="Also copy the schemas of the topics from the source's registry."),
+    click.option("--yes", is_flag=True, help="Do not ask before more than 1 GB is read."),
+    click.option("--explain", is_flag=True, expose_value=False, help=EXPLAIN_HELP),
+)
+
+
+def _with_request(body: Body) -> Body:
+    """Replace the values of the options above by one argument, `clone_request`; None if none of them was given."""
+
+    @functools.wraps(body)
+    def call(
+        *,
+        from_context: str | None,
+        from_bootstrap_server: str | None,
+        from_config: str | None,
+        until: str | None,
+        max_size: str | None,
+        limit_rate: str | None,
+        schemas: bool,
+        yes: bool,
+        topic: Sequence[str] = (),
+        group: Sequence[str] = (),
+        since: str | None = None,
+        last: int | None = None,
+        isolation_level: str | None = None,
+        **others: object,
+    ) -> object:
+        request = Request(
+            _origin(from_context, from_bootstrap_server, from_config),
+            _names("--topic", [name for names in topic for name in names.split(",")]),
+            _names("--group", group),
+            range_options.parse_bounds(since, until, last),
+            range_options.parse_bytes("--max-size", max_size),
+            range_options.parse_bytes("--limit-rate", limit_rate),
+            isolation_level,
+            schemas,
+            yes=yes,
+        )
+        return body(clone_request=None if request == Request(yes=yes) else request, **others)
+
+    return call
+
+
+def _origin(context: str | None, bootstrap: str | None, config: str | None) -> Origin | None:
+    if context is not None and bootstrap is not None:
+        raise Setup(f"--from {context} and --from-bootstrap-server each name a cluster", "Leave one of them out.")
+    if context is not None and ":" in context:  # an address: no context has such a name
+        return Origin(None, context, config)
+    return None if (context, bootstrap, config) == (None, None, None) else Origin(context, bootstrap, config)
+
+
+def _names(option: str, values: Sequence[str]) -> tuple[str, ...]:
+    names = tuple(dict.fromkeys(value.strip() if option == "--topic" else value for value in values))
+    if "" in names:
+        raise Setup(f"{option} has no name", "Is it a variable that is not set?")
+    return names
+
+
+clone_options = options.together(_source_options, _selection_options, _run_options, _with_request)
+
+
+def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Outcome:
+    """Copy from the source into a locked cluster, which is stopped afterwards. Raises Failure.
+
+    After a failure the nodes that ran before run again.
+    is_new  the cluster was created for this; it is removed if the run ends before it is a clone
+    """
+    from kcli.commands.cluster.clone import run  # it imports the server and the fetcher
+
+    running = [folder for folder in cluster.folders() if folder.is_alive]
+    try:
+        return run.copy_from_source(cluster, request)
+    except (Failure, KeyboardInterrupt, click.Abort) as error:
+        if is_new and not cluster.has_file(CLONE_STATE):
+            cluster.remove()
+        elif isinstance(error, Failure):
+            local.start_nodes(running)
+        raise
+
+
+def report(cluster: LocalCluster, outcome: Outcome, text: str) -> Report:
+    """What was copied, followed by a text about the cluster."""
+    whole = cluster_folder.report(cluster, render.text(outcome) + text, clone=render.data(outcome))
+    return whole._replace(failures=outcome.failures)
+
+
+@click.command(cls=argparse4j.Tool, examples=PULL_EXAMPLES)
+@cluster_folder.dir_option
+@click.option(
+    "--discard-local", is_flag=True, help="Delete the records that were written to the cloned topics in this cluster."
+)
+@options.together(_run_options, _source_options, _with_request)
+@options.output
+def pull(path: str | None, discard_local: bool, clone_request: Request | None) -> Report:
+    """Copy what is new at the source of a clone (kcli cluster up --from), and the offsets of its groups.
+
+    Nodes that run are stopped meanwhile, and started again. The options --from... are needed only if the source has
+    another address or login than before.
+    """
+    cluster = cluster_folder.existing_cluster(path)
+    with cluster.locked():
+        running = [folder for folder in cluster.folders() if folder.is_alive]
+        outcome = fill(cluster, (clone_request or Request())._replace(discard_local=discard_local))
+        local.start_nodes(running)
+    is_down = f"The cluster is down. To start it: kcli cluster up{local.dir_option(cluster)}\n"
+    return report(cluster, outcome, "The cluster is up again.\n" if running else is_down)

@@ -1,0 +1,87 @@
+"""Copies batches from the source to the logs of a stopped cluster.
+
+A batch keeps its bytes, with two exceptions. One that lies across a bound of its range is cut there. And where aborted
+records and markers are left out, committed batches lose their flag `transactional`: a log that ends between a batch and
+its marker would otherwise have an open transaction, and consumers with read_committed would stop before it.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from itertools import groupby
+from operator import attrgetter
+
+from kcli.cluster.offline.stopped_cluster import StoppedCluster
+from kcli.common.ranges.offset_range import Key, OffsetRange
+from kcli.common.ranges.progress import ReadProgressBar
+from kcli.common.ranges.reader import RangeReader
+from kcli.pipeline.decoding import FetchedBatch
+from kcli.pipeline.stop_signals import DeferredStop
+from kcli_protocol.buffers import Buffer
+from kcli_protocol.records import build
+from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
+
+_partition_of = attrgetter("topic", "partition")
+
+
+class BatchCopier:
+    """records, bytes: copied so far, by partition. is_full: it has stopped at `max_bytes`."""
+
+    def __init__(self, local: StoppedCluster, *, committed: bool, max_bytes: int | None) -> None:
+        self._local, self._committed, self._max_bytes = local, committed, max_bytes
+        self.records, self.bytes = Counter[Key](), Counter[Key]()
+        self._total_bytes = 0
+        self.is_full = False
+        self.on_batches: Callable[[Sequence[FetchedBatch]], None] = lambda batches: None
+
+    def copy(self, reader: RangeReader, ranges: Sequence[OffsetRange], bar: ReadProgressBar) -> None:
+        """Copy until the ranges end. A signal takes effect between two writes. Raises Failure, Stopped."""
+        deletions = 0
+        with DeferredStop(reader.stop):
+            for offset_range in ranges:
+                self._local.skip_to(offset_range.key, offset_range.start)
+            while not reader.is_finished:
+                batches = reader.poll()
+                for deleted in reader.deleted[deletions:]:
+                    self._local.skip_to(deleted.key, deleted.end)
+                deletions = len(reader.deleted)
+                self._append(self._within_limit(batches))
+                if self.is_full:
+                    return
+                bar.show(reader.progress)
+            for offset_range in ranges:  # its last offsets may have been markers, aborted, or compacted
+                self._local.extend_to(offset_range.key, reader.position(offset_range.key))
+
+    def _within_limit(self, batches: list[FetchedBatch]) -> list[FetchedBatch]:
+        """The first batch of a run is copied whatever its size, so that each run makes progress."""
+        if self._max_bytes is None:
+            return batches
+        for index, batch in enumerate(batches):
+            size = batch.head.size * batch.count // batch.head.count
+            if self._total_bytes and self._total_bytes + size > self._max_bytes:
+                self.is_full = True
+                return batches[:index]
+            self._total_bytes += size
+        return batches
+
+    def _append(self, batches: Sequence[FetchedBatch]) -> None:
+        self.on_batches(batches)
+        for key, of_partition in groupby(batches, _partition_of):
+            pieces, records = [], 0
+            for batch in of_partition:
+                pieces.append(self._local_bytes(batch))
+                records += 0 if batch.head.attributes & CONTROL else batch.count
+            data = b"".join(pieces)
+            self._local.append(key, data)
+            self.records[key] += records
+            self.bytes[key] += len(data)
+
+    def _local_bytes(self, batch: FetchedBatch) -> Buffer:
+        head = batch.head
+        data: Buffer = batch.data
+        if not batch.is_whole:
+            batch.verify()  # the new batch gets a new CRC
+            data = build.cut(head, batch.records(), max(batch.start, head.base_offset), batch.end)
+        if self._committed and head.attributes & TRANSACTIONAL:
+            batch.verify()
+            data = build.without_transaction(data)
+        return data

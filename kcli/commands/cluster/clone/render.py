@@ -1,0 +1,104 @@
+"""The texts of `kcli cluster up --from` and `pull`, and their data for --output json."""
+
+from collections.abc import Mapping, Sequence
+
+from kcli.commands.cluster.clone.plan import Conflict, Outcome
+from kcli.common.ranges.offset_range import Key, OffsetRange
+from kcli.errors import few_lines, few_of
+from kcli.model.groups import CommittedOffset
+from kcli.render.units import count_of, format_size
+
+MAX_SHOWN_PARTITIONS = 20
+CLONE_AGAIN = "To clone it anew, delete the topic in the local cluster, and run: kcli cluster up --topic NAME{dir}"
+CONFLICTS = {
+    Conflict.MISSING_AT_SOURCE: (
+        "it does not exist at the source any more, or you may not describe it.",
+        "To remove it from the clone, delete the topic in the local cluster.",
+    ),
+    Conflict.RECREATED_AT_SOURCE: ("it was deleted and created again at the source.", CLONE_AGAIN),
+    Conflict.OTHER_LOCAL_TOPIC: ("the local cluster has a topic of its own with this name.", CLONE_AGAIN),
+    Conflict.SOURCE_EPOCH_TOO_HIGH: ("its leader epochs at the source have reached the local ones.", CLONE_AGAIN),
+    Conflict.TRUNCATED_AT_SOURCE: ("the source has lost records that the clone has.", CLONE_AGAIN),
+    Conflict.LOCAL_RECORDS: (
+        "records were written to the clone at the offsets where those of the source belong.",
+        "To delete these records and continue: kcli cluster pull --discard-local{dir}",
+    ),
+}
+
+
+def conflicts(names: Mapping[Conflict, Sequence[str]], dir_option: str) -> tuple[str, ...]:
+    """Two lines for each kind of conflict. names: of the topics and partitions that have it."""
+    texts = []
+    for conflict, (reason, advice) in CONFLICTS.items():
+        if names.get(conflict):
+            texts.append(f"Not copied: {few_of(names[conflict])}: {reason}\n{advice.format(dir=dir_option)}")
+    return tuple(texts)
+
+
+def from_offset(key: Key, offset: int) -> str:
+    return f"{key[0]}-{key[1]} from offset {offset} on"
+
+
+def group_notes(group: str, offsets: Mapping[Key, CommittedOffset], logs: Mapping[Key, OffsetRange]) -> list[str]:
+    """Lines about committed offsets outside of the copied records, where consumers use their auto.offset.reset."""
+    before, beyond = [], []
+    for key, committed in sorted(offsets.items()):
+        place = f"{key[0]}-{key[1]} at {committed.offset}"
+        if committed.offset < logs[key].start:
+            before.append(f"{place} (the first is {logs[key].start})")
+        elif committed.offset > logs[key].end:
+            beyond.append(f"{place} (the end is {logs[key].end})")
+    reset = "Its consumers will go where their auto.offset.reset says."
+    notes = [f"Group {group} stands before the first copied record: {few_of(before)}. {reset}"] if before else []
+    return notes + ([f"Group {group} stands after the last copied record: {few_of(beyond)}. {reset}"] if beyond else [])
+
+
+def amount(records: int, size: int) -> str:
+    return f"{count_of(records, 'record')}, {format_size(size)}"
+
+
+def text(outcome: Outcome) -> str:
+    partitions = outcome.partitions
+    records, size = sum(part.records for part in partitions), sum(part.bytes for part in partitions)
+    names = [f"{part.offsets.topic}-{part.offsets.partition}" for part in partitions]
+    width = max(map(len, names[:MAX_SHOWN_PARTITIONS]), default=0)
+    rows = [
+        f"{name:<{width}}  {_offsets(part.offsets)}" + (f", {part.records} new" if part.records else "")
+        for name, part in zip(names, partitions, strict=True)
+    ]
+    lines = [f"Copied {amount(records, size)} from {outcome.source}."]
+    lines += [f"  {row}" for row in few_lines(rows, MAX_SHOWN_PARTITIONS)]
+    lines += [
+        f"Group {group} has the offsets of the source in {count_of(count, 'partition')}."
+        for group, count in outcome.groups.items()
+    ]
+    if outcome.schemas is not None:
+        lines.append(f"The clone has {count_of(outcome.schemas, 'schema')}.")
+    return "".join(f"{line}\n" for line in lines)
+
+
+def _offsets(log: OffsetRange) -> str:
+    return f"offsets {log.start} to {log.end - 1}" if log.length else f"empty at offset {log.end}"
+
+
+def data(outcome: Outcome) -> object:
+    return {
+        "source": outcome.source,
+        "partitions": [
+            _range_data(part.offsets) | {"copiedRecords": part.records, "copiedBytes": part.bytes}
+            for part in outcome.partitions
+        ],
+        "deletedAtSource": [_range_data(deleted) for deleted in outcome.deleted],
+        "groups": [{"group": group, "partitions": count} for group, count in outcome.groups.items()],
+        "schemas": outcome.schemas,
+        "failed": list(outcome.failures),
+    }
+
+
+def _range_data(offsets: OffsetRange) -> dict[str, object]:
+    return {
+        "topic": offsets.topic,
+        "partition": offsets.partition,
+        "startOffset": offsets.start,
+        "endOffset": offsets.end,
+    }

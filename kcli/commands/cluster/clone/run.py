@@ -1,0 +1,213 @@
+"""One run of `kcli cluster up --from` or `pull`.
+
+The order of the writes lets a run end at any moment: the metadata, then clone.json, then records, then the offsets of
+groups. The next run reads from the logs how far it has come.
+"""
+
+import os
+import shutil
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
+
+import click
+
+from kcli.client import Admin
+from kcli.cluster import nodes
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.offline.stopped_cluster import StoppedCluster, TopicDefinition, open_stopped_cluster
+from kcli.command_line import connecting, options
+from kcli.command_line.jopt_simple import CONTEXT
+from kcli.commands.cluster.clone import plan, render, source_cluster, state
+from kcli.commands.cluster.clone.batch_copier import BatchCopier
+from kcli.commands.cluster.clone.comparison import Comparison
+from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, CopiedPartition, Origin, Outcome, Request
+from kcli.commands.cluster.clone.source_cluster import GroupOffsets
+from kcli.common.ranges import options as range_options
+from kcli.common.ranges.offset_range import Key, OffsetRange, total
+from kcli.common.ranges.progress import ReadProgressBar
+from kcli.common.ranges.source import RangeSource
+from kcli.connection import Connection, target
+from kcli.errors import Failure, few_of
+from kcli.pipeline.stop_signals import stop_on_signals
+from kcli.render.units import count_of, format_size
+
+
+def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
+    """Bring a locked cluster up to date. Nodes that run are stopped once the source has answered. Raises Failure."""
+    clone, connection = _clone_and_connection(cluster, request)
+    with ExitStack() as stack:
+        stack.enter_context(stop_on_signals())
+        bar = stack.enter_context(ReadProgressBar())
+        admin = stack.enter_context(connecting.open_admin(connection))
+        clone = _check_source(cluster, clone, admin.cluster_id())
+        committed = clone.isolation_level == plan.READ_COMMITTED
+        source = stack.enter_context(RangeSource(connection, committed=committed, notice=bar.notice))
+        selection = source_cluster.select(admin, source, clone, request)
+        if running := [folder for folder in cluster.folders() if folder.is_alive]:
+            bar.notice("The local cluster stops while its files are written.")
+            nodes.stop_nodes(running)
+        local = stack.enter_context(open_stopped_cluster(cluster))
+        run = _Run(cluster, local, request, admin, source, bar)
+        comparison = Comparison(local, clone, selection, bar.notice)
+        return run.execute(clone, comparison, selection.groups, clone.origin.context or connection.named)
+
+
+def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clone, Connection]:
+    """The clone with what the request adds to it, and the connection to its source."""
+    clone = state.load(cluster)
+    origin = request.origin or (clone.origin if clone else None)
+    if origin is None:
+        advice = f"To make one: kcli cluster up --from CONTEXT --topic NAME{nodes.dir_option(cluster)}"
+        raise Failure(f"The cluster in {cluster.path} is no clone.", advice)
+    if clone is None and not request.topics and not request.groups:
+        raise Failure("Nothing is chosen to be cloned.", "Add --topic NAME, or --group NAME for the topics of a group.")
+    clone = clone or Clone(origin, None, request.isolation_level or plan.READ_COMMITTED)
+    if request.isolation_level not in (None, clone.isolation_level):
+        raise Failure(f"This clone is read with {clone.isolation_level}.", "Create another one with --dir.")
+    if origin.context is not None:
+        click.get_current_context().meta[CONTEXT] = origin.context
+    connection = connecting.connect_to(origin.bootstrap, origin.config)
+    groups = tuple(dict.fromkeys((*clone.groups, *request.groups)))
+    has_schemas = clone.has_schemas or request.schemas
+    return clone._replace(origin=_lasting(origin), groups=groups, has_schemas=has_schemas), connection
+
+
+def _lasting(origin: Origin) -> Origin:
+    """The same source for later runs, in any folder and whatever the current context is then."""
+    config = origin.config and os.path.abspath(origin.config)
+    words = target.options(origin.bootstrap, config, (), origin.context)
+    values = dict(zip(words[::2], words[1::2], strict=True))
+    return Origin(values.get("--context"), values.get("--bootstrap-server"), config)
+
+
+def _check_source(cluster: LocalCluster, clone: Clone, cluster_id: str | None) -> Clone:
+    if cluster_id == cluster.folders()[0].cluster_id:
+        raise Failure("The source is this cluster itself.", "Give the clone a folder of its own: --dir DIR --port 0")
+    if clone.cluster_id not in (None, cluster_id):
+        raise Failure(
+            f"{cluster.path} is a clone of the cluster with the id {clone.cluster_id}, and this source has {cluster_id}.",
+            "Name the same source, or give the new clone a folder of its own: --dir DIR --port 0",
+        )
+    return clone._replace(cluster_id=cluster_id)
+
+
+class _Run:
+    def __init__(
+        self,
+        cluster: LocalCluster,
+        local: StoppedCluster,
+        request: Request,
+        admin: Admin,
+        source: RangeSource,
+        bar: ReadProgressBar,
+    ) -> None:
+        self._cluster, self._local, self._request = cluster, local, request
+        self._admin, self._source, self._bar = admin, source, bar
+        self._dir_option = nodes.dir_option(cluster)
+
+    def execute(self, clone: Clone, comparison: Comparison, groups: GroupOffsets, source_name: str) -> Outcome:
+        ranges = comparison.ranges(self._admin, self._source, self._request)
+        failures = render.conflicts(comparison.conflicts, self._dir_option)
+        if failures and not ranges:
+            raise Failure("\n".join(failures))
+        ranges = self._confirm(ranges, comparison, source_name)
+        keys = {part.key for part in ranges}
+        groups = {group: {key: offsets[key] for key in offsets.keys() & keys} for group, offsets in groups.items()}
+        groups = {group: offsets for group, offsets in groups.items() if offsets}
+        clone = self._prepare(clone._replace(topics=comparison.topics), comparison, ranges, groups)
+        copier, deleted = self._copy(ranges, committed=clone.isolation_level == plan.READ_COMMITTED)
+        logs = {part.key: OffsetRange(*part.key, *self._local.describe_log(part.key)[:2]) for part in ranges}
+        for group, offsets in groups.items():
+            self._local.commit_offsets(group, offsets)
+        ends = {key: clone.topics[key[0]].partitions[key[1]]._replace(end=log.end) for key, log in logs.items()}
+        state.save(self._cluster, plan.with_partitions(clone, ends))
+        self._warn(logs, groups)
+        partitions = [CopiedPartition(log, copier.records[key], copier.bytes[key]) for key, log in logs.items()]
+        counts = {group: len(offsets) for group, offsets in groups.items()}
+        return Outcome(source_name, partitions, deleted, counts, None, failures)
+
+    def _confirm(self, ranges: list[OffsetRange], comparison: Comparison, source_name: str) -> list[OffsetRange]:
+        """Say how much will be read, and ask if it is much. Returns the ranges within --max-size."""
+        request, estimate = self._request, total(self._source.estimate(ranges).values())
+        if request.max_bytes is not None and estimate.bytes > request.max_bytes:
+            new_topics = {topic.name for topic in comparison.new if request.bounds.since_ms is None}
+            newest = [part.key for part in ranges if part.topic in new_topics]
+            self._bar.notice(
+                f"--max-size leaves out the {'oldest' if newest else 'newest'} of"
+                f" {range_options.describe_size(estimate)}."
+            )
+            ranges = plan.fit_ranges(ranges, request.max_bytes / estimate.bytes, newest)
+            estimate = total(self._source.estimate(ranges).values())
+        free_bytes = shutil.disk_usage(self._cluster.folders()[0].log_dirs[0]).free
+        if estimate.bytes > free_bytes:
+            raise Failure(
+                f"The disk of {self._cluster.path} has {format_size(free_bytes)} free:"
+                f" too little for {range_options.describe_size(estimate)}.",
+                "Choose less with --since, --last or --max-size, or another disk with --dir.",
+            )
+        size, partitions = range_options.describe_size(estimate), count_of(len(ranges), "partition")
+        self._bar.notice(f"To read from {source_name}: {size}, in {partitions}.")
+        range_options.confirm_size(estimate, yes=request.yes)
+        return ranges
+
+    def _prepare(
+        self, clone: Clone, comparison: Comparison, ranges: Sequence[OffsetRange], groups: GroupOffsets
+    ) -> Clone:
+        """Write everything that has to be there before the first record. Returns the clone as it was saved."""
+        local = self._local
+        absent = {topic.name: topic for topic in comparison.new if local.topic(topic.name) is None}
+        settings = source_cluster.local_settings(self._admin, list(absent), self._bar.notice)
+        local.create_topics(
+            [
+                TopicDefinition(name, clone.topics[name].id, len(topic.partitions), settings[name])
+                for name, topic in absent.items()
+            ]
+        )
+        for topic in (*comparison.new, *comparison.continued):
+            local.add_partitions(topic.name, len(topic.partitions))
+        for key, offset in comparison.local_records.items():
+            local.truncate(key, offset)
+        if discarded := [render.from_offset(*item) for item in comparison.local_records.items()]:
+            self._bar.notice(f"Deleted the local records of {few_of(discarded)}.")
+        local.skip_producer_ids(plan.first_producer_id(options.now_ms()))
+        min_epochs = {part.key: clone.topics[part.topic].first_local_epoch for part in ranges}
+        for folder in self._cluster.folders():
+            folder.protect()  # the source may guard its records better than this machine guards a folder
+        local.prepare_writing(min_epochs | {local.offsets_partition(group): 0 for group in groups})
+        starts = {}
+        for part in ranges:
+            known = clone.topics[part.topic].partitions
+            starts[part.key] = ClonedPartition(known[part.partition].start if known[part.partition :] else part.start)
+        clone = plan.with_partitions(clone, starts)
+        state.save(self._cluster, clone)
+        return clone
+
+    def _copy(self, ranges: Sequence[OffsetRange], *, committed: bool) -> tuple[BatchCopier, list[OffsetRange]]:
+        """Returns the copier with its counts, and what the source has deleted meanwhile."""
+        copier = BatchCopier(self._local, committed=committed, max_bytes=self._request.max_bytes)
+        reader = self._source.read(ranges, rate=self._request.rate, markers=not committed)
+        try:
+            copier.copy(reader, ranges, self._bar)
+        except (Failure, KeyboardInterrupt):
+            self._bar.notice(
+                f"Stopped after {render.amount(copier.records.total(), copier.bytes.total())}. The same command"
+                f" continues from there; kcli cluster up{self._dir_option} starts with what is copied."
+            )
+            raise
+        self._bar.clear()
+        if copier.is_full:
+            self._bar.notice(f"Stopped at --max-size. To continue: kcli cluster pull{self._dir_option}")
+        return copier, reader.deleted
+
+    def _warn(self, logs: Mapping[Key, OffsetRange], groups: GroupOffsets) -> None:
+        """Print what consumers of the clone will miss."""
+        lines = self._source.open_transactions(list(logs)) if self._request.bounds.until_ms is None else []
+        unfinished = [
+            render.from_offset(key, offset) for key in logs if (offset := self._local.open_transaction(key)) is not None
+        ]
+        if unfinished:
+            lines.append(f"Until a pull brings their markers, open transactions hold back {few_of(unfinished)}.")
+        for group, offsets in groups.items():
+            lines += render.group_notes(group, offsets, logs)
+        for line in lines:
+            self._bar.notice(line)

@@ -1,0 +1,103 @@
+"""What a run asks the source about its topics and groups. Nothing here changes the source."""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli import formats
+from kcli.client import Admin
+from kcli.commands.cluster.clone import plan
+from kcli.commands.cluster.clone.plan import Clone, Request
+from kcli.common.ranges.offset_range import Key
+from kcli.common.ranges.source import RangeSource
+from kcli.errors import Failure, Refused, few_of
+from kcli.model import INTERNAL_TOPICS, ConfigResource, Topic
+from kcli.model.groups import CommittedOffset
+from kcli.names.spelling import did_you_mean
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records import batch
+
+GroupOffsets = Mapping[str, Mapping[Key, CommittedOffset]]
+
+
+class Selection(NamedTuple):
+    """The topics and groups of a run, as they are at the source.
+
+    topics     None: the source does not have it any more
+    requested  the topics that the user has named, or whose group the user has named
+    """
+
+    topics: Mapping[str, Topic | None]
+    requested: Collection[str]
+    groups: GroupOffsets
+
+
+def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) -> Selection:
+    """Raises Failure: a topic or a group that the user has named does not exist."""
+    # The offsets are read before the ends of the partitions, so that none is beyond its end.
+    groups = _committed_offsets(admin, list(dict.fromkeys((*clone.groups, *request.groups))))
+    requested = request.topics or sorted({topic for group in request.groups for topic, _ in groups[group]})
+    if internal := INTERNAL_TOPICS.intersection(requested):
+        raise Failure(f"{min(internal)} is internal to each cluster.", "To copy the offsets of a group: --group NAME")
+    ranges.partitions(requested)
+    for group in request.groups:
+        if not any(topic in requested for topic, _ in groups[group]):
+            raise _no_offsets(admin, group, requested, groups[group])
+    names = requested or list(clone.topics)
+    described = {topic.name: topic for topic in admin.describe_topics(names)} if names else {}
+    return Selection({name: described.get(name) for name in names}, requested, groups)
+
+
+def _committed_offsets(admin: Admin, groups: Sequence[str]) -> GroupOffsets:
+    offsets = {}
+    for group, result in (admin.list_group_offsets(groups) if groups else {}).items():
+        if isinstance(result, Refused):
+            raise Refused(result.code, f"The offsets of group {group} cannot be read: {result.message}")
+        offsets[group] = result
+    return offsets
+
+
+def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Collection[Key]) -> Failure:
+    if offsets:
+        own_topics = few_of(sorted({topic for topic, _ in offsets}))
+        return Failure(f"Group {group} has no committed offsets in {few_of(topics)}.", f"It has some in {own_topics}.")
+    others = [listing.id for listing in admin.list_groups({}) if listing.id != group]
+    return Failure(f"Group {group} has no committed offsets at the source.", did_you_mean(group, others))
+
+
+def local_settings(admin: Admin, topics: Sequence[str], notice: Callable[[str], None]) -> dict[str, dict[str, str]]:
+    """The settings for the local topics. Reading records needs fewer rights than reading settings."""
+    resources = [ConfigResource("topic", name) for name in topics]
+    settings, refused = {}, {}
+    for resource, result in (admin.describe_configs(resources, plan.COPIED_SETTINGS) if topics else {}).items():
+        if isinstance(result, Refused):
+            refused[resource.name] = result
+        settings[resource.name] = plan.local_settings(() if isinstance(result, Refused) else result)
+        for name, value in list(settings[resource.name].items()):
+            try:
+                formats.check_topic_configs({name: value})
+            except Failure:  # other implementations of Kafka have further values
+                notice(f"The setting {name}={value} of {resource.name} is left out: it is not valid here.")
+                del settings[resource.name][name]
+    if refused:
+        reason = next(iter(refused.values())).message
+        notice(f"The settings of {few_of(refused)} cannot be read, so the defaults apply here: {reason}")
+    return settings
+
+
+def truncated_partitions(admin: Admin, last_records: Mapping[Key, tuple[int, int]]) -> set[Key]:
+    """The partitions in which another record has the offset of the last copied one, as after an unclean election.
+
+    last_records  the offset and the leader epoch of that record
+    """
+    places = [(key, offset) for key, (offset, _) in last_records.items()]
+    truncated = set()
+    for (key, offset), data in (admin.read_records(places) if places else {}).items():
+        if isinstance(data, Refused):
+            if data.code != ErrorCode.OFFSET_OUT_OF_RANGE:  # deleted since; a shorter log is found by its end
+                raise Refused(data.code, f"{key[0]}-{key[1]} cannot be read: {data.message}")
+        elif len(data) >= batch.HEADER_SIZE:
+            head = batch.header(data)
+            is_same_offset = head.magic == batch.MAGIC and head.base_offset <= offset  # else it was compacted since
+            if is_same_offset and head.partition_leader_epoch != last_records[key][1]:
+                truncated.add(key)
+    return truncated

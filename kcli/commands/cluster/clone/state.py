@@ -1,0 +1,76 @@
+"""clone.json: where a clone comes from and what it consists of (schemas/clone.schema.json).
+
+How far a partition is copied is not here: that is the end of its log. Logins are not here either, only the name of the
+context or the path of the file that has them.
+"""
+
+import json
+import os
+
+from kcli.cluster.atomic_files import writing
+from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
+from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, ClonedTopic, Origin
+from kcli.errors import Failure
+from kcli.files import atomic_writes, documents
+
+VERSION = 1
+
+
+def load(cluster: LocalCluster) -> Clone | None:
+    """None: the cluster is no clone. Raises Failure."""
+    path = os.path.join(cluster.path, CLONE_STATE)
+    if not os.path.exists(path):
+        return None
+    data = documents.load(path, "clone", sound=_is_newer)
+    if _is_newer(data):
+        raise Failure(f"{path} has version {data['version']}: a newer kcli has written it.", "Use that one.")
+    source = data["source"]
+    topics = {
+        name: ClonedTopic(
+            topic["id"],
+            topic["sourceId"],
+            topic["firstLocalEpoch"],
+            tuple(ClonedPartition(*offsets) for offsets in topic["partitions"]),
+        )
+        for name, topic in data["topics"].items()
+    }
+    return Clone(
+        Origin(source["context"], source["bootstrapServer"], source["commandConfig"]),
+        source["clusterId"],
+        data["isolationLevel"],
+        topics,
+        tuple(data["groups"]),
+        data["schemas"],
+    )
+
+
+def _is_newer(data: object) -> bool:
+    return isinstance(data, dict) and isinstance(version := data.get("version"), int) and version > VERSION
+
+
+def save(cluster: LocalCluster, clone: Clone) -> None:
+    """Raises Failure."""
+    data = {
+        "version": VERSION,
+        "source": {
+            "context": clone.origin.context,
+            "bootstrapServer": clone.origin.bootstrap,
+            "commandConfig": clone.origin.config,
+            "clusterId": clone.cluster_id,
+        },
+        "isolationLevel": clone.isolation_level,
+        "groups": clone.groups,
+        "schemas": clone.has_schemas,
+        "topics": {
+            name: {
+                "id": topic.id,
+                "sourceId": topic.source_id,
+                "firstLocalEpoch": topic.first_local_epoch,
+                "partitions": topic.partitions,
+            }
+            for name, topic in clone.topics.items()
+        },
+    }
+    path = os.path.join(cluster.path, CLONE_STATE)
+    with writing(path):
+        atomic_writes.replace_file(path, json.dumps(data, indent=2) + "\n")
