@@ -85,7 +85,7 @@ def _check_source(cluster: LocalCluster, clone: Clone, cluster_id: str | None) -
         raise Failure("The source is this cluster itself.", "Give the clone a folder of its own: --dir DIR --port 0")
     if clone.cluster_id not in (None, cluster_id):
         raise Failure(
-            f"{cluster.path} is a clone of the cluster with the id {clone.cluster_id}, and this source has {cluster_id}.",
+            f"{cluster.path} is a clone of cluster {clone.cluster_id}, and the id of this source is {cluster_id}.",
             "Name the same source, or give the new clone a folder of its own: --dir DIR --port 0",
         )
     return clone._replace(cluster_id=cluster_id)
