@@ -6,7 +6,7 @@ import click
 
 from kcli.command_line import options
 from kcli.command_line.printing import print_safely
-from kcli.connection import contexts
+from kcli.connection import contexts, registry_settings
 from kcli.connection.contexts import Contexts
 from kcli.connection.properties import parse_addresses
 from kcli.errors import Usage
@@ -15,6 +15,7 @@ from kcli.report import Report
 
 EXAMPLES = """
     kcli context set prod --bootstrap-server a:9092,b:9092 --command-config ~/prod.properties
+    kcli context set prod --schema-registry https://registry:8081
     kcli context use prod
     kcli context list
     kcli context delete prod
@@ -43,8 +44,9 @@ def list_() -> Report:
 @click.argument("name")
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help="The brokers of the cluster.")
 @click.option("--command-config", metavar="FILE", help="Client properties file with the login of the cluster.")
+@click.option("--schema-registry", metavar="URL", help="The schema registry of the cluster; an empty text removes it.")
 @options.output
-def set_(name: str, bootstrap_server: str | None, command_config: str | None) -> Report:
+def set_(name: str, bootstrap_server: str | None, command_config: str | None, schema_registry: str | None) -> Report:
     """Create a context, or change its given settings. The first context becomes the current one."""
     if not name.strip():
         raise Usage("A context needs a name.")
@@ -56,11 +58,25 @@ def set_(name: str, bootstrap_server: str | None, command_config: str | None) ->
         given["command-config"] = os.path.abspath(os.path.expanduser(command_config))
         if not os.path.exists(given["command-config"]):
             print_safely(f"There is no file {given['command-config']} yet.", err=True)
+    if schema_registry is not None:
+        given["schema-registry"] = _registry_address(schema_registry.strip())
     if not given:
         raise Usage("A context names a cluster, its login, or both", "Add --bootstrap-server or --command-config.")
     with contexts.changing() as saved:
-        named = saved.named | {name: saved.named.get(name, {}) | given}
-        return _save(Contexts(saved.current or name, named), name)
+        settings = {key: text for key, text in (saved.named.get(name, {}) | given).items() if text}
+        if not settings:
+            raise Usage(f"Context {name} would name nothing", "Add --bootstrap-server, or delete the context.")
+        return _save(Contexts(saved.current or name, saved.named | {name: settings}), name)
+
+
+def _registry_address(urls: str) -> str:
+    """Check the value of --schema-registry. Raises Failure."""
+    if urls and not urls.startswith("file://"):
+        registry_settings.parse_urls(urls)
+    if urls != registry_settings.without_login(urls):
+        advice = "Write basic.auth.user.info=NAME:PASSWORD into the file of --command-config."
+        raise Usage("A context keeps no passwords, and this URL has one", advice)
+    return urls
 
 
 @command.command(examples="kcli context use prod")

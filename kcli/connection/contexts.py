@@ -6,6 +6,7 @@ current = "prod"
 [contexts.prod]
 bootstrap-server = "a:9092,b:9092"
 command-config = "/home/me/prod.properties"
+schema-registry = "https://registry:8081"
 """
 
 import os
@@ -18,7 +19,7 @@ from kcli.errors import Setup
 from kcli.files import atomic_writes, user_folders
 from kcli.names import spelling
 
-KEYS = ("bootstrap-server", "command-config")
+KEYS = ("bootstrap-server", "command-config", "schema-registry")
 DEFAULT_BOOTSTRAP, BY_DEFAULT = "localhost:9092", "the default"
 ADDRESS, CHOSEN = "KCLI_BOOTSTRAP_SERVER", "KCLI_CONTEXT"  # variables
 
@@ -36,6 +37,7 @@ class ClusterSource(NamedTuple):
     description: str
     bootstrap: str | None
     config: str | None
+    schema_registry: str | None = None
 
 
 def path() -> str:
@@ -66,7 +68,7 @@ def cluster_source(name: str | None = None) -> ClusterSource:
         address = os.environ.get(ADDRESS)
         return ClusterSource(ADDRESS, address, None) if address else ClusterSource(BY_DEFAULT, DEFAULT_BOOTSTRAP, None)
     settings = settings_of(load(), context, f", as {CHOSEN} says" if name is None and os.environ.get(CHOSEN) else "")
-    return ClusterSource(f"context '{context}'", settings.get("bootstrap-server"), settings.get("command-config"))
+    return ClusterSource(f"context '{context}'", *map(settings.get, KEYS))
 
 
 def leads_to(bootstrap: str) -> bool:
@@ -109,7 +111,7 @@ def parse_contexts(data: bytes) -> Contexts:
     document = _toml(_text(data))
     current, contexts = document.get("current"), document.get("contexts", {})
     if not _are_contexts(contexts):
-        raise ValueError(f"a context has {' and '.join(KEYS)}, both texts, and nothing else")
+        raise ValueError(f"a context has {', '.join(KEYS)}, all texts, and nothing else")
     if current is not None and current not in contexts:
         raise ValueError(f"the current context '{current}' is not in the file")
     return Contexts(current, contexts)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 BACKSLASHES = r"Write a backslash twice, as in C:\\keys, and four digits after \u."
 
 # Settings with secret values contain one of these in their names.
-SECRET = re.compile(r"password|passphrase|read_secret|jaas\.config|keystore\.key|auth\.user\.info", re.IGNORECASE)
+SECRET = re.compile(r"password|passphrase|secret|jaas\.config|keystore\.key|auth\.(?:user\.info|token)", re.IGNORECASE)
 HIDDEN = "(hidden)"
 MOST_SHOWN = 200  # characters of an invalid address
 _SHOWN = re.compile(
@@ -105,6 +105,7 @@ def read_secret(value: str) -> str:
 
 def hide_secrets(word: str) -> str:
     """A word of a command line without its secrets: everything after the first one is left out, too."""
+    word = re.sub(r"(?<=://)([^/:@]*):[^/]*@", r"\1:***@", word)  # the password in a URL
     match = _SHOWN.match(word)
     return f"{match[1]}***{']' * word.endswith(']')}" if match else word
 

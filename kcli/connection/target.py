@@ -9,7 +9,7 @@ describes it for users.
 import os
 from collections.abc import Iterable, Mapping
 
-from kcli.connection import Connection, contexts, properties
+from kcli.connection import Connection, contexts, properties, registry_settings
 from kcli.errors import Setup
 
 BOOTSTRAP = "bootstrap.servers"
@@ -18,6 +18,7 @@ STORES = (
     *("ssl.truststore.location", "ssl.keystore.location"),
     *("ssl.ca.location", "ssl.certificate.location", "ssl.key.location"),  # librdkafka's
 )
+RELATIVE_TO_CONTEXT = (*STORES, *(registry_settings.PREFIX + name for name in STORES))
 
 
 def connection(
@@ -32,7 +33,8 @@ def connection(
     context    the value of --context
     """
     file = {} if config is None else properties.load(config)
-    settings = _in_kafkas_words(properties.resolve_settings(file | properties.parse_pairs(overrides)))
+    given = registry_settings.override(file, properties.parse_pairs(overrides))
+    settings = _in_kafkas_words(properties.resolve_settings(given))
     address = bootstrap if bootstrap is not None else settings.get(BOOTSTRAP)
     if address is not None and context is not None:
         source_of_address = "--bootstrap-server" if bootstrap is not None else BOOTSTRAP
@@ -42,6 +44,10 @@ def connection(
     if address is None:
         source = contexts.cluster_source(context)
         context_settings = _of_context(source.config) if source.config else {}
+        if source.schema_registry:
+            context_settings = registry_settings.override(
+                context_settings, {registry_settings.URL: source.schema_registry}
+            )
         if _logs_in(file) and _logs_in(context_settings):
             if context is None:
                 other = f"{source.description} is of a cluster with another login"
@@ -51,7 +57,7 @@ def connection(
                 )
             context_settings = {name: value for name, value in context_settings.items() if not name.startswith(LOGIN)}
         address = source.bootstrap or context_settings.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
-        settings = context_settings | settings
+        settings = registry_settings.override(context_settings, settings)
     return Connection(properties.parse_addresses(address), settings)
 
 
@@ -67,7 +73,8 @@ def options(
 
     The arguments are those of `connection`. controllers: whether `bootstrap` is the address of controllers.
     """
-    relevant = [pair for pair in overrides if pair.partition("=")[0].strip().startswith((BOOTSTRAP, *LOGIN))]
+    prefixes = (BOOTSTRAP, *LOGIN, *registry_settings.LOGIN)
+    relevant = [pair for pair in overrides if pair.partition("=")[0].strip().startswith(prefixes)]
     result: list[str] = []
     if bootstrap is not None:
         result = ["--bootstrap-controller" if controllers else "--bootstrap-server", bootstrap]
@@ -88,7 +95,7 @@ def options(
 def _of_context(path: str) -> dict[str, str]:
     """The settings of a context's file. Relative paths of stores are also resolved next to that file."""
     settings = properties.resolve_settings(properties.load(path))
-    for name in STORES:
+    for name in RELATIVE_TO_CONTEXT:
         store_path = os.path.join(os.path.dirname(path), settings.get(name, ""))
         if settings.get(name) and os.path.exists(store_path):
             settings[name] = store_path

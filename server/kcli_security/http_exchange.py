@@ -26,28 +26,30 @@ class Response(NamedTuple):
     body: bytes
 
 
-def send_request(request: Request, seconds: float, tls: ssl.SSLContext | None = None) -> Response:
+def send_request(
+    request: Request, seconds: float, tls: ssl.SSLContext | None = None, max_bytes: int = MAX_BODY_BYTES
+) -> Response:
     """Send a request and read the response, with any status.
 
     tls     for https; None: trust the system's certificates
-    raises  RequestFailed: the server cannot be reached or is too slow, or its response exceeds MAX_BODY_BYTES
+    raises  RequestFailed: the server cannot be reached or is too slow, or its response exceeds `max_bytes`
     """
     deadline = time.monotonic() + seconds
     opener = build_opener(_PlainHandler(deadline), _TlsHandler(deadline, tls))
     try:
         try:
             with opener.open(request, timeout=seconds) as response:
-                answer = Response(response.status, response.read(MAX_BODY_BYTES + 1))
+                answer = Response(response.status, response.read(max_bytes + 1))
         except HTTPError as error:
             with error:
-                answer = Response(error.code, error.read(MAX_BODY_BYTES + 1))
+                answer = Response(error.code, error.read(max_bytes + 1))
     except (OSError, HTTPException, ValueError) as error:  # ValueError: the URL is invalid
         reason = error.reason if isinstance(error, URLError) else error
         if isinstance(reason, TimeoutError):
             raise RequestFailed(f"no complete response within {seconds:g} s") from error
         raise RequestFailed(str(reason) or type(reason).__name__) from error
-    if len(answer.body) > MAX_BODY_BYTES:
-        raise RequestFailed(f"its response has more than {MAX_BODY_BYTES >> 20} MiB")
+    if len(answer.body) > max_bytes:
+        raise RequestFailed(f"its response has more than {max_bytes >> 20} MiB")
     return answer
 
 

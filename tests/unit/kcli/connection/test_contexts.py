@@ -27,7 +27,7 @@ def test_what_is_saved_is_read_again(config: Path) -> None:
     known = Contexts('a "b".c\n', {'a "b".c\n': {"bootstrap-server": "x:1", "command-config": "/é\\"}, "☺😀\x7f": {}})
     contexts.save(known)
     assert contexts.load() == known
-    assert contexts.cluster_source()[1:] == ("x:1", "/é\\")
+    assert contexts.cluster_source()[1:] == ("x:1", "/é\\", None)
     contexts.save(Contexts(None, {}))
     assert contexts.load() == Contexts(None, {})
 
@@ -45,9 +45,9 @@ def test_a_link_to_the_file_stays_one(config: Path, tmp_path: Path) -> None:
     [
         ("current = ", "Cannot read "),
         ('current = "gone"', "the current context 'gone' is not in the file"),
-        ("contexts = 5", "a context has bootstrap-server and command-config"),
-        ("[contexts.x]\nbootstrap-server = 5", "a context has bootstrap-server and command-config"),
-        ('[contexts.x]\nbootstrap = "a:1"', "a context has bootstrap-server and command-config"),
+        ("contexts = 5", "a context has bootstrap-server, command-config, schema-registry"),
+        ("[contexts.x]\nbootstrap-server = 5", "a context has bootstrap-server, command-config, schema-registry"),
+        ('[contexts.x]\nbootstrap = "a:1"', "a context has bootstrap-server, command-config, schema-registry"),
     ],
 )
 def test_a_file_that_is_wrong_is_told(text: str, complaint: str, config: Path) -> None:

@@ -167,3 +167,18 @@ def test_a_file_that_names_the_cluster_is_found_from_any_folder(home: Home, monk
     path = home.file("other.properties", "bootstrap.servers=c:1")
     monkeypatch.chdir(home.folder)
     assert target.options(None, "other.properties") == ("--command-config", path)
+
+
+def test_the_login_of_one_registry_does_not_reach_another(home: Home) -> None:
+    url, user = "schema.registry.url", "basic.auth.user.info"
+    file = home.file("prod.properties", f"{url}=https://a,https://b\n{user}=ann:secret\n")
+
+    def registry(bootstrap: str | None, config: str | None, *typed: str) -> tuple[str | None, str | None]:
+        settings = target.connection(bootstrap, config, typed).settings
+        return settings.get(url), settings.get(user)
+
+    assert registry(None, None) == ("https://a,https://b", "ann:secret")
+    assert registry(None, None, f"{url}=https://b/") == ("https://b/", "ann:secret")
+    assert registry(None, None, f"{url}=https://c") == ("https://c", None)
+    assert registry("other:1", file, f"{url}=https://c") == ("https://c", None)
+    assert registry("other:1", None) == (None, None)

@@ -1,0 +1,38 @@
+"""The settings that name a schema registry and log in there. The login of one registry never reaches another."""
+
+import re
+from collections.abc import Mapping
+
+from kcli.errors import Setup
+
+PREFIX = "schema.registry."
+URL = "schema.registry.url"
+LOGIN = (PREFIX, "basic.auth.", "bearer.auth.")
+_URL = re.compile(r"https?://(?:[^/]*@)?(?:\[[0-9a-fA-F:.]+\]|[\w.-]+)(?::[0-9]{1,5})?(?:/[!-~]*)?", re.IGNORECASE)
+_USER_INFO = re.compile(r"(?<=://)[^/]*@")
+
+
+def parse_urls(text: str) -> tuple[str, ...]:
+    """The addresses in the value of schema.registry.url. Raises Setup."""
+    urls = [url.strip().rstrip("/") for url in re.split(r",(?=\s*\w+://|[^@]*$)", text) if url.strip()]
+    for url in urls or [""]:
+        if not _URL.fullmatch(url):
+            advice = "Write it as http://HOST:PORT or https://HOST:PORT."
+            raise Setup(f"Invalid url in {URL}: {without_login(url)}", advice)
+    return tuple(re.sub(r"^\w+", lambda scheme: scheme[0].lower(), url) for url in urls)
+
+
+def without_login(urls: str) -> str:
+    """Addresses without the names and passwords that they may contain."""
+    return _USER_INFO.sub("", urls)
+
+
+def override(base: Mapping[str, str], overrides: Mapping[str, str]) -> dict[str, str]:
+    """Both sets of settings. If the overrides name another registry, the login in `base` is left out."""
+    if URL in base and URL in overrides and _instances(overrides[URL]) - _instances(base[URL]):
+        base = {name: value for name, value in base.items() if not name.startswith(LOGIN)}
+    return {**base, **overrides}
+
+
+def _instances(urls: str) -> set[str]:
+    return {url.strip().rstrip("/").lower() for url in without_login(urls).split(",")}

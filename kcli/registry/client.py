@@ -1,0 +1,216 @@
+"""Blocking requests to a schema registry, each with a deadline.
+
+Source: the API reference of Confluent's Schema Registry.
+"""
+
+import functools
+import json
+import ssl
+import time
+from collections.abc import Callable, Mapping
+from typing import Any, TypeVar
+from urllib.parse import quote, urlencode
+from urllib.request import Request
+
+from kcli.registry import LATEST, NOT_FOUND, RegistryRefused, RegistryUnreachable, Schema, SchemaVersion
+from kcli.registry.login import USER_INFO, RegistryLogin
+from kcli_security import http_exchange
+
+MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
+MAX_RESPONSE_BYTES = 64 << 20
+MAX_MESSAGE_CHARACTERS = 2_000
+BUSY = frozenset({429, 502, 503, 504})  # after these, a request is repeated
+RETRY_PAUSES_S = (0.2, 1.0)
+SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND = 40401, 40403
+_LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client's properties, and the rights of that user."
+Value = TypeVar("Value")
+
+
+class RegistryClient:
+    """settings: those of a Connection, with schema.registry.url. Raises Setup: one of them is invalid.
+
+    All requests raise RegistryRefused and RegistryUnreachable. Several threads may use one client.
+    """
+
+    def __init__(self, settings: Mapping[str, str]) -> None:
+        self._login = RegistryLogin(settings)
+        self.url = self._login.urls[0]  # the instance that answered last
+
+    def schema_by_id(self, schema_id: int) -> Schema:
+        return self._read(Schema.from_json, "GET", f"/schemas/ids/{schema_id}")
+
+    def schema_by_guid(self, guid: str) -> Schema:
+        return self._read(Schema.from_json, "GET", f"/schemas/guids/{_segment(guid)}")
+
+    def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
+        """deleted: also find a version that was deleted, but not permanently"""
+        path = f"/subjects/{_segment(subject)}/versions/{_segment(version)}"
+        return self._read(_schema_version, "GET", path, deleted=deleted)
+
+    def subjects(self, *, deleted: bool = False) -> list[str]:
+        return self._read(_texts, "GET", "/subjects", deleted=deleted)
+
+    def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
+        return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions", deleted=deleted)
+
+    def subjects_of_id(self, schema_id: int) -> list[tuple[str, int]]:
+        """The subjects that have this schema, each with the version."""
+        path = f"/schemas/ids/{schema_id}/versions"
+        return self._read(lambda rows: [(str(row["subject"]), int(row["version"])) for row in rows], "GET", path)
+
+    def register(self, subject: str, schema: Schema, *, normalize: bool = False) -> int:
+        """Add a version, unless the subject has this schema already. Returns the id of the schema."""
+        path = f"/subjects/{_segment(subject)}/versions"
+        return self._read(lambda fields: int(fields["id"]), "POST", path, schema.to_json(), normalize=normalize)
+
+    def lookup(self, subject: str, schema: Schema, *, normalize: bool = False) -> SchemaVersion | None:
+        """The version of the subject that has this schema; None: there is none."""
+        path = f"/subjects/{_segment(subject)}"
+        try:
+            return self._read(_schema_version, "POST", path, schema.to_json(), normalize=normalize)
+        except RegistryRefused as refusal:
+            if refusal.code in (SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND):
+                return None
+            raise
+
+    def incompatibilities(self, subject: str, schema: Schema, version: int | str | None = None) -> list[str]:
+        """Why the schema could not be registered; empty: it could.
+
+        version  compare it only with this one; None: with those that the subject's compatibility level requires
+        """
+        versions = "versions" if version is None else f"versions/{_segment(version)}"
+        path = f"/compatibility/subjects/{_segment(subject)}/{versions}"
+        return self._read(_incompatibilities, "POST", path, schema.to_json(), verbose=True)
+
+    def delete_subject(self, subject: str, *, permanent: bool = False) -> list[int]:
+        """Returns the deleted versions. Only what was deleted before can be deleted permanently."""
+        return self._read(_numbers, "DELETE", f"/subjects/{_segment(subject)}", permanent=permanent)
+
+    def delete_version(self, subject: str, version: int | str, *, permanent: bool = False) -> int:
+        """Returns the number of the deleted version."""
+        path = f"/subjects/{_segment(subject)}/versions/{_segment(version)}"
+        return self._read(int, "DELETE", path, permanent=permanent)
+
+    def compatibility(self, subject: str | None = None) -> str:
+        """The compatibility level that applies to a subject; None: the registry's default."""
+        return self._setting("config", "compatibilityLevel", subject)
+
+    def set_compatibility(self, level: str, subject: str | None = None) -> None:
+        self.request("PUT", _setting_path("config", subject), {"compatibility": level})
+
+    def mode(self, subject: str | None = None) -> str:
+        """The mode that applies to a subject, such as READWRITE; None: the registry's default."""
+        return self._setting("mode", "mode", subject)
+
+    def set_mode(self, mode: str, subject: str | None = None) -> None:
+        self.request("PUT", _setting_path("mode", subject), {"mode": mode})
+
+    def request(self, method: str, path: str, body: object = None, **query: str | int | bool) -> Any:
+        """Send any request, and return the JSON of its response. Parameters that are False are left out."""
+        parameters = {name: "true" if value is True else value for name, value in query.items() if value is not False}
+        target = f"{path}?{urlencode(parameters)}" if parameters else path
+        data = None if body is None else json.dumps(body).encode()
+        response = self._exchange(method, target, data)
+        for pause_s in RETRY_PAUSES_S:
+            if response.status in BUSY:
+                time.sleep(pause_s)
+                response = self._exchange(method, target, data)
+        if not 200 <= response.status < 300:
+            raise self._refusal(response)
+        try:
+            return json.loads(response.body or b"null")
+        except (ValueError, RecursionError) as error:
+            raise self._not_a_registry("its response is not JSON") from error
+
+    def _read(self, parse: Callable[[Any], Value], method: str, path: str, body: object = None, **query: bool) -> Value:
+        content = self.request(method, path, body, **query)
+        try:
+            return parse(content)
+        except (KeyError, TypeError, ValueError) as error:
+            raise self._not_a_registry(f"its response to {method} {path} has other fields") from error
+
+    def _setting(self, kind: str, field: str, subject: str | None) -> str:
+        try:
+            return self._read(lambda fields: str(fields[field]), "GET", _setting_path(kind, subject))
+        except RegistryRefused as refusal:
+            if subject is None or refusal.status != NOT_FOUND:
+                raise
+        return self._setting(kind, field, None)
+
+    def _exchange(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
+        """The response of the first instance that answers."""
+        login_headers, problems = self._login.headers(), []
+        for url in sorted(self._login.urls, key=lambda url: url != self.url):
+            headers = {"Accept": f"{MEDIA_TYPE}, application/json", "Content-Type": MEDIA_TYPE}
+            request = Request(url + target, data, headers, method=method)
+            for name, value in login_headers.items():
+                request.add_unredirected_header(name, value)  # a redirect may lead to another host
+            tls_context = self._tls_context if url.startswith("https:") else None
+            try:
+                response = http_exchange.send_request(request, self._login.timeout_s, tls_context, MAX_RESPONSE_BYTES)
+            except http_exchange.RequestFailed as error:
+                problems.append(f"{url} cannot be reached: {error}")
+            else:
+                self.url = url
+                return response
+        is_untrusted = any("CERTIFICATE_VERIFY_FAILED" in problem for problem in problems)
+        advice = (
+            "Set schema.registry.ssl.truststore.location to the certificate of its authority."
+            if is_untrusted
+            else "Check schema.registry.url, and that the registry runs."
+        )
+        raise RegistryUnreachable(f"The schema registry at {'; '.join(problems)}", advice)
+
+    @functools.cached_property
+    def _tls_context(self) -> ssl.SSLContext:
+        return self._login.tls_context()
+
+    def _refusal(self, response: http_exchange.Response) -> RegistryRefused | RegistryUnreachable:
+        status = response.status
+        try:
+            fields = json.loads(response.body)
+            code, message = int(fields["error_code"]), " ".join(str(fields["message"]).split())
+        except (KeyError, TypeError, ValueError, RecursionError):
+            code, message = status, ""
+        if status in (401, 403):
+            refused = f"The schema registry at {self.url} refuses the login: {message or f'HTTP status {status}'}"
+            return RegistryRefused(status, code, refused[:MAX_MESSAGE_CHARACTERS], _LOGIN_ADVICE)
+        if status in BUSY:
+            return RegistryUnreachable(f"The schema registry at {self.url} is not available: HTTP status {status}")
+        if not message:
+            return self._not_a_registry(f"HTTP status {status}")
+        return RegistryRefused(status, code, message[:MAX_MESSAGE_CHARACTERS])
+
+    def _not_a_registry(self, reason: str) -> RegistryUnreachable:
+        advice = "Check schema.registry.url. Apicurio has this interface below /apis/ccompat/v7."
+        return RegistryUnreachable(f"{self.url} does not answer like a schema registry: {reason}", advice)
+
+
+def _segment(name: str | int) -> str:
+    """A name as one segment of a path. The subjects of Protobuf imports contain slashes."""
+    return quote(str(name), safe="", errors="surrogateescape")
+
+
+def _setting_path(kind: str, subject: str | None) -> str:
+    return f"/{kind}" if subject is None else f"/{kind}/{_segment(subject)}"
+
+
+def _schema_version(fields: Mapping[str, Any]) -> SchemaVersion:
+    schema = Schema.from_json(fields)
+    return SchemaVersion(str(fields["subject"]), int(fields["version"]), int(fields["id"]), schema, fields.get("guid"))
+
+
+def _incompatibilities(fields: Mapping[str, Any]) -> list[str]:
+    if fields["is_compatible"]:
+        return []
+    return _texts(fields.get("messages") or ["The registry gives no reason."])
+
+
+def _texts(content: object) -> list[str]:
+    if not isinstance(content, list):
+        raise TypeError("not a list")
+    return [str(item) for item in content]
+
+
+def _numbers(content: object) -> list[int]:
+    return [int(text) for text in _texts(content)]

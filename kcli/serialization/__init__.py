@@ -1,0 +1,55 @@
+"""Keys and values as JSON values, and back: Avro, Protobuf and JSON Schema, and formats without a schema.
+
+`decoder` reads records, `encoder` writes them. A library is imported when the first record needs it.
+"""
+
+import enum
+from collections.abc import Sequence
+from typing import Protocol, TypeAlias
+
+JsonValue: TypeAlias = "dict[str, JsonValue] | list[JsonValue] | str | int | float | bool | None"
+Headers = Sequence[tuple[str, bytes | None]]
+KEY, VALUE = "key", "value"
+
+
+class Notation(enum.Enum):
+    """How data with a schema is written as JSON. docs/records.md has a table."""
+
+    READABLE = enum.auto()  # unions without their type, dates as text, Protobuf fields by the names in the schema
+    CONFLUENT = enum.auto()  # as in Confluent's console tools: Avro's JSON encoding, Protobuf's JSON mapping
+
+
+class Undecodable(Exception):
+    """Bytes that are not in the expected format. The text says why, and can follow a colon."""
+
+
+class InvalidValue(Exception):
+    """A JSON value that does not fit a schema.
+
+    path  the names and indexes that lead to the wrong part; empty: it is the whole value
+    """
+
+    def __init__(self, problem: str, path: Sequence[str | int] = ()) -> None:
+        super().__init__(problem)
+        self.problem, self.path = problem, tuple(path)
+
+    def inside(self, step: str | int) -> "InvalidValue":
+        """The same error, as seen from the object or array that contains the value."""
+        return InvalidValue(self.problem, (step, *self.path))
+
+    def describe(self, root: str) -> str:
+        """For example `value.items[2].price: expected a number, not "cheap"`."""
+        steps = (f"[{step}]" if isinstance(step, int) else f".{step}" for step in self.path)
+        return f"{root}{''.join(steps)}: {self.problem}"
+
+
+class Codec(Protocol):
+    """Converts between bytes without a frame and JSON values."""
+
+    def decode(self, payload: bytes) -> JsonValue:
+        """Raises Undecodable."""
+        ...
+
+    def encode(self, value: JsonValue) -> bytes:
+        """Raises InvalidValue."""
+        ...

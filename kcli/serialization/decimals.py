@@ -1,0 +1,35 @@
+"""Decimal numbers, which Avro and Confluent's Protobuf type store as an integer and a scale. In JSON they are texts."""
+
+from decimal import Decimal, InvalidOperation
+
+from kcli.serialization import JsonValue, Undecodable, json_values
+
+MAX_DIGITS = 4_000  # on each side of the point
+
+
+def to_text(unscaled: bytes, scale: int) -> str:
+    """unscaled: in two's complement, big-endian. Raises Undecodable."""
+    if len(unscaled) > MAX_DIGITS or abs(scale) > MAX_DIGITS:
+        raise Undecodable(f"a decimal has more than {MAX_DIGITS} digits")
+    sign, digits, _ = Decimal(int.from_bytes(unscaled, signed=True)).as_tuple()
+    return f"{Decimal((sign, digits, -scale)):f}"
+
+
+def parse(value: JsonValue) -> tuple[int, int]:
+    """The unscaled integer and the scale of a number, or of its text. Raises InvalidValue."""
+    if isinstance(value, bool) or not isinstance(value, str | int | float):
+        json_values.refuse("a decimal number", value)
+    try:
+        number = Decimal(value.text if isinstance(value, json_values.LongFraction) else str(value))
+    except InvalidOperation:
+        json_values.refuse("a decimal number", value)
+    sign, digits, exponent = number.as_tuple()
+    if not isinstance(exponent, int) or max(len(digits), abs(exponent)) > MAX_DIGITS:
+        json_values.refuse("a decimal number", value)
+    unscaled = int(Decimal((sign, digits, max(exponent, 0))))
+    return unscaled, max(-exponent, 0)
+
+
+def shortest_bytes(unscaled: int) -> bytes:
+    """In two's complement, as Java's BigInteger writes it."""
+    return unscaled.to_bytes(max(unscaled, ~unscaled).bit_length() // 8 + 1, signed=True)

@@ -1,0 +1,137 @@
+"""Decodes the keys and values of records. One that cannot be decoded is counted, and is left to be shown as bytes."""
+
+import functools
+from collections import Counter
+from collections.abc import Callable
+from typing import NamedTuple
+
+from kcli.connection import Connection
+from kcli.connection.registry_settings import URL
+from kcli.errors import Failure
+from kcli.registry import SchemaSource
+from kcli.serialization import KEY, VALUE, Codec, Headers, JsonValue, Notation, Undecodable, formats, framing
+from kcli.serialization.formats import Format
+from kcli.serialization.schema_cache import SchemaCache, SchemaFacts
+
+MAX_REASONS = 5  # for keys, and for values; further ones are counted together
+_OTHER_REASONS = "other reasons"
+_AUTOMATIC = Format()
+
+
+class Decoded(NamedTuple):
+    """A key or value.
+
+    text    what is printed and searched: compact JSON, or for the formats text and uuid the text itself
+    schema  type, and id or guid; for Protobuf also message. Empty: the user has named the format
+    """
+
+    value: JsonValue
+    text: bytes
+    schema: SchemaFacts
+
+    @property
+    def json(self) -> bytes:
+        return _dumps()(self.value) if isinstance(self.value, str) else self.text
+
+
+class RecordDecoder:
+    """Several threads may use it. Raises Setup: the schema file of a format cannot be used.
+
+    find_source  is called once, when a record first names a schema; None: there is no registry
+    on_outage    gets the failure when the registry cannot be used for the first time; without it, `problems` has it
+    """
+
+    def __init__(
+        self,
+        find_source: Callable[[], SchemaSource | None],
+        key_format: Format = _AUTOMATIC,
+        value_format: Format = _AUTOMATIC,
+        *,
+        notation: Notation = Notation.READABLE,
+        on_outage: Callable[[Failure], None] | None = None,
+    ) -> None:
+        self._outages: list[Failure] = []
+        self._schemas = SchemaCache(find_source, notation, on_outage or self._outages.append)
+        self._formats = {KEY: key_format, VALUE: value_format}
+        self._codecs = {part: formats.local_codec(chosen, notation) for part, chosen in self._formats.items()}
+        self._failures = {KEY: Counter[str](), VALUE: Counter[str]()}
+
+    @property
+    def is_active(self) -> bool:
+        """Whether any record could be decoded. The first call may look for the registry of a local cluster."""
+        uses_registry = any(chosen.uses_registry for chosen in self._formats.values())
+        return any(self._codecs.values()) or (uses_registry and self._schemas.source is not None)
+
+    def key(self, data: bytes | None, headers: Headers = ()) -> Decoded | None:
+        """None: it is null, has no schema, or cannot be decoded."""
+        return None if data is None else self._decode(KEY, data, headers)
+
+    def value(self, data: bytes | None, headers: Headers = ()) -> Decoded | None:
+        """None: it is null, has no schema, or cannot be decoded."""
+        return None if data is None else self._decode(VALUE, data, headers)
+
+    def problems(self) -> list[str]:
+        """Sentences for the end of a run: how many keys and values could not be decoded, and why."""
+        lines = [line for failure in self._outages for line in failure.lines]
+        for part, reasons in self._failures.items():
+            for reason, count in reasons.most_common():
+                subject = f"1 {part} was" if count == 1 else f"{count:,} {part}s were"
+                lines.append(f"{subject} not decoded: {reason.rstrip('.')}.")
+        return lines
+
+    def _decode(self, part: str, data: bytes, headers: Headers) -> Decoded | None:
+        try:
+            codec = self._codecs[part]
+            if codec is not None:
+                return _in_named_format(self._formats[part].name, codec, data)
+            frame = framing.frame_of(data, headers, part)
+            if frame is None or not self._formats[part].uses_registry or self._schemas.source is None:
+                return None
+            reading, payload = self._schemas.reading(frame, part)
+            value = reading.codec.decode(payload)
+            return Decoded(value, _dumps()(value), reading.schema)
+        except (Undecodable, RecursionError) as error:
+            reasons = self._failures[part]
+            reason = str(error) if isinstance(error, Undecodable) else "it is nested too deeply"
+            reasons[reason if reason in reasons or len(reasons) < MAX_REASONS else _OTHER_REASONS] += 1
+            return None
+
+
+def record_decoder(
+    connection: Connection,
+    key_format: Format = _AUTOMATIC,
+    value_format: Format = _AUTOMATIC,
+    *,
+    notation: Notation = Notation.READABLE,
+    on_outage: Callable[[Failure], None] | None = None,
+) -> RecordDecoder:
+    """A decoder with the registry of this cluster. Raises Setup: its settings, or a schema file, cannot be used."""
+
+    @functools.cache
+    def find_source() -> SchemaSource | None:
+        from kcli.registry import discovery
+
+        return discovery.schema_source(connection)
+
+    if URL in connection.settings:
+        find_source()  # invalid settings are reported before the first record
+    return RecordDecoder(find_source, key_format, value_format, notation=notation, on_outage=on_outage)
+
+
+def _in_named_format(name: str, codec: Codec, data: bytes) -> Decoded:
+    try:
+        value = codec.decode(data)
+    except Undecodable:
+        # The user may have the file of a schema, and no access to the registry that the records name.
+        frame = framing.frame_of(data, (), VALUE) if name in formats.SCHEMA_TYPES else None
+        if frame is None:
+            raise
+        value = codec.decode(frame.protobuf_parts()[1] if name == "protobuf" else frame.body)
+    return Decoded(value, str(value).encode() if name in formats.TEXTS else _dumps()(value), {})
+
+
+@functools.cache
+def _dumps() -> Callable[[JsonValue], bytes]:
+    from kcli.serialization import json_values  # orjson is slow to import
+
+    return json_values.dumps

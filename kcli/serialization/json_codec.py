@@ -1,0 +1,79 @@
+"""JSON text, with or without a JSON Schema. Values are validated when they are written, not when they are read."""
+
+import functools
+import json
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from kcli.serialization import InvalidValue, JsonValue, Undecodable, json_values
+from kcli_schemas import InvalidSchema
+
+if TYPE_CHECKING:
+    from jsonschema.protocols import Validator
+    from referencing import Resource
+
+MAX_PROBLEM_CHARACTERS = 300
+
+
+class JsonCodec:
+    def decode(self, payload: bytes) -> JsonValue:
+        try:
+            return json_values.loads(payload)
+        except ValueError as error:
+            raise Undecodable("it is not JSON") from error
+
+    def encode(self, value: JsonValue) -> bytes:
+        return json_values.dumps(value)
+
+
+class JsonSchemaCodec(JsonCodec):
+    """Raises InvalidSchema.
+
+    referenced_text  the schema at the address of a `$ref`; None: there is none. Nothing is fetched from the network.
+    """
+
+    def __init__(self, text: str, referenced_text: Callable[[str], str | None]) -> None:
+        self._validator = _validator(text, referenced_text)
+
+    def encode(self, value: JsonValue) -> bytes:
+        from jsonschema.exceptions import best_match
+        from referencing.exceptions import Unresolvable
+
+        try:
+            error = best_match(self._validator.iter_errors(value))
+        except Unresolvable as unresolvable:
+            raise InvalidValue(f"its schema refers to {unresolvable.ref}, which was not found") from unresolvable
+        except RecursionError as recursion:
+            raise InvalidValue("it is nested too deeply, or its schema refers to itself") from recursion
+        if error is not None:
+            raise InvalidValue(error.message[-MAX_PROBLEM_CHARACTERS:], error.absolute_path)
+        return super().encode(value)
+
+
+def _validator(text: str, referenced_text: Callable[[str], str | None]) -> "Validator":
+    import jsonschema  # slow to import, and not needed for reading
+    from referencing import Registry, Resource
+    from referencing.exceptions import NoSuchResource
+    from referencing.jsonschema import DRAFT7
+
+    @functools.cache
+    def retrieve(uri: str) -> "Resource[Any]":
+        referenced = referenced_text(uri)
+        if referenced is None:
+            raise NoSuchResource(uri)
+        return Resource.from_contents(json.loads(referenced), DRAFT7)
+
+    try:
+        schema = json.loads(text)
+        if not isinstance(schema, dict):
+            raise InvalidSchema("it is not a JSON object")
+        # Without `$schema`, Confluent's serializers use draft 7.
+        validator_class = jsonschema.validators.validator_for(schema, jsonschema.Draft7Validator)
+        validator_class(validator_class.META_SCHEMA).validate(schema)  # `check_schema` refuses patterns for Java
+    except json.JSONDecodeError as error:
+        raise InvalidSchema(f"it is not JSON: {error}") from error
+    except jsonschema.ValidationError as error:
+        raise InvalidSchema(f"{error.json_path}: {error.message[-MAX_PROBLEM_CHARACTERS:]}") from error
+    registry_class: Callable[..., Registry[Any]] = Registry  # type checkers do not see its argument `retrieve`
+    validator: Validator = validator_class(schema, registry=registry_class(retrieve=retrieve))
+    return validator

@@ -1,0 +1,136 @@
+"""JSON text to values and back without losing digits, and the values that JSON has no type for."""
+
+import base64
+import binascii
+import json
+import math
+import re
+import struct
+import uuid
+from typing import NoReturn
+
+import orjson
+
+from kcli.serialization import InvalidValue, JsonValue
+
+MAX_SHOWN = 60  # characters of a value in a message
+NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
+_LONG_NUMBER = re.compile(rb"[0-9][0-9.]{15}")  # which a double may not hold
+_FLOAT32 = struct.Struct("f")
+
+
+class LongFraction(float):
+    """A number that keeps its text, which may have more digits than a double."""
+
+    text: str
+
+    def __new__(cls, text: str) -> "LongFraction":
+        number = super().__new__(cls, text)
+        number.text = text
+        return number
+
+
+def loads(text: bytes) -> JsonValue:
+    """Raises ValueError."""
+    value: JsonValue = orjson.loads(text)  # also the stricter of the two parsers
+    if _LONG_NUMBER.search(text):
+        try:
+            value = json.loads(text, parse_float=_fraction)
+        except RecursionError as error:
+            raise ValueError("it is nested too deeply") from error
+    return value
+
+
+def dumps(value: JsonValue) -> bytes:
+    """Compact JSON in UTF-8. Raises RecursionError."""
+    try:
+        return orjson.dumps(value, default=_original_text)
+    except orjson.JSONEncodeError:  # an integer of more than 64 bits, or more than 255 levels
+        return json.dumps(value, ensure_ascii=False, separators=(",", ":")).encode(errors="backslashreplace")
+
+
+def _fraction(text: str) -> float:
+    return float(text) if repr(float(text)) == text else LongFraction(text)
+
+
+def _original_text(number: object) -> orjson.Fragment:
+    if not isinstance(number, LongFraction):
+        raise TypeError(f"{type(number).__name__} is not a JSON value")
+    return orjson.Fragment(number.text)
+
+
+def from_double(number: float) -> float | str:
+    """JSON has no NaN and no infinities: they are texts."""
+    if math.isfinite(number):
+        return number
+    return "NaN" if math.isnan(number) else "Infinity" if number > 0 else "-Infinity"
+
+
+def from_float(number: float) -> float | str:
+    """A float of 32 bits with as few digits as identify it: 0.1, not 0.10000000149011612."""
+    if not math.isfinite(number):
+        return from_double(number)
+    for digits in range(6, 9):
+        rounded = float(f"{number:.{digits}g}")
+        if _FLOAT32.unpack(_FLOAT32.pack(rounded))[0] == number:
+            return rounded
+    return float(f"{number:.9g}")
+
+
+def to_double(value: JsonValue) -> float:
+    """Raises InvalidValue."""
+    if isinstance(value, str) and value in NOT_FINITE:
+        return NOT_FINITE[value]
+    if isinstance(value, bool) or not isinstance(value, int | float):
+        refuse("a number", value)
+    try:
+        return float(value)
+    except OverflowError:
+        refuse("a number that a double can hold", value)
+
+
+def to_float(value: JsonValue) -> float:
+    """Raises InvalidValue."""
+    number = to_double(value)
+    try:
+        struct.pack(">f", number)
+    except OverflowError:
+        refuse("a number that a float can hold", value)
+    return number
+
+
+def to_integer(value: JsonValue, bits: int) -> int:
+    """Raises InvalidValue."""
+    if type(value) is not int:
+        refuse("a whole number", value)
+    if not -(1 << bits - 1) <= value < 1 << bits - 1:
+        refuse(f"a whole number of {bits} bits", value)
+    return value
+
+
+def from_bytes(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+def to_bytes(value: JsonValue) -> bytes:
+    """Raises InvalidValue."""
+    if not isinstance(value, str):
+        refuse("bytes in base64", value)
+    try:
+        return binascii.a2b_base64(value, strict_mode=True)
+    except ValueError:
+        refuse("bytes in base64", value)
+
+
+def to_uuid(value: JsonValue) -> uuid.UUID:
+    """Raises InvalidValue."""
+    try:
+        return uuid.UUID(value if isinstance(value, str) else "")
+    except ValueError:
+        refuse("a UUID", value)
+
+
+def refuse(expected: str, value: JsonValue) -> NoReturn:
+    """Raise InvalidValue for a value that is not what was expected."""
+    shown = "an object" if isinstance(value, dict) else "an array" if isinstance(value, list) else dumps(value).decode()
+    raise InvalidValue(f"expected {expected}, not {shown[:MAX_SHOWN]}{'...' * (len(shown) > MAX_SHOWN)}")

@@ -1,0 +1,136 @@
+"""The codecs of a registry's schemas. Each is fetched once; a registry that is down is left alone for a while."""
+
+import threading
+import time
+from collections.abc import Callable
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+from kcli.errors import Failure
+from kcli.registry import JSON, NOT_FOUND, PROTOBUF, RegistryRefused, Schema, SchemaSource
+from kcli.serialization import Codec, JsonValue, Notation, Undecodable, formats
+from kcli.serialization.framing import Frame
+from kcli_schemas import InvalidSchema
+
+if TYPE_CHECKING:
+    from kcli.serialization.protobuf_codec import ProtobufSchema
+
+RETRY_AFTER_S = 60.0
+MAX_SCHEMAS = 10_000
+# Numbers and other binary data may begin like a frame, each with another id. After this many unknown ids, no others
+# are looked up until RETRY_AFTER_S have passed.
+MAX_UNKNOWN_SCHEMAS = 100
+UNAUTHORIZED = 401
+SchemaId = int | str
+SchemaFacts = dict[str, JsonValue]
+
+
+class Reading(NamedTuple):
+    """A codec, and the schema that it has: type, id or guid, and for Protobuf the message."""
+
+    codec: Codec
+    schema: SchemaFacts
+
+
+Unframe = Callable[[Frame], tuple[Reading, bytes]]  # also returns the payload; raises Undecodable
+
+
+class SchemaCache:
+    """Several threads may use it.
+
+    find_source  is called once, when a schema is first needed; it may raise Failure
+    on_outage    gets the failure when the registry cannot be used for the first time
+    """
+
+    def __init__(
+        self,
+        find_source: Callable[[], SchemaSource | None],
+        notation: Notation,
+        on_outage: Callable[[Failure], None],
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._find_source, self._notation, self._on_outage, self._clock = find_source, notation, on_outage, clock
+        self._lock = threading.Lock()
+        self._schemas: dict[SchemaId, Unframe] = {}
+        self._unusable: dict[str, dict[SchemaId, str]] = {}  # for keys and for values: the reason for each id
+        self._outage: Failure | None = None
+        self._has_reported_outage = False
+        self._retry_at_s = 0.0
+
+    @cached_property
+    def source(self) -> SchemaSource | None:
+        return self._find_source()
+
+    def reading(self, frame: Frame, part: str) -> tuple[Reading, bytes]:
+        """How to read a key or value, and its payload. Raises Undecodable."""
+        unframe = self._schemas.get(frame.schema_id)
+        if unframe is None:
+            with self._lock:
+                unframe = self._schemas.get(frame.schema_id) or self._load(frame.schema_id, part)
+        return unframe(frame)
+
+    def _load(self, schema_id: SchemaId, part: str) -> Unframe:
+        if self._clock() >= self._retry_at_s:
+            self._unusable, self._outage = {}, None
+            self._retry_at_s = self._clock() + RETRY_AFTER_S
+        unusable = self._unusable.setdefault(part, {})
+        if self._outage is not None:
+            raise Undecodable("the schema registry cannot be used")
+        if schema_id not in unusable:
+            if len(unusable) >= MAX_UNKNOWN_SCHEMAS:
+                raise Undecodable(f"the schema registry did not have {MAX_UNKNOWN_SCHEMAS} other schemas")
+            try:
+                return self._fetch(schema_id)
+            except InvalidSchema as error:
+                unusable[schema_id] = f"schema {schema_id} is invalid: {error}"
+            except Failure as failure:
+                unusable[schema_id] = self._reason(schema_id, failure)
+        raise Undecodable(unusable[schema_id])
+
+    def _reason(self, schema_id: SchemaId, failure: Failure) -> str:
+        if isinstance(failure, RegistryRefused) and failure.status != UNAUTHORIZED:
+            if failure.status == NOT_FOUND:
+                return f"the schema registry has no schema {schema_id}, or none of its references"
+            return f"schema {schema_id} cannot be fetched: {failure.message}"
+        self._outage, self._retry_at_s = failure, self._clock() + RETRY_AFTER_S
+        if not self._has_reported_outage:
+            self._has_reported_outage = True
+            self._on_outage(failure)
+        return "the schema registry cannot be used"
+
+    def _fetch(self, schema_id: SchemaId) -> Unframe:
+        source = self.source
+        assert source is not None
+        is_guid = isinstance(schema_id, str)
+        schema = source.schema_by_guid(schema_id) if isinstance(schema_id, str) else source.schema_by_id(schema_id)
+        unframe = self._unframer(source, schema, {"type": schema.type, "guid" if is_guid else "id": schema_id})
+        if len(self._schemas) >= MAX_SCHEMAS:
+            del self._schemas[next(iter(self._schemas))]
+        self._schemas[schema_id] = unframe
+        return unframe
+
+    def _unframer(self, source: SchemaSource, schema: Schema, facts: SchemaFacts) -> Unframe:
+        if schema.type == PROTOBUF:
+            return _ProtobufReadings(formats.protobuf_schema(source, schema, self._notation), facts).unframe
+        if schema.type == JSON:  # reading needs neither the schema nor its references
+            from kcli.serialization.json_codec import JsonCodec
+
+            reading = Reading(JsonCodec(), facts)
+        else:
+            reading = Reading(formats.registered_codec(source, schema, self._notation), facts)
+        return lambda frame: (reading, frame.body)
+
+
+class _ProtobufReadings:
+    """The messages of one schema, by their indexes."""
+
+    def __init__(self, schema: "ProtobufSchema", facts: SchemaFacts) -> None:
+        self._schema, self._facts = schema, facts
+        self._readings: dict[tuple[int, ...], Reading] = {}
+
+    def unframe(self, frame: Frame) -> tuple[Reading, bytes]:
+        indexes, payload = frame.protobuf_parts()
+        if indexes not in self._readings:
+            codec = self._schema.codec_at(indexes)
+            self._readings[indexes] = Reading(codec, {**self._facts, "message": codec.name})
+        return self._readings[indexes], payload

@@ -1,0 +1,181 @@
+"""Compiles Protobuf schemas into descriptors, with the protoc of the package grpcio-tools.
+
+protoc runs in a child process: it reports errors only on the standard error of its process, and a schema from a
+stranger must not be able to block or end a server.
+"""
+
+import base64
+import binascii
+import functools
+import importlib.util
+import re
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path, PurePosixPath
+from typing import NamedTuple
+
+from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto, FileDescriptorSet
+from google.protobuf.descriptor_pool import DescriptorPool
+from google.protobuf.message import DecodeError
+
+from kcli_schemas import InvalidSchema, read_schema_file
+
+DEFAULT_NAME = "default"  # of a schema that no other imports, as in Confluent's registry
+TIMEOUT_S = 60
+CACHED_SCHEMAS = 256
+MAX_PARENT_FOLDERS = 8  # in which the imports of a file are looked for
+_BUILT_IN = "google/protobuf/"  # protoc's own files are used even if a schema has references to copies of them
+# Confluent's registry writes maps as messages with this option, which protoc refuses in a text. It is replaced by
+# another option that no schema needs, and restored in the descriptor.
+_MAP_ENTRY_OPTION = re.compile(r"\boption\s*\(?\s*map_entry\s*\)?\s*=\s*true\b")
+_MAP_ENTRY_MARK = "option no_standard_descriptor_accessor = true"
+_NOT_AN_ERROR = re.compile(r"warning: |^WARNING: |^[IW]\d{4} ")
+
+
+class CompiledProto(NamedTuple):
+    """A schema with all that it imports. The descriptors are shared: do not change them.
+
+    imports          transitive; each file comes after those that it imports
+    implied_entries  the full names of messages that the text does not have: the compiler adds one for each `map<K, V>`
+    """
+
+    file: FileDescriptorProto
+    imports: tuple[FileDescriptorProto, ...]
+    pool: DescriptorPool
+    implied_entries: frozenset[str]
+
+
+def compile_schema(text: str, references: Mapping[str, str] = {}, name: str = DEFAULT_NAME) -> CompiledProto:
+    """Compile a schema of a registry. Raises InvalidSchema.
+
+    text        `.proto` text, or a FileDescriptorProto in base64
+    references  the same for all files that it imports, also through others, by the names in the import statements
+    """
+    while name in references:
+        name += "_"
+    imported = sorted((path, schema) for path, schema in references.items() if not path.startswith(_BUILT_IN))
+    return _compile_sources(name, ((name, text), *imported))
+
+
+def compile_file(path: str) -> CompiledProto:
+    """Compile a `.proto` file, with imports from its folder or from those above it. Raises InvalidSchema."""
+    file = Path(path).absolute()
+    return _compile(file.name, {file.name: read_schema_file(path)}, file.parents[:MAX_PARENT_FOLDERS])
+
+
+def to_base64(file: FileDescriptorProto) -> str:
+    """A descriptor in the form in which clients send it to a registry."""
+    return base64.b64encode(file.SerializeToString(deterministic=True)).decode()
+
+
+def messages_of(file: FileDescriptorProto) -> Iterator[tuple[str, DescriptorProto]]:
+    """All messages of a file with their full names, each before those that are nested in it."""
+
+    def walk(scope: str, messages: Sequence[DescriptorProto]) -> Iterator[tuple[str, DescriptorProto]]:
+        for message in messages:
+            yield scope + message.name, message
+            yield from walk(f"{scope}{message.name}.", message.nested_type)
+
+    return walk(f"{file.package}." if file.package else "", file.message_type)
+
+
+@functools.lru_cache(CACHED_SCHEMAS)
+def _compile_sources(name: str, sources: tuple[tuple[str, str], ...]) -> CompiledProto:
+    return _compile(name, dict(sources), ())
+
+
+def _compile(name: str, sources: Mapping[str, str], folders: Sequence[Path]) -> CompiledProto:
+    descriptors = {path: file for path, text in sources.items() if (file := _from_base64(path, text)) is not None}
+    texts = {path: text for path, text in sources.items() if path not in descriptors}
+    try:
+        with tempfile.TemporaryDirectory(prefix="kcli-protoc-") as scratch:
+            files = _run_protoc(Path(scratch), name, texts, FileDescriptorSet(file=descriptors.values()), folders)
+    except OSError as error:
+        raise InvalidSchema(f"the Protobuf compiler cannot be run: {error}") from error
+    implied_entries = frozenset(
+        full_name
+        for file in files
+        if file.name not in descriptors
+        for full_name, message in messages_of(file)
+        if message.options.map_entry
+    )
+    pool = DescriptorPool()
+    for file in files:
+        _restore_map_entries(file)
+        try:
+            pool.AddSerializedFile(file.SerializeToString())
+        except TypeError as error:  # how the runtime refuses a descriptor
+            raise InvalidSchema(str(error)) from error
+    return CompiledProto(files[-1], tuple(files[:-1]), pool, implied_entries)
+
+
+def _from_base64(name: str, text: str) -> FileDescriptorProto | None:
+    """None: the text is not a descriptor."""
+    try:
+        file = FileDescriptorProto.FromString(base64.b64decode(text.strip(), validate=True))
+    except (binascii.Error, ValueError, DecodeError):
+        return None
+    file.name = name
+    return file if text.strip() else None
+
+
+def _run_protoc(
+    scratch: Path, name: str, texts: Mapping[str, str], descriptors: FileDescriptorSet, folders: Sequence[Path]
+) -> list[FileDescriptorProto]:
+    """The descriptors of the file `name` and of its imports; it is the last."""
+    sources, given, result = scratch / "sources", scratch / "given", scratch / "result"
+    sources.mkdir()
+    for path, text in texts.items():
+        _write_source(sources, path, text)
+    given.write_bytes(descriptors.SerializeToString())
+    command = [
+        *(sys.executable, "-P", "-m", "grpc_tools.protoc"),  # -P: no modules from the working directory
+        *(f"--proto_path={folder}" for folder in (sources, *folders, *_built_in_folders())),
+        *(f"--descriptor_set_in={given}", f"--descriptor_set_out={result}", "--include_imports"),
+        str(sources / name) if name in texts else name,
+    ]
+    try:
+        run = subprocess.run(
+            command, cwd=scratch, stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT_S, check=False
+        )
+    except subprocess.TimeoutExpired as error:
+        raise InvalidSchema(f"the Protobuf compiler has not finished within {TIMEOUT_S} s") from error
+    if run.returncode:
+        raise InvalidSchema(_first_error(run.stderr.decode(errors="replace").replace(f"{sources}/", ""), name))
+    return list(FileDescriptorSet.FromString(result.read_bytes()).file)
+
+
+def _write_source(sources: Path, name: str, text: str) -> None:
+    path = PurePosixPath(name)
+    if not path.parts or path.is_absolute() or ".." in path.parts or "\0" in name:
+        raise InvalidSchema(f"'{name}' cannot be imported: the name of a file must be a relative path without '..'")
+    (sources / path).parent.mkdir(parents=True, exist_ok=True)
+    (sources / path).write_bytes(_MAP_ENTRY_OPTION.sub(_MAP_ENTRY_MARK, text).encode(errors="replace"))
+
+
+def _built_in_folders() -> list[str]:
+    """Where confluent/*.proto and google/type/*.proto are. protoc knows google/protobuf/*.proto itself."""
+    common_types = importlib.util.find_spec("google.type")
+    folders = common_types.submodule_search_locations or () if common_types else ()
+    return [str(Path(__file__).with_name("include")), *(f"google/type={folder}" for folder in folders)]
+
+
+def _first_error(output: str, name: str) -> str:
+    errors = (line for line in output.splitlines() if line.strip() and not _NOT_AN_ERROR.search(line))
+    error = next(errors, "the Protobuf compiler has failed without a message")
+    if missing := re.fullmatch(r"(.+): File not found\.", error):
+        return f"the import {missing[1]} was not found"
+    return re.sub(rf"^{re.escape(name)}:(\d+):(\d+):", r"line \1, column \2:", error).removeprefix(f"{name}: ")
+
+
+def _restore_map_entries(file: FileDescriptorProto) -> None:
+    for _, message in messages_of(file):
+        if message.options.no_standard_descriptor_accessor and [f.name for f in message.field] == ["key", "value"]:
+            message.options.ClearField("no_standard_descriptor_accessor")
+            message.options.map_entry = True
+            message.ClearField("oneof_decl")  # those of `optional`, which entries cannot have in proto3
+            for field in message.field:
+                field.ClearField("oneof_index")
+                field.ClearField("proto3_optional")

@@ -1,0 +1,161 @@
+"""Which keys and values are decoded, and what happens to those that cannot be."""
+
+import json
+import struct
+import uuid
+
+import msgpack
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from kcli.errors import Setup
+from kcli.registry import JSON, PROTOBUF, Reference, RegistryUnreachable
+from kcli.serialization import VALUE, InvalidValue, Notation, Undecodable, framing, schema_cache
+from kcli.serialization.decoder import Decoded, RecordDecoder
+from kcli.serialization.encoder import format_encoder, schema_encoder
+from kcli.serialization.formats import Format
+from tests.support.memory_schemas import MemorySchemas
+
+USER = {"type": "record", "name": "shop.User", "fields": [{"name": "name", "type": "string"}]}
+ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "by", "type": "User"}]}
+PROTO = 'syntax = "proto3"; message A {} message B { message C { int32 n = 1; } }'
+ANN = b"\x06ann"
+ID = uuid.UUID(int=7)
+
+
+def all_kinds():
+    schemas = MemorySchemas()
+    schemas.add("user", USER)
+    schemas.add("order", ORDER, references=[Reference("shop.User", "user", 1)])
+    schemas.add("proto", PROTO, PROTOBUF)
+    schemas.add("price", {"type": "number", "minimum": 0}, JSON)
+    item = {"$id": "https://example.com/item.json", "properties": {"prices": {"items": {"$ref": "price.json"}}}}
+    schemas.add("item", item, JSON, [Reference("price.json", "price", 1)])
+    schemas.add("raw", '"bytes"')
+    return schemas
+
+
+@pytest.fixture
+def schemas():
+    return all_kinds()
+
+
+@pytest.mark.parametrize(
+    ("name", "message", "data", "text"),
+    [
+        ("order", None, b"\0\0\0\0\2" + ANN, b'{"by":{"name":"ann"}}'),
+        ("3", None, b"\0\0\0\0\3\0", b"{}"),
+        ("proto@1", "C", b"\0\0\0\0\3\4\2\0\x08\7", b'{"n":7}'),
+        ("item@latest", None, b'\0\0\0\0\5{"prices":[0.10000000000000000001]}', b'{"prices":[0.10000000000000000001]}'),
+        ("raw", None, b"\0\0\0\0\6\xff", b'"/w=="'),
+    ],
+)
+def test_the_prefix_names_the_schema(schemas, name, message, data, text):
+    assert RecordDecoder(lambda: schemas).value(data).text == text
+    assert schema_encoder(schemas, name, message).encode_text(text) == data
+
+
+def test_a_header_names_the_schema(schemas):
+    decoder, user, proto = RecordDecoder(lambda: schemas), schemas.version("user"), schemas.version("proto")
+    headers = [
+        ("__key_schema_id", b"\1" + uuid.UUID(user.guid).bytes),
+        ("__value_schema_id", b"\1" + uuid.UUID(proto.guid).bytes + b"\4\2\0"),
+    ]
+    assert decoder.key(ANN, headers) == Decoded({"name": "ann"}, b'{"name":"ann"}', {"type": "AVRO", "guid": user.guid})
+    assert decoder.value(b"", headers).schema == {"type": "PROTOBUF", "guid": proto.guid, "message": "B.C"}
+    assert decoder.value(None, headers) is None
+
+
+def test_a_json_schema_is_checked_with_its_references(schemas):
+    with pytest.raises(InvalidValue) as error:
+        schema_encoder(schemas, "item").encode({"prices": [1, -1]})
+    assert error.value.describe("value") == "value.prices[1]: -1 is less than the minimum of 0"
+
+
+def test_other_records_need_no_registry():
+    decoder = RecordDecoder(lambda: pytest.fail("the registry was looked for"))
+    assert [decoder.value(data) for data in (None, b"", b"text", b"\0\0", struct.pack(">q", 4711))] == [None] * 5
+    assert decoder.problems() == []
+
+
+def test_without_a_registry_nothing_is_decoded_or_counted():
+    decoder = RecordDecoder(lambda: None)
+    assert (decoder.value(b"\0\0\0\0\1" + ANN), decoder.is_active, decoder.problems()) == (None, False, [])
+
+
+def test_failures_are_counted_and_each_schema_is_requested_once(schemas):
+    decoder = RecordDecoder(lambda: schemas)
+    for data in [b"\0\0\0\0\x63"] * 3 + [b"\0\0\0\0\1\x06a"]:
+        assert decoder.value(data) is None
+    assert decoder.value(b"\0\0\0\0\1" + ANN).value == {"name": "ann"}
+    assert schemas.requests == 2
+    assert decoder.problems() == [
+        "3 values were not decoded: the schema registry has no schema 99, or none of its references.",
+        "1 value was not decoded: it ends too early for its schema.",
+    ]
+
+
+def test_keys_that_are_numbers_cause_few_requests_and_do_not_hinder_values(schemas):
+    decoder = RecordDecoder(lambda: schemas)
+    for number in range(1_000, 2_000):
+        decoder.key(struct.pack(">q", number << 24))
+    assert schemas.requests == schema_cache.MAX_UNKNOWN_SCHEMAS
+    assert decoder.value(b"\0\0\0\0\1" + ANN) is not None
+    assert len(decoder.problems()) == 6
+
+
+def test_a_registry_that_is_down_is_reported_once_and_asked_again_later(schemas):
+    outages, now_s = [], [0.0]
+    cache = schema_cache.SchemaCache(lambda: schemas, Notation.READABLE, outages.append, lambda: now_s[0])
+    schemas.failure = RegistryUnreachable("It is down")
+    for now_s[0], schema_id in ((0, 1), (1, 2), (schema_cache.RETRY_AFTER_S, 1)):
+        with pytest.raises(Undecodable, match="cannot be used"):
+            cache.reading(framing.Frame(schema_id, ANN), VALUE)
+    assert (outages, schemas.requests) == ([schemas.failure], 2)
+    schemas.failure, now_s[0] = None, 2 * schema_cache.RETRY_AFTER_S
+    assert cache.reading(framing.Frame(1, ANN), VALUE)[0].schema == {"type": "AVRO", "id": 1}
+
+
+@settings(max_examples=300, derandomize=True, deadline=None)
+@given(st.integers(1, 6), st.binary(max_size=12))
+def test_no_bytes_raise(schema_id, body):
+    decoder = RecordDecoder(all_kinds)
+    assert (decoder.value(framing.prefix(schema_id) + body) is None) == bool(decoder.problems())
+
+
+@pytest.mark.parametrize(
+    ("name", "data", "text"),
+    [
+        ("json", b'{"a":[1,"\xc3\xa4",123456789012345678901234567890]}', None),
+        ("text", "ä".encode(), None),
+        ("int", b"\xff\xff\xff\xfe", b"-2"),
+        ("long", struct.pack(">q", 1 << 40), b"1099511627776"),
+        ("double", struct.pack(">d", 0.5), b"0.5"),
+        ("uuid", str(ID).encode(), None),
+        ("msgpack", msgpack.packb({"a": [1, None]}), b'{"a":[1,null]}'),
+    ],
+)
+def test_formats_without_a_schema(name, data, text):
+    decoder = RecordDecoder(lambda: None, value_format=Format(name))
+    assert decoder.value(data).text == (text or data)
+    assert format_encoder(Format(name)).encode_text(text or data) == data
+    assert decoder.value(b"\xc1") is None
+
+
+def test_message_pack_has_types_that_json_lacks():
+    data = msgpack.packb({1: b"\xff", "at": msgpack.Timestamp(1), "x": msgpack.ExtType(5, b"a")})
+    value = {"1": "/w==", "at": "1970-01-01T00:00:01Z", "x": {"type": 5, "data": "YQ=="}}
+    assert RecordDecoder(lambda: None, value_format=Format("msgpack")).value(data).value == value
+
+
+def test_a_schema_file_reads_records_with_and_without_a_prefix(tmp_path):
+    (tmp_path / "user.avsc").write_text(json.dumps(USER), "utf-8-sig")
+    (tmp_path / "b.proto").write_text(PROTO)
+    decoder = RecordDecoder(
+        lambda: None, Format("avro", str(tmp_path / "user.avsc")), Format("protobuf", str(tmp_path / "b.proto"), "B.C")
+    )
+    assert [decoder.key(data).value for data in (ANN, b"\0\0\0\0\x63" + ANN)] == [{"name": "ann"}] * 2
+    assert [decoder.value(data).value for data in (b"\x08\7", b"\0\0\0\0\x63\4\2\0\x08\7")] == [{"n": 7}] * 2
+    with pytest.raises(Setup, match=r"Cannot use the schema missing\.avsc: it cannot be read: No such file"):
+        RecordDecoder(lambda: None, Format("avro", "missing.avsc"))

@@ -1,0 +1,140 @@
+"""Protobuf as JSON. The bytes are those that the runtime writes for a message in Protobuf's text format."""
+
+import pytest
+from google.protobuf import message_factory, text_format
+
+from kcli.serialization import InvalidValue, Notation, Undecodable
+from kcli.serialization.protobuf_codec import ProtobufSchema
+from kcli_schemas import InvalidSchema
+from kcli_schemas.proto_compiler import compile_schema
+
+SHOP = """
+syntax = "proto3";
+package shop;
+import "confluent/type/decimal.proto";
+import "google/protobuf/any.proto";
+import "google/protobuf/duration.proto";
+import "google/protobuf/field_mask.proto";
+import "google/protobuf/struct.proto";
+import "google/protobuf/timestamp.proto";
+import "google/protobuf/wrappers.proto";
+import "google/type/money.proto";
+
+message Order {
+  int64 order_id = 1;
+  map<string, Item> items = 2;
+  message Item { uint32 count = 1; repeated float weights = 2; }
+  enum State { NEW = 0; PAID = 1; }
+  State state = 3;
+  oneof payment { string card = 4; bytes token = 5; }
+  optional int32 rank = 6;
+  repeated Item gifts = 7;
+}
+message Known {
+  google.protobuf.Timestamp at = 1;
+  google.protobuf.Duration took = 2;
+  google.protobuf.Struct extra = 3;
+  google.protobuf.Int32Value count = 4;
+  google.protobuf.Any detail = 5;
+  google.protobuf.FieldMask mask = 6;
+  google.type.Money money = 7;
+  confluent.type.Decimal price = 8;
+  google.protobuf.Value anything = 9;
+}
+message Maps { map<bool, Order.Item> flags = 1; map<sint64, double> numbers = 2; }
+"""
+EMPTY_ORDER = {"order_id": "0", "items": {}, "state": "NEW", "gifts": []}
+VALUES = [
+    ("Order", "", EMPTY_ORDER),
+    (
+        "Order",
+        'order_id: -5 state: PAID token: "\\377" rank: 0 items { key: "a" value { weights: [0.1, nan] } } gifts {}',
+        {
+            "order_id": "-5",
+            "items": {"a": {"count": 0, "weights": [0.1, "NaN"]}},
+            "state": "PAID",
+            "token": "/w==",
+            "rank": 0,
+            "gifts": [{"count": 0, "weights": []}],
+        },
+    ),
+    ("Order", "state: 7", EMPTY_ORDER | {"state": 7}),
+    ("Known", "at { seconds: 1 nanos: 5000000 } took {}", {"at": "1970-01-01T00:00:01.005Z", "took": "0s"}),
+    ("Known", 'extra { fields { key: "a" value { bool_value: true } } } count {}', {"extra": {"a": True}, "count": 0}),
+    ("Known", 'mask { paths: "order_id" } anything { null_value: NULL_VALUE }', {"mask": "orderId", "anything": None}),
+    ("Known", "money { units: 3 }", {"money": {"currency_code": "", "units": "3", "nanos": 0}}),
+    ("Known", 'price { value: "\\004\\322" scale: 2 }', {"price": "12.34"}),
+    (
+        "Known",
+        'detail { type_url: "example.com/shop.Order.Item" value: "\\010\\002" }',
+        {"detail": {"@type": "example.com/shop.Order.Item", "count": 2, "weights": []}},
+    ),
+    ("Known", 'detail { type_url: "a/Other" value: "x" }', {"detail": {"@type": "a/Other", "@bytes": "eA=="}}),
+    (
+        "Maps",
+        "flags { key: true value {} } numbers { key: -1 value: 0.5 }",
+        {"flags": {"true": {"count": 0, "weights": []}}, "numbers": {"-1": 0.5}},
+    ),
+]
+
+
+def codec_of(name, notation=Notation.READABLE):
+    schema = ProtobufSchema(compile_schema(SHOP), notation)
+    return schema.codec_at(schema.indexes_of(name))
+
+
+def written(name, text):
+    message_class = message_factory.GetMessageClass(compile_schema(SHOP).pool.FindMessageTypeByName(f"shop.{name}"))
+    return text_format.Parse(text, message_class()).SerializeToString()
+
+
+@pytest.mark.parametrize(("name", "text", "value"), VALUES)
+def test_values_in_both_directions(name, text, value):
+    data = written(name, text)
+    assert list(codec_of(name).decode(data).items()) == list(value.items())
+    assert codec_of(name).encode(value) == data
+
+
+def test_confluents_notation_is_protobufs_json_mapping():
+    data = written("Order", "order_id: 5")
+    assert codec_of("Order", Notation.CONFLUENT).decode(data) == {"orderId": "5"}
+    assert codec_of("Order").encode({"orderId": 5}) == data
+
+
+def test_indexes_count_the_messages_of_the_text_and_else_those_of_the_descriptor():
+    """Java's serializer does not count the entry of the map before Item; confluent-kafka's does."""
+    schema = ProtobufSchema(compile_schema(SHOP), Notation.READABLE)
+    assert schema.indexes_of("Item") == (0, 0)
+    assert [schema.codec_at(indexes).name for indexes in ((0, 0), (0, 1))] == ["shop.Order.Item"] * 2
+    with pytest.raises(Undecodable, match=r"no message at the indexes \[3\]"):
+        schema.codec_at((3,))
+    with pytest.raises(InvalidSchema, match=r"no message of the name Ordre\. Choose from shop\.Order, "):
+        schema.indexes_of("Ordre")
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "message"),
+    [
+        ("Order", {"gifts": [{}, {"count": -1}]}, "value.gifts[1].count: Value out of range: -1"),
+        ("Order", {"items": {"a": 1}}, "value.items.a: expected an object (shop.Order.Item), not 1"),
+        ("Order", {"state": "LOST"}, "value.state: Invalid enum value LOST for enum type shop.Order.State"),
+        (
+            "Order",
+            {"card": "1", "token": ""},
+            "value.token: only one field of the oneof payment may be set, and card is",
+        ),
+        ("Order", {"rnak": 1}, "value.rnak: shop.Order has no such field. Did you mean rank?"),
+        ("Known", {"at": "today"}, "value.at: Failed to parse timestamp"),
+    ],
+)
+def test_an_invalid_value_is_named_by_its_path(name, value, message):
+    with pytest.raises(InvalidValue) as error:
+        codec_of(name).encode(value)
+    assert error.value.describe("value").startswith(message)
+
+
+def test_other_bytes_are_refused():
+    with pytest.raises(Undecodable, match=r"not a message of the type shop\.Order"):
+        codec_of("Order").decode(b"\xff")
+    with pytest.raises(Undecodable, match="no form in JSON"):
+        codec_of("Known").decode(written("Known", "at { seconds: 999999999999 }"))

@@ -1,0 +1,102 @@
+"""Protobuf schemas as registries have them: texts and descriptors, with references and built-in imports."""
+
+import pytest
+
+from kcli_schemas import InvalidSchema
+from kcli_schemas.proto_compiler import compile_file, compile_schema, to_base64
+from kcli_schemas.proto_text import to_text
+
+ORDER = """\
+syntax = "proto3";
+package shop;
+
+import "common/money.proto";
+import "confluent/meta.proto";
+import public "google/type/date.proto";
+
+option java_package = "com.example.shop";
+option optimize_for = CODE_SIZE;
+
+message Order {
+  reserved 8;
+  reserved 20 to max;
+  reserved "old";
+
+  int64 order_id = 1 [json_name = "ID"];
+  optional string note = 2 [deprecated = true, (confluent.field_meta) = { doc: "für \\"alle\\"" tags: "PII" }];
+  map<string, .shop.Order.Item> items = 3;
+  repeated .google.type.Date days = 4;
+
+  oneof payment {
+    .common.Money cash = 5;
+    string card = 6;
+  }
+
+  message Item {}
+  enum State {
+    option allow_alias = true;
+    NEW = 0;
+    FRESH = 0 [deprecated = true];
+  }
+}
+
+service Shop {
+  rpc Watch (.shop.Order) returns (stream .shop.Order);
+}
+"""
+MONEY = 'syntax = "proto3"; package common; message Money { int64 cents = 1; }'
+PROTO2 = """\
+syntax = "proto2";
+
+message Old {
+  required string name = 1 [default = "a\\n"];
+  optional bytes raw = 2 [default = "\\377"];
+  repeated group Part = 3 {
+    optional double weight = 4 [default = -inf];
+  }
+
+  extensions 100 to 199;
+}
+
+extend .Old {
+  optional int32 more = 100;
+}
+"""
+
+
+@pytest.mark.parametrize("text", [ORDER, PROTO2], ids=["proto3", "proto2"])
+def test_a_text_is_written_again_as_it_was(text):
+    assert to_text(compile_schema(text, {"common/money.proto": MONEY})) == text
+
+
+def test_a_descriptor_keeps_its_map_entries_as_messages_so_that_indexes_stay():
+    original = compile_schema(ORDER, {"common/money.proto": MONEY})
+    references = {"common/money.proto": to_base64(original.imports[0])}
+    text = to_text(compile_schema(to_base64(original.file), references))
+    assert "  message ItemsEntry {\n    option map_entry = true;\n" in text
+    again = compile_schema(text, references)
+    assert again.file == original.file
+    assert "shop.Order.ItemsEntry" in original.implied_entries - again.implied_entries
+
+
+@pytest.mark.parametrize(
+    ("text", "references", "problem"),
+    [
+        ('syntax = "proto3";\nmessage A { int32 a = ; }', {}, "line 2, column 23: Expected field number."),
+        (ORDER, {}, "the import common/money.proto was not found"),
+        (MONEY, {"../money.proto": MONEY}, "'../money.proto' cannot be imported"),
+    ],
+    ids=["syntax", "import", "path"],
+)
+def test_an_error_names_its_place(text, references, problem):
+    with pytest.raises(InvalidSchema) as error:
+        compile_schema(text, references)
+    assert str(error.value).startswith(problem)
+
+
+def test_imports_of_a_file_are_found_above_its_folder(tmp_path):
+    for name, text, encoding in (("shop/order.proto", ORDER, "utf-16"), ("common/money.proto", MONEY, "utf-8")):
+        (tmp_path / name).parent.mkdir()
+        (tmp_path / name).write_text(text, encoding)
+    compiled = compile_file(str(tmp_path / "shop/order.proto"))
+    assert compiled.pool.FindFieldByName("shop.Order.cash").message_type.full_name == "common.Money"
