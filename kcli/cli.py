@@ -20,6 +20,7 @@ SECTIONS = {
         "topics": "List, describe, create, alter, delete topics.",
         "console-consumer": "Print the records of a topic.",
         "console-producer": "Write lines of standard input to a topic.",
+        "copy": "Copy records to another topic or cluster.",
         "get-offsets": "Show first, last or timed offsets of partitions.",
         "delete-records": "Delete the records before an offset.",
     },

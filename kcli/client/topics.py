@@ -66,7 +66,13 @@ def create_topics(
         response: CreateTopicsResponse = kafka.change_at(broker, request)
         return {
             topic.name: response_values.error_of(topic)
-            or CreatedTopic(topic.name, uuid_text(topic.topic_id), topic.num_partitions, topic.replication_factor)
+            or CreatedTopic(
+                topic.name,
+                uuid_text(topic.topic_id),
+                topic.num_partitions,
+                topic.replication_factor,
+                {setting.name: setting.value for setting in topic.configs or ()},
+            )
             for topic in response.topics
         }
 

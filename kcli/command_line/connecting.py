@@ -187,11 +187,11 @@ def connect_to(
         request_trace.tracer.cluster = (f"--bootstrap-{'controller' if controllers else 'server'}", connection.named)
     if connection.settings:
         has_address = bootstrap is not None or target.BOOTSTRAP in connection.settings or typed[-1] is not None
-        _check_settings(connection.settings, has_address=has_address)
+        check_settings(connection.settings, has_address=has_address)
     return connection
 
 
-def _check_settings(settings: Iterable[str], *, has_address: bool) -> None:
+def check_settings(settings: Iterable[str], *, has_address: bool) -> None:
     """Warn of unknown settings. Raises Setup: one of them would have named the cluster or secured the connection."""
     from kcli import formats  # most calls have no settings
     from kcli.pipeline import known_settings

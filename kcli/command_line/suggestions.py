@@ -29,8 +29,11 @@ def cluster_options(*, private: bool = False) -> tuple[str, ...]:
     private  for a command that this process runs itself: with passwords, and with files that only it can read
     """
     options: tuple[str, ...] = _context_data().get(CLUSTER_OPTIONS, ())
-    if private:
-        return options
+    return options if private else printable_options(options)
+
+
+def printable_options(options: Sequence[str]) -> tuple[str, ...]:
+    """Options that name a cluster, without passwords and without files that only this process can read."""
     pairs = zip(options[::2], options[1::2], strict=True)
     return tuple(word for name, value in pairs if not _is_temporary(value) for word in (name, _without_secret(value)))
 

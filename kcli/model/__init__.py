@@ -69,12 +69,13 @@ class NewTopic(NamedTuple):
 
 
 class CreatedTopic(NamedTuple):
-    """A topic that was created or validated. partitions: -1 if this user may not describe the topic"""
+    """A topic that was created or validated. If this user may not describe it: -1 partitions, and no settings."""
 
     name: str
     id: str
     partitions: int
     replication_factor: int
+    settings: Mapping[str, str | None] = {}
 
 
 class Reassignment(NamedTuple):

@@ -13,6 +13,7 @@ and says how much it gains. From the bottom up:
     partition_queue, partitioner              order, sequence numbers and retries of a partition (pure); choosing one
     producer_id, available_partitions         producer ids; partitions with leaders
     partition_sender, sender, producer        sending batches
+    batch_producer                            sending closed batches, also as an earlier producer
     txn/                                      transactions
     offset_lookup, fetcher, topic_subscription  offsets by timestamp; fetching; which partitions to read
     group/, shares/                           members of consumer groups and share groups

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
-from kcli_protocol.records.batch import HEADER_SIZE, LENGTH_END, MAGIC, crc32c
+from kcli_protocol.records.batch import HEADER_SIZE, LENGTH_END, MAGIC, Record, crc32c
 from kcli_protocol.records.body import NUMBERS, record, zigzag
 from kcli_protocol.records.compression import compress
 
@@ -19,6 +19,7 @@ Headers = Sequence[tuple[str, bytes | None]]
 NO_PRODUCER = (-1, -1, -1)
 RECORD_OVERHEAD = 21  # length, attributes, timestamp delta and offset delta at their largest
 SPARE = 8  # by how much `value_overhead` may exceed the size of a record
+LISTED_BATCH_BYTES = 1 << 18  # before compression; well below the default of max.message.bytes
 _MAX_TABLE = 1 << 16
 _MAX_FRAME = 1 << 10  # records of one size for which a whole frame is kept
 _FRONT = struct.Struct(">qiibI").pack  # base offset, length, leader epoch, magic, CRC
@@ -85,6 +86,31 @@ class OpenBatch:
         self.size += len(encoded)
         self.count += count
         self.max_ms = max(self.max_ms, timestamp_ms)
+
+
+class BatchList:
+    """The batches of one partition, in order: closed ones as they are, and single records in batches of their own."""
+
+    def __init__(self) -> None:
+        self._batches: list[Batch] = []
+        self._open: OpenBatch | None = None
+        self._codec = 0
+
+    def add_batch(self, batch: Batch) -> None:
+        self.close().append(batch)
+
+    def add_record(self, added: Record, codec: int) -> None:
+        """Add a record with its timestamp, to a batch with this compression."""
+        if self._open is None or codec != self._codec or self._open.size >= LISTED_BATCH_BYTES:
+            self.close()
+            self._open, self._codec = OpenBatch(added.timestamp), codec
+        self._open.add(added.key, added.value, added.headers, added.timestamp)
+
+    def close(self) -> list[Batch]:
+        if self._open is not None:
+            self._batches.append(self._open.close(self._codec))
+            self._open = None
+        return self._batches
 
 
 def encode_values(

@@ -179,9 +179,14 @@ class PartitionQueue:
         """Whether there is no producer id yet, or all its epochs are used."""
         return self.producer_id == NO_ID_YET or self._epoch > MAX_EPOCH
 
-    def set_producer(self, producer_id: int, epoch: int) -> None:
+    @property
+    def next_number(self) -> tuple[int, int, int]:
+        """The producer id, epoch and sequence number that the next batch gets."""
+        return self.producer_id, self._epoch, self._sequence
+
+    def set_producer(self, producer_id: int, epoch: int, sequence: int = 0) -> None:
         """Continue with another producer id or epoch."""
-        self.producer_id, self._epoch, self._sequence = producer_id, epoch, 0
+        self.producer_id, self._epoch, self._sequence = producer_id, epoch, sequence
         self._epoch_is_known = self._recovering = self._sequence_is_broken = False
 
     def next_batch(self, now_ms: float, *, flush: bool = False) -> QueuedBatch | None:
@@ -317,6 +322,6 @@ class PartitionQueue:
             number = batch.number
             if number and number != NO_PRODUCER:
                 number = number[0], number[1], (number[2] + skipped) & MAX_SEQUENCE
-            closed_half = half.close(self._settings.codec, self._settings.level)
+            closed_half = half.close(batch.encoded.codec, self._settings.level)
             self._queue.insert(position, QueuedBatch(closed_half, batch.created_ms, number))
             self._buffer_use.held_bytes += closed_half.size

@@ -3,6 +3,8 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from kcli.render.units import count_of, format_size
+
 Key = tuple[str, int]  # topic, partition
 
 
@@ -65,6 +67,12 @@ def total(estimates: Iterable[Estimate]) -> Estimate:
     return Estimate(
         sum(part.records for part in parts), sum(part.bytes for part in parts), all(part.is_exact for part in parts)
     )
+
+
+def describe_size(estimate: Estimate) -> str:
+    """For example "about 1200000 records, 1.5 GB"."""
+    size = f"{count_of(estimate.records, 'record')}, {format_size(estimate.bytes)}"
+    return size if estimate.is_exact else f"about {size}"
 
 
 def extrapolate(sample: ReadProgress, length: int) -> Estimate:

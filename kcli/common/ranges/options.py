@@ -1,13 +1,12 @@
-"""The options that choose ranges, and the question before much is read."""
+"""The options that choose ranges and records, and the question before much is read."""
 
 import click
 
 from kcli.command_line import options
 from kcli.common import confirmation
-from kcli.common.ranges.offset_range import Bounds, Estimate
+from kcli.common.ranges.offset_range import Bounds, Estimate, describe_size
 from kcli.errors import Setup
 from kcli.plan import throttles, timestamps
-from kcli.render.units import count_of, format_size
 
 LARGE_BYTES = 1_000_000_000  # a user at a terminal is asked before more is read
 SINCE_WORDS = {"earliest": None, "latest": (1 << 63) - 1}  # no record is as new as that
@@ -18,6 +17,18 @@ since = click.option(
 until = click.option("--until", metavar="TIME", help="Stop before the first record of this time or later.")
 last = click.option("--last", type=options.LONG, metavar="N", help="Only the last N records of each partition.")
 bounds = options.together(since, until, last)
+filters = options.together(
+    click.option("--key", metavar="TEXT", help="Only records with this key."),
+    click.option("--key-regex", metavar="REGEX", help="Only records with keys that match as a whole."),
+    click.option(
+        "--grep",
+        metavar="TEXT",
+        multiple=True,
+        help="Only records with this text in the key, the value or a header; repeatable: with all of them.",
+    ),
+    click.option("--ignore-case", is_flag=True, help="With --grep: find upper and lower case."),
+    click.option("--header", metavar="NAME=VALUE", multiple=True, help="Only records with this header; repeatable."),
+)
 limit_rate = click.option("--limit-rate", metavar="RATE", help="Read at most so many bytes a second: 20MB.")
 
 
@@ -53,12 +64,6 @@ def parse_bytes(option: str, text: str | None) -> int | None:
     if count <= 0:
         raise Setup(f"{option} {text} is not a number of bytes", "Write it as 500kB, 20MB or 2GiB.")
     return count
-
-
-def describe_size(estimate: Estimate) -> str:
-    """For example "about 1200000 records, 1.5 GB"."""
-    size = f"{count_of(estimate.records, 'record')}, {format_size(estimate.bytes)}"
-    return size if estimate.is_exact else f"about {size}"
 
 
 def confirm_size(estimate: Estimate, *, yes: bool) -> None:

@@ -13,7 +13,7 @@ from kcli.pipeline.network import FOREVER_MS, Network
 from kcli.transport.deadlines import in_seconds
 
 # A request for the offset after a log's last record waits at the broker, and delays later ones on its connection.
-SHORT_WAIT_MS = 10
+SHORT_WAIT_MS = 2
 MIN_RESPONSE_BYTES, RESPONSES_PER_SECOND = 1 << 14, 4  # with a limited rate
 
 

@@ -1,0 +1,71 @@
+"""Commands with two clusters: options such as --to-context, and failures that say which cluster they are about.
+
+The second cluster gets no setting of the first, and none from the environment: logins never cross.
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import NamedTuple
+
+import click
+
+from kcli.command_line import connecting, suggestions
+from kcli.connection import Connection, contexts, properties, target
+from kcli.errors import Failure, Refused, Setup
+from kcli.render import shell_commands
+from kcli.transport import request_trace
+
+
+class NamedCluster(NamedTuple):
+    """`options` name the cluster on a command line; `label` begins the messages of its failures."""
+
+    connection: Connection
+    options: tuple[str, ...]
+    label: str = ""
+
+    @contextmanager
+    def named_in_failures(self) -> Iterator[None]:
+        """Let failures in this block, their advice and --explain refer to this cluster; the innermost block counts."""
+        try:
+            yield
+        except Failure as failure:
+            failure.message = self.label + failure.message
+            if failure.command:
+                command = shell_commands.line(failure.command, suggestions.printable_options(self.options))
+                failure.advice, failure.command = " ".join(filter(None, (failure.advice, command))), ()
+            if isinstance(failure, Refused) and request_trace.tracer is not None:
+                request_trace.tracer.cluster = ("--bootstrap-server", self.connection.named)
+                request_trace.tracer.on_login(self.connection.settings)
+                request_trace.tracer = None
+            raise
+
+
+def cluster_options(prefix: str, role: str) -> connecting.Decorator:
+    """--PREFIX-context, --PREFIX-bootstrap-server and --PREFIX-config."""
+    return connecting.together(
+        click.option(
+            f"--{prefix}-context",
+            metavar="NAME",
+            shell_complete=contexts.complete_name,
+            help=f"The {role} cluster, by its name.",
+        ),
+        click.option(f"--{prefix}-bootstrap-server", metavar="HOST:PORT,...", help=f"The {role} cluster, by address."),
+        click.option(f"--{prefix}-config", metavar="FILE", help=f"Client properties file for the {role} cluster."),
+    )
+
+
+def named_cluster(
+    prefix: str, label: str, context: str | None, bootstrap: str | None, config: str | None
+) -> NamedCluster | None:
+    """The cluster that the options name; None if none of them was given. Raises Setup."""
+    if context is not None and bootstrap is not None:
+        raise Setup(f"--{prefix}-context and --{prefix}-bootstrap-server each name a cluster", "Leave one of them out.")
+    if context is None and bootstrap is None:
+        if config is None:
+            return None
+        if target.BOOTSTRAP not in properties.load(config):
+            advice = f"Add --{prefix}-bootstrap-server HOST:PORT, or --{prefix}-context NAME."
+            raise Setup(f"{config} has no {target.BOOTSTRAP}", advice)
+    connection = target.connection(bootstrap, config, (), context)
+    connecting.check_settings(connection.settings, has_address=True)
+    return NamedCluster(connection, target.options(bootstrap, config, (), context), label)

@@ -1,0 +1,102 @@
+"""kcli copy: copy the records of topics exactly, within a cluster or to another one. An interrupted copy continues.
+
+Kafka has MirrorMaker for permanent replication, and no tool for this.
+"""
+
+from contextlib import ExitStack
+from typing import Any
+
+import click
+
+from kcli.command_line import options, second_cluster, suggestions
+from kcli.command_line.options import INT, Given
+from kcli.command_line.second_cluster import NamedCluster
+from kcli.commands.copy import plan
+from kcli.commands.copy.run import CopyRequest, CopyRun
+from kcli.common.ranges import options as range_options
+from kcli.connection import Connection
+from kcli.errors import Usage
+from kcli.plan.record_filter import record_filter
+from kcli.report import Report
+
+EXAMPLES = """
+    kcli copy orders --to-context staging --since -1h --create
+    kcli copy orders --to-topic orders-4711 --key 4711 --create
+    kcli copy orders payments --to-prefix backup. --create --dry-run
+    kcli copy orders --context prod --to-context staging --follow --limit-rate 20MB
+"""
+DEFAULTS = {
+    "client.id": "kcli-copy",
+    "max.partition.fetch.bytes": str(4 << 20),
+    "metadata.max.age.ms": "10000",  # --follow notices new partitions
+}
+TARGET_OPTIONS = ("to-topic", "to-prefix", "to-context", "to-bootstrap-server", "to-config")
+SELECTION = ("since", "until", "last", "partition", "key", "key_regex", "grep", "ignore_case", "header")
+
+
+def check_options(given: Given) -> None:
+    if not any(map(given.has, TARGET_OPTIONS)):
+        raise Usage("Name the target: --to-topic NAME, --to-prefix PREFIX or --to-context NAME")
+    given.forbid("to-topic", "to-prefix")
+    given.forbid("follow", "until")
+    for name in ("to-topic", "to-prefix", "grep"):
+        if "" in given.values(name):  # from a variable that is not set
+            raise Usage(f"The value of --{name} is empty")
+
+
+@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
+@click.argument("sources", metavar="TOPIC...", nargs=-1, required=True, shell_complete=options.topic_names)
+@click.option("--to-topic", metavar="NAME", help="The target topic. Default: the source's name.")
+@click.option("--to-prefix", metavar="PREFIX", help="Copy each topic to the one with this prefix before its name.")
+@second_cluster.cluster_options("to", "target")
+@click.option("--create", is_flag=True, help="Create missing targets with the source's partitions and settings.")
+@range_options.bounds
+@click.option("--partition", type=INT, metavar="N", multiple=True, help="Only this partition; repeatable.")
+@range_options.filters
+@click.option(
+    "--isolation-level",
+    type=click.Choice(["read_committed", "read_uncommitted"]),
+    default="read_committed",
+    help="read_uncommitted also copies aborted and open transactions. Default: read_committed.",
+)
+@click.option("--follow", is_flag=True, help="Copy new records, too, until Ctrl-C.")
+@range_options.limit_rate
+@click.option("--no-verify", is_flag=True, help="Do not read the copies back to compare them.")
+@click.option("--restart", is_flag=True, help="Copy again what earlier runs of this command have copied.")
+@click.option("--dry-run", is_flag=True, help="Show how much would be copied, and change nothing.")
+@click.option("--yes", is_flag=True, help="Do not ask.")
+@options.connection(opened=False, defaults=DEFAULTS)
+@options.output
+def command(connection: Connection, **given: Any) -> Report:
+    """Copy records with their partitions, timestamps, keys and headers, to another topic or cluster.
+
+    The same command continues an interrupted copy, and after a complete one it copies only newer records.
+    """
+    source = NamedCluster(connection, suggestions.cluster_options(private=True))
+    target = second_cluster.named_cluster(
+        "to", "Target cluster: ", given["to_context"], given["to_bootstrap_server"], given["to_config"]
+    )
+    if target is not None:
+        settings = DEFAULTS | dict(target.connection.settings)
+        target = target._replace(connection=target.connection._replace(settings=settings))
+    request = CopyRequest(
+        source,
+        target or source,
+        plan.target_names(given["sources"], given["to_topic"], given["to_prefix"]),
+        {name: given[name] for name in (*SELECTION, "isolation_level")},
+        given["partition"],
+        range_options.parse_bounds(given["since"], given["until"], given["last"]),
+        record_filter(
+            given["key"], given["key_regex"], given["grep"], given["header"], ignore_case=given["ignore_case"]
+        ),
+        committed=given["isolation_level"] == "read_committed",
+        rate=range_options.parse_bytes("--limit-rate", given["limit_rate"]),
+        create=given["create"],
+        follow=given["follow"],
+        verify=not given["no_verify"],
+        restart=given["restart"],
+        dry_run=given["dry_run"],
+        yes=given["yes"],
+    )
+    with ExitStack() as stack, source.named_in_failures():
+        return CopyRun(request, stack).run()

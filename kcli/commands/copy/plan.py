@@ -1,0 +1,134 @@
+"""The decisions of `kcli copy`: where records go, which ranges are left, and where an interrupted write continues."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
+from kcli.errors import Setup
+from kcli.model import NewTopic, Setting, Topic
+
+TIMESTAMP_TYPE, APPEND_TIME = "message.timestamp.type", "LogAppendTime"
+MIN_ISR = "min.insync.replicas"
+KEPT_DEFAULTS = ("cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes")
+# Settings that would change or refuse copied timestamps, and those that refer to the source's brokers and storage.
+NOT_COPIED = (
+    "message.timestamp.",
+    "leader.replication.throttled.",
+    "follower.replication.throttled.",
+    "remote.",
+    "local.retention.",
+)
+
+
+class Route(NamedTuple):
+    source: str
+    target: str
+    source_partitions: int
+    target_partitions: int
+
+    @property
+    def by_key(self) -> bool:
+        """Whether keys choose the partitions, since records cannot keep theirs."""
+        return self.source_partitions != self.target_partitions
+
+
+class Comparison(NamedTuple):
+    """`records` were read back from the target; `different` of them are not as they were sent."""
+
+    records: int = 0
+    different: int = 0
+    source_sum: int = 0
+    target_sum: int = 0
+
+    def plus(self, other: "Comparison") -> "Comparison":
+        return Comparison(*(mine + theirs for mine, theirs in zip(self, other, strict=True)))
+
+
+class Totals(NamedTuple):
+    """What a copy has written, in all its runs. `maybe_twice`: records that it may have written a second time."""
+
+    records: int = 0
+    bytes: int = 0
+    maybe_twice: int = 0
+    comparison: Comparison = Comparison()
+
+
+def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | None) -> dict[str, str]:
+    return {source: (to_prefix or "") + source if to_topic is None else to_topic for source in sources}
+
+
+def refuse_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> None:
+    """For topics of clusters with the same id. Raises Setup: a target is a source.
+
+    Clusters from one container image share their id, so the ids of the topics decide.
+    """
+    for name, target in targets.items():
+        if name in sources and sources[name].id == target.id:
+            advice = "Name another topic with --to-topic or --to-prefix, or another cluster with --to-context."
+            raise Setup(f"Topic {name} would be copied onto itself: it is a source and a target.", advice)
+
+
+def new_topic(name: str, source: Topic, settings: Sequence[Setting], brokers: int) -> NewTopic:
+    """A topic like `source` for a cluster with so many brokers."""
+    replicas = min(len(source.partitions[0].replicas), brokers)
+    configs = {
+        setting.name: setting.value
+        for setting in settings
+        if setting.source == "DYNAMIC_TOPIC_CONFIG"
+        and setting.value is not None
+        and not setting.name.startswith(NOT_COPIED)
+    }
+    if int(configs.get(MIN_ISR, 0)) > replicas:
+        configs[MIN_ISR] = str(replicas)
+    return NewTopic(name, len(source.partitions), replicas, configs=configs)
+
+
+def needed_overrides(source: Sequence[Setting], target: Mapping[str, str | None]) -> dict[str, str]:
+    """The settings that a new topic needs where its cluster's defaults would delete, refuse or change copies."""
+    needed = {setting.name: setting.value for setting in source if setting.name in KEPT_DEFAULTS and setting.value}
+    needed[TIMESTAMP_TYPE] = "CreateTime"
+    return {name: value for name, value in needed.items() if target.get(name, value) != value}
+
+
+def retention_ms(settings: Mapping[str, str | None]) -> int | None:
+    """After which time a topic deletes records by their own timestamps; None: never, or that is unknown."""
+    deletes = "delete" in (settings.get("cleanup.policy") or "")
+    milliseconds = int(settings.get("retention.ms") or -1)
+    return milliseconds if deletes and milliseconds >= 0 and settings.get(TIMESTAMP_TYPE) != APPEND_TIME else None
+
+
+def remaining_ranges(
+    chosen: Sequence[OffsetRange], bounds: Bounds, earlier: Mapping[Key, OffsetRange], *, is_complete: bool
+) -> list[OffsetRange]:
+    """What is left to copy. No offset is copied twice, and an interrupted copy gets no gap.
+
+    chosen   what the options choose now: -1h and the last records move on with time
+    earlier  what the earlier runs of this command have left of their ranges
+    """
+    ranges = []
+    for now in chosen:
+        left = earlier.get(now.key)
+        if left is None:
+            ranges.append(now)
+        elif not is_complete and bounds.last is not None:
+            ranges.append(left)
+        else:
+            has_moving_start = is_complete and (bounds.since_ms is not None or bounds.last is not None)
+            start = max(left.start, now.start) if has_moving_start else left.start
+            ranges.append(now._replace(start=start, end=max(start, now.end)))
+    return ranges
+
+
+def records_to_skip(planned: int, available: int, arrived: int) -> tuple[int, int]:
+    """How many records of an interrupted write to leave out, and how many may still be written twice.
+
+    planned    the records that the write had
+    available  those that the source has for it now: fewer after compaction or retention
+    arrived    how many of the planned ones the target has
+    """
+    if arrived >= planned >= available:
+        return available, 0
+    if available > planned:  # a filter selects more, since it can decode more records
+        return 0, arrived
+    skipped = max(arrived - (planned - available), 0)
+    return skipped, min(arrived, available) - skipped

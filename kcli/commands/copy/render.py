@@ -1,0 +1,197 @@
+"""The texts of `kcli copy`, and its data for --output json."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.commands.copy.plan import Route, Totals
+from kcli.common.ranges.offset_range import Estimate, Key, OffsetRange, describe_size
+from kcli.errors import few_of
+from kcli.model import NewTopic
+from kcli.render.units import count_of, format_duration, format_size
+
+CONTINUE = "The same command continues the copy, without a gap or a duplicate."
+CANNOT_CONTINUE = "Only the target can tell how far the interrupted copy has come. --restart copies everything again."
+NOT_READABLE = "The target may not be read: the copy is not compared, and cannot be continued after an interruption."
+
+
+class CopyPlan(NamedTuple):
+    """What a run is going to do.
+
+    target_cluster  its address; None: the source's cluster
+    is_resumed      whether an interrupted copy is continued
+    is_repeated     whether the same copy was completed before
+    """
+
+    routes: Mapping[str, Route]
+    target_cluster: str | None
+    new_topics: Sequence[NewTopic]
+    ranges: Sequence[OffsetRange]
+    estimate: Estimate
+    is_filtered: bool
+    is_resumed: bool
+    is_repeated: bool
+    warnings: Sequence[str]
+
+
+class CopyResult(NamedTuple):
+    """`earlier_records` of the totals are those of interrupted runs; `unconfirmed` ones may have arrived, too."""
+
+    totals: Totals
+    earlier_records: int
+    unconfirmed: int
+    remaining: Mapping[Key, OffsetRange]
+    is_complete: bool
+    seconds: float
+    deleted: Sequence[OffsetRange]
+    warnings: Sequence[str]
+    errors: Sequence[str]
+
+
+def by_key(route: Route) -> str:
+    return (
+        f"{route.source} has {count_of(route.source_partitions, 'partition')} and {route.target} has "
+        f"{route.target_partitions}: keys choose the partitions, as with Kafka's default partitioner."
+    )
+
+
+def replaces_timestamps(topic: str) -> str:
+    return f"{topic} replaces the timestamps of the copies: its message.timestamp.type is LogAppendTime."
+
+
+def expired(route: Route, offsets: int, retention_ms: int) -> str:
+    return (
+        f"{route.target} will soon delete up to {count_of(offsets, 'record')} of {route.source}: they are older than "
+        f"its retention.ms ({format_duration(retention_ms / 1000)})."
+    )
+
+
+def not_empty(topic: str) -> str:
+    return f"{topic} has records already; the copies are appended."
+
+
+def copied_before(route: Route) -> str:
+    return (
+        f"{route.target} ends with a record that would be copied from {route.source} again: a copy with other options "
+        "or from another machine has written it."
+    )
+
+
+def settings_not_readable(source: str, target: str) -> str:
+    return f"The settings of {source} may not be described: {target} gets the defaults of its cluster."
+
+
+def settings_left_out(topic: str, names: Sequence[str]) -> str:
+    return f"{topic} is created without settings that its cluster refuses: {', '.join(names)}."
+
+
+def other_writers(topic: str) -> str:
+    return f"Others write to {topic}, too. Their records lie between the copies, and are not counted or compared."
+
+
+def end_was_deleted(topic: str) -> str:
+    return f"{topic} has deleted what the interrupted run wrote last: these records are written again."
+
+
+def differences(count: int, ranges: Sequence[OffsetRange]) -> str:
+    return f"In the target, {count_of(count, 'record')} of these are changed or missing: {few_of(ranges)}."
+
+
+def plan_lines(plan: CopyPlan, *, dry_run: bool) -> list[str]:
+    verb = "Would create" if dry_run else "Creating"
+    lines = [
+        f"{verb} topic {topic.name} with {count_of(topic.partitions or 0, 'partition')} and "
+        f"{count_of(topic.replication_factor or 0, 'replica')}."
+        for topic in plan.new_topics
+    ]
+    if plan.is_resumed:
+        lines.append("An earlier run of this command was interrupted; this one continues it.")
+    if plan.is_repeated:
+        lines.append("This command has run before: only newer records are copied. --restart copies all again.")
+    verb = "Would copy" if dry_run else "Copying"
+    size = f"what matches among {describe_size(plan.estimate)}" if plan.is_filtered else describe_size(plan.estimate)
+    targets = few_of(dict.fromkeys(route.target for route in plan.routes.values()))
+    cluster = f" at {plan.target_cluster}" if plan.target_cluster else ""
+    return [*lines, f"{verb} {size}, from {few_of(plan.routes)} to {targets}{cluster}."]
+
+
+def text(result: CopyResult) -> str:
+    totals, comparison = result.totals, result.totals.comparison
+    line = f"Copied {count_of(totals.records, 'record')}, {format_size(totals.bytes)}"
+    if result.earlier_records:
+        line += f"; {totals.records - result.earlier_records} of them in this run,"
+    lines = [f"{line} in {format_duration(result.seconds)}."]
+    if result.unconfirmed:
+        lines.append(f"Up to {result.unconfirmed} more may have arrived.")
+    if comparison.records:
+        lines += [
+            f"Source: {count_of(comparison.records, 'record')}, checksum {_checksum(comparison.source_sum)}",
+            f"Target: {count_of(comparison.records, 'record')}, checksum {_checksum(comparison.target_sum)}",
+        ]
+    if comparison.records < totals.records:
+        lines.append(f"Acknowledged, but not read back: {count_of(totals.records - comparison.records, 'record')}.")
+    return "".join(f"{line}\n" for line in lines)
+
+
+def failures(result: CopyResult) -> tuple[str, ...]:
+    lines = list(result.errors)
+    if result.deleted:
+        lines.append(f"Not copied, since the source had deleted them: {few_of(result.deleted)}.")
+    if result.totals.maybe_twice:
+        lines.append(
+            f"Up to {count_of(result.totals.maybe_twice, 'record')} may be in the target twice: the source removed "
+            "some of those that were being written when the copy was interrupted."
+        )
+    return tuple(lines)
+
+
+def data(plan: CopyPlan, result: CopyResult | None) -> dict[str, object]:
+    """result: None for a dry run"""
+    new_topics = {topic.name for topic in plan.new_topics}
+    return {
+        "dryRun": result is None,
+        "resumed": plan.is_resumed,
+        "topics": [
+            {
+                "source": route.source,
+                "target": route.target,
+                "sourcePartitions": route.source_partitions,
+                "targetPartitions": route.target_partitions,
+                "byKey": route.by_key,
+                "created": route.target in new_topics,
+            }
+            for route in plan.routes.values()
+        ],
+        "ranges": [_range_data(offset_range) for offset_range in plan.ranges],
+        "estimate": {"records": plan.estimate.records, "bytes": plan.estimate.bytes, "exact": plan.estimate.is_exact},
+        "result": result and _result_data(result),
+        "warnings": list(dict.fromkeys([*plan.warnings, *(result.warnings if result else ())])),
+        "failed": list(failures(result)) if result else [],
+    }
+
+
+def _result_data(result: CopyResult) -> dict[str, object]:
+    totals, comparison = result.totals, result.totals.comparison
+    return {
+        "complete": result.is_complete,
+        "records": totals.records,
+        "bytes": totals.bytes,
+        "recordsOfThisRun": totals.records - result.earlier_records,
+        "unconfirmedRecords": result.unconfirmed,
+        "possibleDuplicates": totals.maybe_twice,
+        "comparedRecords": comparison.records,
+        "differentRecords": comparison.different,
+        "sourceChecksum": _checksum(comparison.source_sum) if comparison.records else None,
+        "targetChecksum": _checksum(comparison.target_sum) if comparison.records else None,
+        "seconds": round(result.seconds, 3),
+        "remaining": [_range_data(offset_range) for offset_range in result.remaining.values() if offset_range.length],
+        "deleted": [_range_data(offset_range) for offset_range in result.deleted],
+    }
+
+
+def _range_data(offset_range: OffsetRange) -> dict[str, object]:
+    topic, partition, start, end = offset_range
+    return {"topic": topic, "partition": partition, "startOffset": start, "endOffset": end}
+
+
+def _checksum(crc_sum: int) -> str:
+    return f"{crc_sum & 0xFFFFFFFF:08x}"

@@ -1,0 +1,71 @@
+"""The file in which a run saves how far it has come: $XDG_STATE_HOME/kcli-kafka/journal/TOOL/."""
+
+import fcntl
+import hashlib
+import json
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+
+from kcli.errors import Failure, Setup
+from kcli.files import atomic_writes, documents, user_folders
+from kcli.files.journal import Document
+
+NAME_LENGTH = 24  # hexadecimal digits
+
+
+class RunJournal:
+    """Runs with the same `subject` share a file, which matches schemas/journal-TOOL.schema.json."""
+
+    def __init__(self, tool: str, subject: Mapping[str, object]) -> None:
+        self._tool, self._subject = tool, subject
+        name = hashlib.sha256(json.dumps(subject, sort_keys=True).encode()).hexdigest()[:NAME_LENGTH]
+        self.path = os.path.join(user_folders.state_folder(), "journal", tool, f"{name}.json")
+
+    @contextmanager
+    def locked(self) -> Iterator[None]:
+        """Keep other runs with this subject out. Raises Failure: one is running."""
+        with self._writing():
+            os.makedirs(os.path.dirname(self.path), exist_ok=True)
+            handle = os.open(f"{self.path}.lock", os.O_CREAT | os.O_RDWR, 0o666)
+        try:
+            with self._writing():
+                try:
+                    fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                except BlockingIOError:
+                    message = f"Another kcli {self._tool} is writing the same records."
+                    raise Failure(message, "Wait until it has ended, or stop it.") from None
+            yield
+        finally:
+            os.close(handle)
+
+    def load(self) -> Document | None:
+        """What the last run has saved; None: there was none. Raises Failure."""
+        if not os.path.lexists(self.path):
+            return None
+        try:
+            document: Document = documents.load(self.path, f"journal-{self._tool}")
+        except Setup as error:
+            advice = f"Without {self.path} the next run starts anew, and may write records a second time."
+            raise Failure(error.message, advice) from error
+        return document
+
+    def save(self, document: Document) -> None:
+        """Returns when it is on the disk. Raises Failure."""
+        with self._writing():
+            atomic_writes.replace_file(self.path, json.dumps({"subject": self._subject, **document}))
+            folder = os.open(os.path.dirname(self.path), os.O_RDONLY)
+            try:
+                os.fsync(folder)  # else a power cut could bring back the former file
+            finally:
+                os.close(folder)
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        try:
+            yield
+        except OSError as error:
+            raise Failure(
+                f"The journal {self.path} cannot be written: {error.strerror}.",
+                "A run needs it to be continued. XDG_STATE_HOME names another folder.",
+            ) from error
