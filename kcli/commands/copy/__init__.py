@@ -45,7 +45,8 @@ def check_options(given: Given) -> None:
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
-@click.argument("sources", metavar="TOPIC...", nargs=-1, required=True, shell_complete=options.topic_names)
+@click.argument("sources", metavar="TOPIC...", nargs=-1, shell_complete=options.topic_names)
+@click.option("--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="The same as TOPIC.")
 @click.option("--to-topic", metavar="NAME", help="The target topic. Default: the source's name.")
 @click.option("--to-prefix", metavar="PREFIX", help="Copy each topic to the one with this prefix before its name.")
 @second_cluster.cluster_options("to", "target")
@@ -72,6 +73,9 @@ def command(connection: Connection, **given: Any) -> Report:
 
     The same command continues an interrupted copy, and after a complete one it copies only newer records.
     """
+    sources = (*given["sources"], *given["topic"])
+    if not sources:
+        raise Usage("Name the topics to copy: kcli copy TOPIC...")
     source = NamedCluster(connection, suggestions.cluster_options(private=True))
     target = second_cluster.named_cluster(
         "to", "Target cluster: ", given["to_context"], given["to_bootstrap_server"], given["to_config"]
@@ -82,7 +86,7 @@ def command(connection: Connection, **given: Any) -> Report:
     request = CopyRequest(
         source,
         target or source,
-        plan.target_names(given["sources"], given["to_topic"], given["to_prefix"]),
+        plan.target_names(sources, given["to_topic"], given["to_prefix"]),
         {name: given[name] for name in (*SELECTION, "isolation_level")},
         given["partition"],
         range_options.parse_bounds(given["since"], given["until"], given["last"]),

@@ -116,9 +116,9 @@ def plan_lines(plan: CopyPlan, *, dry_run: bool) -> list[str]:
 
 def text(result: CopyResult) -> str:
     totals, comparison = result.totals, result.totals.comparison
-    line = f"Copied {count_of(totals.records, 'record')}, {format_size(totals.bytes)}"
+    line = f"Copied {count_of(totals.records, 'record')} ({format_size(totals.bytes)})"
     if result.earlier_records:
-        line += f"; {totals.records - result.earlier_records} of them in this run,"
+        line += f", {totals.records - result.earlier_records} of them in this run,"
     lines = [f"{line} in {format_duration(result.seconds)}."]
     if result.unconfirmed:
         lines.append(f"Up to {result.unconfirmed} more may have arrived.")
