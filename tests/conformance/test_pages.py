@@ -55,6 +55,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         "docs/hosts.md": [],
     },
     "one broker": {
+        "docs/copy.md": [r"^Source: 1000 records, checksum (\w{8})\nTarget: 1000 records, checksum \1$"],
         "docs/looking-into-logs.md": [
             r"^timestamp: \d+ offset: 999$",
             r"^Offset 13 is in the batch at position \d+\.$",

@@ -14,6 +14,7 @@ from pathlib import Path
 from tests.perf import (
     cluster,
     compaction,
+    copying,
     cores,
     crowd,
     groups,
@@ -38,6 +39,7 @@ SECTIONS: dict[str, Section] = {
     "produce": throughput.produce,
     "kafka": throughput.against_kafka,
     "compression": throughput.compression,
+    "copy": copying.copy,
     "partitions": throughput.partitions,
     "secured": secured.secured,
     "secured-cluster": secured.replicated,
