@@ -23,7 +23,7 @@ from kcli.commands.cluster.clone.comparison import Comparison
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, CopiedPartition, Origin, Outcome, Request
 from kcli.commands.cluster.clone.source_cluster import GroupOffsets
 from kcli.common.ranges import options as range_options
-from kcli.common.ranges.offset_range import Key, OffsetRange, total
+from kcli.common.ranges.offset_range import Key, OffsetRange, describe_size, total
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.source import RangeSource
 from kcli.connection import Connection, target
@@ -133,8 +133,7 @@ class _Run:
             new_topics = {topic.name for topic in comparison.new if request.bounds.since_ms is None}
             newest = [part.key for part in ranges if part.topic in new_topics]
             self._bar.notice(
-                f"--max-size leaves out the {'oldest' if newest else 'newest'} of"
-                f" {range_options.describe_size(estimate)}."
+                f"--max-size leaves out the {'oldest' if newest else 'newest'} of {describe_size(estimate)}."
             )
             ranges = plan.fit_ranges(ranges, request.max_bytes / estimate.bytes, newest)
             estimate = total(self._source.estimate(ranges).values())
@@ -142,10 +141,10 @@ class _Run:
         if estimate.bytes > free_bytes:
             raise Failure(
                 f"The disk of {self._cluster.path} has {format_size(free_bytes)} free:"
-                f" too little for {range_options.describe_size(estimate)}.",
+                f" too little for {describe_size(estimate)}.",
                 "Choose less with --since, --last or --max-size, or another disk with --dir.",
             )
-        size, partitions = range_options.describe_size(estimate), count_of(len(ranges), "partition")
+        size, partitions = describe_size(estimate), count_of(len(ranges), "partition")
         self._bar.notice(f"To read from {source_name}: {size}, in {partitions}.")
         range_options.confirm_size(estimate, yes=request.yes)
         return ranges
