@@ -74,6 +74,21 @@ class GroupProgress(NamedTuple):
     unread: tuple[UnreadPartition, ...] = ()
 
 
+class DeadLetterSetup(NamedTuple):
+    """A group that names a topic for its dead letters, and that topic.
+
+    copies_records  whether the letters have the keys and values of their records
+    topic_settings  None: there is no such topic
+    is_legal_name   whether a topic can have this name
+    """
+
+    group: str
+    topic: str
+    copies_records: bool = False
+    topic_settings: Mapping[str, str | None] | None = None
+    is_legal_name: bool = True
+
+
 class ResourceUse(NamedTuple):
     """How many of something a process uses, and how many it may use."""
 
@@ -155,6 +170,7 @@ class Snapshot(NamedTuple):
     hanging_transactions   open transactions that no coordinator will end
     blocking_transactions  open transactions that hold up readers of committed records
     quotas                 of users and clients
+    dead_letters           the groups that name a topic for them; share_version: the feature's level, if there are any
     unknown                the parts of the snapshot that could not be read, with the reasons
     """
 
@@ -182,6 +198,8 @@ class Snapshot(NamedTuple):
     hanging_transactions: tuple[HangingTransaction, ...] = ()
     blocking_transactions: tuple[BlockingTransaction, ...] = ()
     quotas: Mapping[Entity, Mapping[str, float]] = {}
+    dead_letters: tuple[DeadLetterSetup, ...] = ()
+    share_version: int | None = None
     machine: LocalMachine | None = None
     unknown: Mapping[str, Sequence[str]] = {}
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS

@@ -11,11 +11,12 @@ from kcli.common.health.group_progress import group_progress
 from kcli.errors import Failure, Refused
 from kcli.model import ConfigResource, Reassignment
 from kcli.model.groups import FailedItem
-from kcli.model.health import ClockReading, Snapshot
+from kcli.model.health import ClockReading, DeadLetterSetup, Snapshot
 from kcli.model.moves import LogDirectory, TopicPartition
 from kcli.model.offsets import LATEST, MAX_TIMESTAMP, LogPosition
 from kcli.model.quotas import CLIENT, USER, Entity
 from kcli.plan import throttles, transactions
+from kcli.plan.doctor import dead_letters
 from kcli.plan.doctor.partitions import REPLICATION_OF_INTERNAL_TOPICS
 from kcli.plan.doctor.settings import BROKER_SETTINGS, TOPIC_SETTINGS
 from kcli.plan.topics import MIN_ISR, combine_descriptions
@@ -82,7 +83,12 @@ def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def settings(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    names = (*BROKER_SETTINGS, *REPLICATION_OF_INTERNAL_TOPICS.values(), *throttles.BROKER_SETTINGS)
+    names = (
+        *BROKER_SETTINGS,
+        *REPLICATION_OF_INTERNAL_TOPICS.values(),
+        *throttles.BROKER_SETTINGS,
+        *dead_letters.BROKER_SETTINGS,
+    )
     answers = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in snapshot.reachable], names)
     settings = _successful({int(resource.name): answer for resource, answer in answers.items()}, failed)
     failed |= _unanswered(snapshot)
@@ -169,6 +175,45 @@ def quotas(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     for kinds in ((USER,), (CLIENT,), (USER, CLIENT)):
         quotas |= admin.describe_client_quotas(dict.fromkeys(kinds, True))
     return lambda snapshot: snapshot._replace(quotas=quotas)
+
+
+def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    """The groups that name a dead-letter topic. The topic is requested by name: lists omit those without rights."""
+    try:
+        group_ids = admin.list_config_resources("group")
+    except Refused as refused:
+        if refused.code == ErrorCode.UNSUPPORTED_VERSION:  # such old brokers have no dead letters either
+            return no_update
+        raise
+    groups = _successful(_values(admin, "group", group_ids, dead_letters.GROUP_SETTINGS), failed)
+    topic_of = {group: name for group, values in groups.items() if (name := values.get(dead_letters.TOPIC_NAME))}
+    if not topic_of:
+        return no_update
+    topics = _values(admin, "topic", sorted({*topic_of.values()}), dead_letters.TOPIC_SETTINGS)
+    setups = []
+    for group, name in topic_of.items():
+        setup, answer = DeadLetterSetup(group, name, groups[group].get(dead_letters.COPIES) == "true"), topics[name]
+        if not isinstance(answer, Refused):
+            setups.append(setup._replace(topic_settings=answer))
+        elif answer.code in (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION):
+            setups.append(setup._replace(is_legal_name=answer.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
+        else:
+            failed[name] = answer
+    levels = {feature.name: feature.level for feature in admin.describe_features().features}
+    share_version = levels.get(dead_letters.SHARE_VERSION)
+    return lambda snapshot: snapshot._replace(dead_letters=tuple(setups), share_version=share_version)
+
+
+def _values(
+    admin: Admin, kind: str, resource_names: Sequence[str], setting_names: Sequence[str]
+) -> dict[str, dict[str, str | None] | Refused]:
+    """The effective values of some settings, for each resource."""
+    resources = [ConfigResource(kind, name) for name in resource_names]
+    answers = admin.describe_configs(resources, setting_names) if resources else {}
+    return {
+        resource.name: answer if isinstance(answer, Refused) else {setting.name: setting.value for setting in answer}
+        for resource, answer in answers.items()
+    }
 
 
 def machine(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:

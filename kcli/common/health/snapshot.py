@@ -32,6 +32,7 @@ QUERIES = {
     plan.GROUPS: queries.groups,
     plan.TRANSACTIONS: queries.open_transactions,
     plan.QUOTAS: queries.quotas,
+    plan.DEAD_LETTERS: queries.dead_letter_topics,
     plan.DIRECTORIES: queries.directories,
     plan.SETTINGS: queries.settings,
     plan.QUORUM: queries.quorum,

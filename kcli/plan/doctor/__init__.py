@@ -13,6 +13,7 @@ from kcli.plan.doctor import (
     capacity,
     consumer_groups,
     controllers,
+    dead_letters,
     partitions,
     quotas,
     reachability,
@@ -24,8 +25,11 @@ from kcli.plan.doctor import (
 BROKERS, CERTIFICATES, QUORUM, CLOCKS = "brokers", "certificates", "quorum", "clocks"
 TOPICS, SETTINGS, DIRECTORIES = "topics", "broker settings", "log directories"
 GROUPS, TRANSACTIONS, QUOTAS, MACHINE = "groups", "transactions", "quotas", "machine"
+DEAD_LETTERS = "dead-letter topics"
 # Parts that may be reported as unknown. A broker that does not answer is not an unknown part but a finding.
-OPTIONAL_PARTS = (TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, QUORUM, CLOCKS, CERTIFICATES, MACHINE)
+OPTIONAL_PARTS = (
+    TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,
+)  # fmt: skip
 
 
 class Check(NamedTuple):
@@ -62,6 +66,9 @@ CHECKS = {
         "Records that are deleted before groups have read them.",
         (TOPICS, GROUPS, DIRECTORIES),
         consumer_groups.retention,
+    ),
+    "dead-letters": Check(
+        "Share groups whose dead letters are lost.", (DEAD_LETTERS, SETTINGS), dead_letters.dead_letters
     ),
     "reassignments": Check("Reassignments that cannot finish.", (TOPICS,), unfinished_work.reassignments),
     "throttles": Check(
