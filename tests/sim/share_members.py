@@ -37,12 +37,15 @@ class Ledger:
     written    those that a producer knows to be there
     done       accepted or rejected, and the member was told that this holds
     attempted  somebody said so, and does not know whether it holds
+    rejected   those that are done because they were rejected; doubted: somebody said so, whether it holds or not
     delivered  how often, as members were told
     """
 
     written: set[int] = field(default_factory=set)
     done: set[int] = field(default_factory=set)
     attempted: set[int] = field(default_factory=set)
+    rejected: set[int] = field(default_factory=set)
+    doubted: set[int] = field(default_factory=set)
     delivered: dict[int, int] = field(default_factory=dict)
 
     def given(self, first: int, last: int, count: int) -> None:
@@ -51,10 +54,14 @@ class Ledger:
             assert offset not in self.done, f"{offset} is done, and is delivered again"
             self.delivered[offset] = max(self.delivered.get(offset, 0), count)
 
-    def says(self, first: int, last: int) -> None:
+    def says(self, first: int, last: int, kind: int) -> None:
         self.attempted.update(range(first, last + 1))
+        if kind == REJECT:
+            self.doubted.update(range(first, last + 1))
 
-    def holds(self, first: int, last: int) -> None:
+    def holds(self, first: int, last: int, kind: int) -> None:
+        if kind == REJECT:
+            self.rejected.update(range(first, last + 1))
         for offset in range(first, last + 1):
             assert offset not in self.done, f"{offset} is accepted or rejected twice"
             self.done.add(offset)
@@ -148,13 +155,13 @@ class ShareMember:
             if not answer.error_code and not any(row.acknowledge_error_code for row in rows):
                 for (first, last), kind in said:
                     if kind != RELEASE:
-                        ledger.holds(first, last)
+                        ledger.holds(first, last, kind)
             for each in [record for row in rows for record in row.acquired_records]:
                 ledger.given(each.first_offset, each.last_offset, each.delivery_count)
 
         for (first, last), kind in said:
             if kind != RELEASE:
-                ledger.says(first, last)
+                ledger.says(first, last, kind)
         batches = [AcknowledgementBatch(first, last, [kind]) for (first, last), kind in said]
         topics = (
             [FetchTopic(self._topic_id, [FetchPartition(self._place.index, batches)])] if batches or not epoch else []

@@ -4,7 +4,7 @@
 
 Told by the ledgers (`share_members`): a record that was accepted or rejected is not delivered again, and not accepted
 again; no record is delivered more often than the limit. And in the end: every record that a producer knows to be there
-was accepted, rejected, or given up.
+was accepted, rejected, or given up; every rejected record has a dead letter, and no accepted one has.
 """
 
 import asyncio
@@ -20,6 +20,7 @@ from kcli_protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
 )
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
+from kcli_protocol.records import batch, body
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from tests.sim import group_world, quorum_world, replicated_world
@@ -33,6 +34,7 @@ from tests.sim.story import unheard
 
 INCREMENTAL_ALTER_CONFIGS, GROUP = 44, 32
 MEMBERS = 3  # of each partition
+DEAD_LETTERS = "dlq.work"
 PLACES = (Place("plain", 0), Place("rolling", 1))
 PROPERTIES = QUIET | {
     "min.insync.replicas": "2",
@@ -50,6 +52,7 @@ PROPERTIES = QUIET | {
 @dataclass
 class Report(replicated_world.Report):
     accepted: int = 0
+    dead_letters: int = 0
 
 
 class World(replicated_world.World):
@@ -67,8 +70,9 @@ class World(replicated_world.World):
         await self.nodes.up()
         for name, config in TOPICS.items():
             await self._make_topic(name, config)
+        await self._make_topic(DEAD_LETTERS, {"errors.deadletterqueue.group.enable": "true"})
         await self._alike()
-        await self._begin_at_the_start()
+        await self._configure_group()
         loop = asyncio.get_running_loop()
         for place, ledger in self.ledgers.items():
             self._actors.append(loop.create_task(self._write(place, ledger)))
@@ -87,6 +91,7 @@ class World(replicated_world.World):
         for member in self.members:
             member.behaving = True
         await self._all_done()
+        await self._check_dead_letters()
         for member in self.members:
             member.stopping = True
         async with asyncio.timeout(5 * HEAL_S):
@@ -99,9 +104,10 @@ class World(replicated_world.World):
         self.report.accepted = sum(len(ledger.done) for ledger in self.ledgers.values())
         return self.report
 
-    async def _begin_at_the_start(self) -> None:
+    async def _configure_group(self) -> None:
+        dead_letters = AlterableConfig("errors.deadletterqueue.topic.name", 0, DEAD_LETTERS)
         earliest = AlterableConfig("share.auto.offset.reset", 0, "earliest")
-        request = IncrementalAlterConfigsRequest([AlterConfigsResource(GROUP, "workers", [earliest])])
+        request = IncrementalAlterConfigsRequest([AlterConfigsResource(GROUP, "workers", [earliest, dead_letters])])
         client = self.nodes.client(self.nodes.brokers[0])
         try:
             answer = await client.call(INCREMENTAL_ALTER_CONFIGS, request)
@@ -126,6 +132,31 @@ class World(replicated_world.World):
                 ledger.written.update(range(row.base_offset, row.base_offset + count))
             await asyncio.sleep(rng.uniform(0, 0.3))
         client.disconnect()
+
+    async def _check_dead_letters(self) -> None:
+        """Members still fetch meanwhile, so a new leader writes the letters that the former one has left."""
+        for place, ledger in self.ledgers.items():
+            for _ in range(HEAL_S):
+                offsets = self._offsets_in_dead_letters(place)
+                if ledger.rejected <= offsets:
+                    break
+                await asyncio.sleep(1)
+            else:
+                raise AssertionError(f"rejected records of {place} have no letter: {sorted(ledger.rejected - offsets)}")
+            unfounded = {offset for offset in offsets - ledger.doubted if ledger.delivered.get(offset, 0) < LIMIT // 2}
+            assert not unfounded, f"records of {place} have letters without a reason: {sorted(unfounded)}"
+            self.report.dead_letters += len(offsets)
+
+    def _offsets_in_dead_letters(self, place: Place) -> set[int]:
+        """Each place has another index, and so a partition of the letters for itself."""
+        replica = self.nodes[self.nodes.brokers[0]].broker.partition(DEAD_LETTERS, place.index)
+        offsets, position = set[int](), 0
+        while position < replica.hw:
+            batches = replica.read(position, 1 << 20, replica.hw, minimum_one=True)
+            letters = (letter for at, _ in batch.headers(batches.data) for letter in body.of_batch(batches.data, at))
+            offsets |= {int(dict(letter.headers)["__dlq.errors.offset"] or b"") for letter in letters}
+            position = batches.next_offset
+        return offsets
 
     async def _all_done(self) -> None:
         try:

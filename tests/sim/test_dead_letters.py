@@ -28,6 +28,7 @@ from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeatu
 from kcli_protocol.records import batch, body
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
+from kcli_server.metrics.coordinators import of_dead_letters
 from kcli_server.model.settings.definition import ResourceType
 from tests.support.asking import KEYS
 from tests.support.one_node import OneNode
@@ -205,6 +206,15 @@ async def test_letters_are_lost_if_the_topic_is_not_right_and_the_reason_is_logg
     ]
     counts = world.node.broker.dead_letters.counts["workers"]
     assert (counts.lost, counts.written) == (2, 1)
+    metrics = {metric.prometheus_name: list(metric.rows) for metric in of_dead_letters(world.node.broker)}
+    group = (("group", "workers"),)
+    assert metrics == {
+        "kafka_server_sharegroupmetrics_deadletterqueuerecordcount": [(group, 1)],
+        "kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests": [(group, 1)],
+        "kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests": [(group, 0)],
+        "kcli_sharegroups_deadletterslostbygroup": [(group, 2)],
+        "kcli_sharegroups_deadletterslost": [((), 2)],
+    }
     await world.node.stop()
 
 

@@ -12,4 +12,6 @@ def test_each_record_is_accepted_rejected_or_given_up_and_none_twice(seed: int) 
 
 
 def test_a_world_is_the_same_each_time() -> None:
-    assert run(3, seconds=4) == run(3, seconds=4)
+    report = run(3, seconds=4)
+    assert report == run(3, seconds=4)
+    assert report.dead_letters > 0

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterator
+from operator import attrgetter
 
 from kcli_server.broker.broker import Broker
 from kcli_server.groups.classic.classic_group import ClassicGroupState
@@ -11,6 +12,7 @@ from kcli_server.txn.transaction_metadata import TransactionState as TxnState
 
 CLASSIC = "kafka.coordinator.group:type=GroupMetadataManager"
 GROUPS, TRANSACTIONS = "kafka.server:type=group-coordinator-metrics", "kcli:type=Transactions"
+DEAD_LETTERS, SHARES = "kafka.server:type=ShareGroupMetrics,name=DeadLetterQueue", "kcli:type=ShareGroups"
 PROTOCOLS = ("classic", "consumer", "share", "streams")
 DESCRIPTIONS = "streams-group-topology-description"
 STATES = {  # of groups, for each protocol
@@ -53,6 +55,20 @@ def of_groups(broker: Broker) -> Iterator[Metric | None]:
         yield gauge(GROUPS, f"Rebalances of {protocol} groups since the start.", counts[protocol], attribute)
     for use in DescriptionUse:
         yield gauge(GROUPS, f"{use.words} since the start.", counts[use], f"{DESCRIPTIONS}-{use}-count")
+
+
+def of_dead_letters(broker: Broker) -> Iterator[Metric]:
+    """By share group, from its first letter on. Those that are lost: in all, too, so that alerts see the first one."""
+    by_group = [((("group", group_id),), counts) for group_id, counts in broker.dead_letters.counts.items()]
+    for bean, help_, number in (
+        (f"{DEAD_LETTERS}RecordCount", "Dead letters that were written.", attrgetter("written")),
+        (f"{DEAD_LETTERS}TotalProduceRequestsPerSec", "Requests that write dead letters.", attrgetter("requests")),
+        (f"{DEAD_LETTERS}FailedProduceRequestsPerSec", "Such requests that failed.", attrgetter("failed_requests")),
+        (f"{SHARES},name=DeadLettersLostByGroupPerSec", "Dead letters that could not be written.", attrgetter("lost")),
+    ):
+        yield Metric(bean, help_, [(tags, number(counts)) for tags, counts in by_group], COUNT)
+    lost = sum(counts.lost for _, counts in by_group)
+    yield counter(f"{SHARES},name=DeadLettersLostPerSec", "Dead letters of all groups that could not be written.", lost)
 
 
 def of_transactions(broker: Broker) -> Iterator[Metric | None]:

@@ -103,6 +103,7 @@ class Pages:
         if config.is_broker:
             yield from chain(traffic.of_topics(broker), traffic.of_sessions(broker))
             yield from chain(coordinators.of_groups(broker), coordinators.of_transactions(broker))
+            yield from coordinators.of_dead_letters(broker)
             yield from replicas.metrics(broker)
             yield from compaction.metrics(broker.logs)
 

@@ -17,6 +17,16 @@ VERSION = "4.4.0"  # the version of Apache Kafka that this broker is compatible 
 THREAD: Tags = (("networkProcessor", "0"),)  # there is one event loop
 MAX_CLIENT_KINDS = 100  # the rarer ones are counted together as OTHER
 OTHER = "other"
+CONTROLLER_SERVER = "kafka.server:type=ControllerServer"
+DISK_COUNTERS = {  # by their names in /proc/self/io
+    "read_bytes": "Bytes that this process made disks read.",
+    "write_bytes": "Bytes that this process made disks write.",
+    "cancelled_write_bytes": "Bytes that were deleted before they were written to a disk.",
+    "rchar": "Bytes that this process read, also from the page cache.",
+    "wchar": "Bytes that this process wrote, also to the page cache.",
+    "syscr": "System calls of this process that read.",
+    "syscw": "System calls of this process that wrote.",
+}
 
 
 def of_server(broker: Broker, state: int) -> Iterator[Metric]:
@@ -27,9 +37,9 @@ def of_server(broker: Broker, state: int) -> Iterator[Metric]:
     ):
         yield Metric(bean, "", [(NO_TAGS, text)], attribute, jmx_only=True)
     traffic = _disk_traffic()
-    for name, field in (("read", "read_bytes"), ("write", "write_bytes")):
-        bean = f"{SERVER},name=linux-disk-{name}-bytes"
-        yield gauge(bean, f"Bytes that this process made disks {name}.", traffic.get(field))
+    for server in (SERVER, CONTROLLER_SERVER) if broker.config.is_controller else (SERVER,):
+        for field, help_ in DISK_COUNTERS.items():
+            yield gauge(f"{server},name=linux-disk-{field.replace('_', '-')}", help_, traffic.get(field))
 
 
 def _disk_traffic() -> dict[str, int]:

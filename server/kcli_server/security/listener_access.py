@@ -162,10 +162,12 @@ def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator
 
 def unverified_claims(texts: Texts, listener: Listener) -> list[str]:
     """A message, in Kafka's words, for each claim of signed tokens that the settings neither check nor waive."""
-    settings = settings_of(texts, listener)
+    settings: Texts = settings_of(texts, listener)
     if not listener.protocol.startswith("SASL") or oauthbearer.MECHANISM not in _words(settings, MECHANISMS):
         return []
     settings = _for_mechanism(settings, oauthbearer.MECHANISM)
+    if not _has_signed_tokens(settings):
+        return []
     claims = (
         ("audience", "aud", AUDIENCE, ANY_AUDIENCE, "the audience(s) that identify this cluster"),
         ("issuer", "iss", ISSUER, ANY_ISSUER, "the issuer URL of the OAuth/OIDC provider that signs the tokens"),
@@ -175,7 +177,7 @@ def unverified_claims(texts: Texts, listener: Listener) -> list[str]:
         f'("{claim}") claim can be verified, but it was not set. Set "{expected}" to {value}, or set "{waiver}" to '
         f"true to accept tokens regardless of their {name}."
         for name, claim, expected, waiver, value in claims
-        if _has_signed_tokens(settings) and not _value(settings, expected) and not _value(settings, waiver)
+        if not _value(settings, expected) and not _value(settings, waiver)
     ]
 
 
