@@ -39,6 +39,7 @@ from kcli_server.log.log_owner import StorageFailed
 from kcli_server.log.open_files import MAX_OPEN_FILES
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
+from kcli_server.model.features import METADATA_VERSION, unsupported_level
 from kcli_server.model.settings.definition import ResourceType
 from kcli_server.model.settings.validators import host_and_port
 from kcli_server.net.connection_limits import INT_MAX
@@ -240,6 +241,8 @@ class Node:
     # Called by the quorum
 
     def publish(self, delta: Delta, image: Image) -> None:
+        if reason := unsupported_level({METADATA_VERSION: image.metadata_version}):
+            self._set_fatal(f"This node is too old for its cluster, whose {reason}")
         self.broker.publish(delta, image)
         self.heartbeat_manager.published(delta, image)
         self.unclean_recovery.published(delta, image)
@@ -284,7 +287,7 @@ class Node:
 
     def broken(self, error: BaseException) -> None:
         # If the disk is full or fails, the last line of the process says so; any other error is a bug.
-        if not isinstance(error, OSError | StorageFailed):
+        if not isinstance(error, OSError | StorageFailed) and not self.fatal.done():
             logger.error("the metadata log failed: %s", error, exc_info=error)
         self._set_fatal(f"The metadata log failed: {error}")
 

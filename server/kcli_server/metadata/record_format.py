@@ -15,6 +15,7 @@ from kcli_protocol.codec import Decoder, Encoder, Malformed, decoder, encoder
 from kcli_protocol.primitives import read_uvarint, uvarint
 from kcli_protocol.schema_text import parse
 from kcli_server.metadata import metadata_records as records
+from kcli_server.model.features import LATEST_METADATA_VERSION, NAMES
 
 FRAME_VERSION = 1
 
@@ -188,7 +189,10 @@ def decode_with_version(value: Buffer) -> tuple[records.Record, int]:
     version, at = read_uvarint(value, at)
     record_type = _TYPES.get(type_id)
     if record_type is None or version >= len(FORMATS[record_type][1]):
-        raise Malformed(f"a metadata record has the unknown type {type_id} or version {version}")
+        raise Malformed(
+            f"a metadata record has the unknown type {type_id} or version {version}; it may be of a later release than "
+            f"Apache Kafka {NAMES[LATEST_METADATA_VERSION]}"
+        )
     record, at = _codec(type_id, version)[1](value, at)
     if at != len(value):
         raise Malformed(f"{len(value) - at} bytes follow a metadata record")

@@ -115,3 +115,23 @@ def defaults(metadata_version: int) -> dict[str, int]:
     """
     levels = {name: feature.default(metadata_version) for name, feature in FEATURES.items() if name != KRAFT_VERSION}
     return {METADATA_VERSION: metadata_version} | {name: level for name, level in sorted(levels.items()) if level}
+
+
+def unsupported_level(levels: Mapping[str, int]) -> str | None:
+    """If a node is too old for these levels of features, a sentence that says which version it needs."""
+    for name in sorted(levels, key=lambda name: name != METADATA_VERSION):
+        level, highest = levels[name], SUPPORTED.get(name, (0, 0))[1]
+        if level <= highest:
+            continue
+        needed = f"a release of Apache Kafka after {_release(LATEST_METADATA_VERSION)}"
+        level_text, supported = str(level), f"supports up to {highest}" if highest else "does not have that feature"
+        if name == METADATA_VERSION:
+            supported = f"supports up to {NAMES[highest]} ({highest})"
+            if level in NAMES:
+                level_text, needed = f"{NAMES[level]} ({level})", f"Apache Kafka {_release(level)} or later"
+        return f"{name} is {level_text}, and this node {supported}. It needs {needed}, or a kcli that mirrors it."
+    return None
+
+
+def _release(metadata_version: int) -> str:
+    return NAMES[metadata_version].partition("-")[0]

@@ -21,7 +21,8 @@ from kcli_server.log.partition_log import PartitionLog
 from kcli_server.metadata import bootstrap
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.loader import MetadataLoader, build_image
-from kcli_server.metadata.metadata_records import Record
+from kcli_server.metadata.metadata_records import FeatureLevelRecord, Record
+from kcli_server.model.features import METADATA_VERSION, unsupported_level
 from kcli_server.model.log_settings import LONG_MAX, LogSettings
 from kcli_server.net import advertised_addresses
 from kcli_server.ports import Clock, Disk, Network, Rng
@@ -81,6 +82,8 @@ def open_quorum(
         retention_ms=config.number("metadata.max.retention.ms"),
     )
     image, history = _read_metadata(config, log, snapshots, ids)
+    bootstrap_records = _bootstrap(disk, logs.metadata_dir.path, snapshots, ids)
+    _check_levels(logs.metadata_dir.path, image, bootstrap_records)
     if log.leo == 0 and not any(id_.end_offset for id_ in ids) and len(history.latest) == 1:
         _check_no_orphaned_topics(log, logs)
     settings = _raft_settings(config)
@@ -115,7 +118,7 @@ def open_quorum(
             cluster_id,
             connect,
         ),
-        _bootstrap(disk, logs.metadata_dir.path, snapshots, ids),
+        bootstrap_records,
         str(config.number("min.insync.replicas")),
     )
 
@@ -134,6 +137,14 @@ def _read_metadata(
             "No voter is known: set controller.quorum.voters, or format with `kcli storage format --standalone`.",
         )
     return image, history
+
+
+def _check_levels(folder: str, image: Image, bootstrap_records: Sequence[Record]) -> None:
+    """Raises UnusableDirectory: a later version has written the latest snapshot, or has formatted the folder."""
+    formatted = {row.name: row.feature_level for row in bootstrap_records if isinstance(row, FeatureLevelRecord)}
+    reason = unsupported_level({METADATA_VERSION: image.metadata_version} if image.features else formatted)
+    if reason is not None:
+        raise UnusableDirectory(f"This node is too old for {folder}: its {reason}")
 
 
 def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:

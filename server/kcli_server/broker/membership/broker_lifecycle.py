@@ -22,12 +22,13 @@ from kcli_server.log.log_dir import LogDir
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import EndPoint
-from kcli_server.model.features import SUPPORTED
+from kcli_server.model.features import SUPPORTED, unsupported_level
 
 logger = logging.getLogger(__name__)
 
 UNREGISTERED = BrokerEpoch(-1)
 RETRY_MS = 50
+CATCH_UP_MS = 10_000  # how long a node that is refused reads the metadata, to find out why
 SHUTDOWN_SEARCH_MS = 1_000  # how long a node that stops looks for an active controller
 SHUTDOWN_ANSWER_MS = 10_000  # the controller's time to answer: it may elect thousands of leaders first
 SHUTDOWN_MS = 60_000  # how long a node that stops waits until others lead its partitions
@@ -83,6 +84,8 @@ class BrokerLifecycle:
                 await self._register(self._logs.clean_epoch)
                 break
             except Rejected as e:
+                if e.code == ErrorCode.UNSUPPORTED_VERSION:
+                    raise Rejected(e.code, await self._describe_unsupported_level()) from e
                 if e.code not in RETRIABLE:
                     raise
                 reason = self._describe_refusal(e)
@@ -93,6 +96,16 @@ class BrokerLifecycle:
                 last_warning = reason
             await asyncio.sleep(RETRY_MS / 1000)
         await self._wait_for_image(lambda image: image.offset >= self.broker_epoch)
+
+    async def _describe_unsupported_level(self) -> str:
+        """The controller's refusal has no message. The metadata that this node fetches meanwhile has the reason."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(CATCH_UP_MS / 1000):
+                await self._wait_for_image(lambda image: unsupported_level(image.features) is not None)
+        reason = unsupported_level(self._metadata.image.features)
+        if reason is None:
+            return "The controller refuses this node's feature levels. `kcli features describe` shows the cluster's."
+        return f"This node is too old for its cluster, whose {reason}"
 
     def _describe_refusal(self, refused: Rejected) -> str:
         if refused.code != ErrorCode.DUPLICATE_BROKER_REGISTRATION:

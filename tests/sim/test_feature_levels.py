@@ -1,0 +1,81 @@
+"""Nodes and the levels of features: those of later releases, and an upgrade while the cluster serves."""
+
+import asyncio
+from random import Random
+
+import pytest
+
+from kcli_protocol.errors import Rejected
+from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
+from kcli_server.log.meta_properties import UnusableDirectory
+from kcli_server.metadata.controller.controller_result import ControllerResult
+from kcli_server.metadata.metadata_records import FeatureLevelRecord
+from kcli_server.model.features import LEVELS, METADATA_VERSION, SHARE_VERSION, defaults
+from kcli_server.node import CannotStart
+from tests.sim.doors import BIRTH_MS
+from tests.sim.loop import simulate
+from tests.sim.new_cluster import write_first_snapshot
+from tests.sim.nodes import DATA, SimNodes
+from tests.sim.one_partition import BROKERS, Three
+from tests.support.one_node import OneNode
+
+UPDATE_FEATURES = 57
+AFTER_4_4 = "It needs a release of Apache Kafka after 4.4, or a kcli that mirrors it."
+NEEDS_4_5 = (
+    "metadata.version is 4.5-IV0 (34), and this node supports up to 4.4-IV2 (33). "
+    "It needs Apache Kafka 4.5 or later, or a kcli that mirrors it."
+)
+
+
+async def test_a_node_says_which_version_has_formatted_its_folder() -> None:
+    with pytest.raises(UnusableDirectory) as refused:
+        await OneNode(metadata_version=LEVELS["4.5-IV0"]).start()
+    assert str(refused.value) == f"This node is too old for /data: its {NEEDS_4_5}"
+
+
+@pytest.mark.parametrize(
+    ("feature", "level", "reason"),
+    [
+        (METADATA_VERSION, 34, NEEDS_4_5),
+        (METADATA_VERSION, 40, f"metadata.version is 40, and this node supports up to 4.4-IV2 (33). {AFTER_4_4}"),
+        (SHARE_VERSION, 3, f"share.version is 3, and this node supports up to 2. {AFTER_4_4}"),
+        ("future.version", 1, f"future.version is 1, and this node does not have that feature. {AFTER_4_4}"),
+    ],
+)
+async def test_a_node_says_which_version_its_cluster_needs(feature: str, level: int, reason: str) -> None:
+    world = OneNode()
+    node = await world.start()
+    await node.controller.decide(lambda image: ControllerResult((FeatureLevelRecord(feature, level),), None))
+    await node.stop()
+    with pytest.raises((CannotStart, Rejected)) as refused:
+        await world.start()
+    assert str(refused.value).endswith(f"This node is too old for its cluster, whose {reason}")
+
+
+def test_a_cluster_keeps_its_levels_until_it_is_upgraded_while_it_serves() -> None:
+    former, latest = defaults(LEVELS["4.3-IV0"]), defaults(LEVELS["4.4-IV2"])
+
+    async def restart_all(nodes: SimNodes) -> None:
+        for node in nodes.nodes:
+            await nodes.stop(node.id)
+            nodes.launch(node.id)
+            await nodes.ready(node.id)
+
+    async def main() -> None:
+        three = Three()
+        nodes = three.nodes
+        write_first_snapshot(nodes.nodes[0].disk, DATA, BIRTH_MS, LEVELS["4.3-IV0"])
+        await three.up()
+        await three.write("a")
+        await restart_all(nodes)
+        assert [nodes[broker].broker.image.features for broker in BROKERS] == [former] * 3
+
+        client = nodes.client(1)
+        client.use_newest(UPDATE_FEATURES)
+        request = UpdateFeaturesRequest(5000, [FeatureUpdateKey(*row) for row in latest.items()])
+        response, _ = await asyncio.gather(client.call(UPDATE_FEATURES, request), three.write("b"))
+        assert not response.error_code, response
+        await three.whole("a", "b")
+        assert [nodes[broker].broker.image.features for broker in BROKERS] == [latest] * 3
+
+    simulate(main(), Random(0))
