@@ -21,6 +21,7 @@ SECTIONS = {
         "console-consumer": "Print the records of a topic.",
         "console-producer": "Write lines of standard input to a topic.",
         "copy": "Copy records to another topic or cluster.",
+        "sql": "Query topics and the cluster with SQL.",
         "get-offsets": "Show first, last or timed offsets of partitions.",
         "delete-records": "Delete the records before an offset.",
     },

@@ -1,25 +1,16 @@
 """Draws a run: its rate over time, and the distribution of latencies. Needs the optional library matplotlib."""
 
-import importlib.util
-import shlex
-import sys
+import importlib
 from collections.abc import Mapping
 from itertools import accumulate
 from typing import Any
 
 from kcli.errors import Setup
 from kcli.model.measures import MB
+from kcli.names.libraries import missing_libraries
 from kcli.perf import hdr_histogram
 
 SIZE_INCHES, DOTS_PER_INCH = (9, 7), 120
-
-
-def _installing(library: str) -> str:
-    """The command that installs a library for this kcli: the shell's pip may belong to another environment."""
-    interpreter = shlex.quote(sys.executable)
-    if importlib.util.find_spec("pip"):
-        return f"{interpreter} -m pip install {library}"
-    return f"uv pip install --python {interpreter} {library}"
 
 
 def draw(run: Mapping[str, Any], title: str, path: str) -> None:
@@ -28,7 +19,7 @@ def draw(run: Mapping[str, Any], title: str, path: str) -> None:
         importlib.import_module("matplotlib").use("agg")  # without a window
         figures = importlib.import_module("matplotlib.figure")
     except ImportError as error:
-        raise Setup("--png needs the library matplotlib", f"Install it with: {_installing('matplotlib')}") from error
+        raise missing_libraries("--png", ["matplotlib"]) from error
     figure = figures.Figure(figsize=SIZE_INCHES, layout="constrained")
     try:
         counts = hdr_histogram.decoded(run["histogram"]["hdr"]) if "histogram" in run else []

@@ -1,7 +1,7 @@
 """Decodes records with aiokafka's compiled reader, in a tenth of the time that `body` takes.
 
-Its records have `offset`, `key`, `value`, and `timestamp`, which may be None. If the reader cannot decode a record,
-`body` does, or raises the error: it supports header names that are not UTF-8. The tests compare both.
+Its records have `offset`, `key`, `value`, `headers`, and `timestamp`, which may be None. If the reader cannot decode a
+record, `body` does, or raises the error: it supports header names that are not UTF-8. The tests compare both.
 """
 
 import sys
@@ -32,6 +32,8 @@ class FastRecord(Protocol):
     def key(self) -> bytes | None: ...
     @property
     def value(self) -> bytes | None: ...
+    @property
+    def headers(self) -> Sequence[tuple[str, bytes | None]]: ...
 
 
 def records(data: bytes, head: Header) -> Iterator[FastRecord]:

@@ -19,7 +19,7 @@ from kcli.client import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
-from kcli.commands.lag import fetch
+from kcli.common.groups import lag as fetch
 from kcli.common.seconds import Seconds
 from kcli.errors import Usage
 from kcli.plan import lag as plan

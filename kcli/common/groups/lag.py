@@ -1,4 +1,4 @@
-"""What kcli lag reads from a cluster: groups, committed offsets, ends of partitions, and the first unread records.
+"""Reading the lag of groups: groups, committed offsets, ends of partitions, and the first unread records.
 
 A group or partition that cannot be read does not stop the others: it is added to `failed`.
 """
@@ -51,7 +51,7 @@ def poll(admin: Admin, names: Sequence[str], topic_matches: Callable[[str], bool
     assigned = {key for member in members for key in member.assignment if topic_matches(key[0])}
     partitions = sorted(assigned.union(*committed.values()))
     now_ms = time.monotonic_ns() // 1_000_000
-    ends = _offsets(admin, partitions, LATEST, failed)
+    ends = offsets_at(admin, partitions, LATEST, failed)
     return Polled(groups, plan.OffsetSnapshot(now_ms, committed, ends), failed)
 
 
@@ -60,7 +60,9 @@ def lags(admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None) -> tu
     groups, after, failed = polled
     failed.update(plan.offsets_beyond_end(after))
     unread_offsets = plan.unread_offsets(after)
-    starts = _offsets(admin, sorted(plan.uncommitted_partitions(groups, after).union(unread_offsets)), EARLIEST, failed)
+    starts = offsets_at(
+        admin, sorted(plan.uncommitted_partitions(groups, after).union(unread_offsets)), EARLIEST, failed
+    )
     logs = {key: KnownLog(start, after.ends[key]) for key, start in starts.items()}
     positions = {
         key: sorted({max(offset, starts[key]) for offset in offsets})
@@ -121,7 +123,7 @@ def _positions(
     return positions
 
 
-def _offsets(
+def offsets_at(
     admin: Admin, partitions: Iterable[TopicPartition], place: int, failed: Failed
 ) -> dict[TopicPartition, int]:
     return {key: position.offset for key, position in _positions(admin, [*partitions], place, failed).items()}

@@ -1,0 +1,111 @@
+"""kcli sql: query topics and the cluster with the SQL of DuckDB.
+
+For each statement, `plan` finds the topics, columns and records that it needs, `topic_reading` reads them into a
+temporary database, and `results` prints what DuckDB returns.
+"""
+
+import importlib.util
+import sys
+
+import click
+
+from kcli.command_line import options
+from kcli.common.ranges import options as range_options
+from kcli.connection import Connection
+from kcli.errors import FAILED, SUCCESS, Setup, Usage
+from kcli.files import documents
+from kcli.names import libraries, spelling
+from kcli.pipeline.stop_signals import Stopped, stop_on_signals
+
+EXAMPLES = """
+    kcli sql "SELECT value.status, count(*) FROM orders WHERE timestamp > now() - INTERVAL 1 HOUR GROUP BY 1"
+    kcli sql "SELECT * FROM orders WHERE partition = 0 AND offset = 4711" --output json
+    kcli sql "COPY (SELECT timestamp, value.* FROM orders) TO 'orders.parquet'"
+    kcli sql "SELECT group_id, sum(lag) FROM kcli.lag GROUP BY 1 ORDER BY 2 DESC"
+    kcli sql < report.sql
+    kcli sql
+"""
+LIBRARIES = ("duckdb", "pyarrow", "sqlglot")
+MAX_QUERY_BYTES = 1 << 20
+
+
+@click.command(cls=options.Tool, examples=EXAMPLES)
+@click.argument("query", required=False)
+@click.option(
+    "--output",
+    type=click.Choice(["text", "json", "csv"]),
+    default="text",
+    help="A table, a JSON object for each row and line, or CSV. Default: text.",
+)
+@click.option(
+    "--isolation-level",
+    type=click.Choice(["read_committed", "read_uncommitted"]),
+    default="read_committed",
+    help="Whether to see the records of aborted and open transactions. Default: read_committed.",
+)
+@click.option("--read-to-end", is_flag=True, help="Do not stop after a time range: records may be far out of order.")
+@click.option("--max-size", metavar="SIZE", help="Refuse statements that have to read more: 500MB.")
+@range_options.limit_rate
+@click.option(
+    "--memory", metavar="SIZE", help="Memory for records and results; more goes to temporary files. Default: 1GB."
+)
+@click.option("--read-only", is_flag=True, help="Allow only queries, and no access to files.")
+@click.option("--yes", is_flag=True, help="Do not ask before more than 1 GB is read.")
+@options.connection(opened=False)
+def command(
+    connection: Connection, query: str | None, output: str, memory: str | None, read_only: bool, yes: bool, **given: str
+) -> int:
+    """Query topics with SQL. Without QUERY, statements come from standard input, or from a prompt at a terminal.
+
+    Each topic is a table with the columns partition, offset, timestamp, key, value and headers. JSON and records with a
+    schema are nested columns: value.customer.name. Conditions on partition, offset and timestamp decide what is read.
+
+    The cluster itself is in kcli.topics, kcli.partitions, kcli.groups, kcli.lag, kcli.brokers, kcli.configs and
+    kcli.acls.
+    """
+    if not all(map(importlib.util.find_spec, LIBRARIES)):
+        raise libraries.missing_libraries("kcli sql", LIBRARIES)
+    from kcli.commands.sql import database, statements  # these need the libraries
+    from kcli.commands.sql.session import Session
+    from kcli.commands.sql.topic_reading import ReadOptions
+
+    read_options = ReadOptions(
+        committed=given["isolation_level"] == "read_committed",
+        read_to_end=bool(given["read_to_end"]),
+        max_bytes=range_options.parse_bytes("--max-size", given["max_size"]),
+        rate=range_options.parse_bytes("--limit-rate", given["limit_rate"]),
+        yes=yes,
+    )
+    is_interactive = query is None and sys.stdin.isatty()
+    script = [] if is_interactive else statements.split(_query_text(query))
+    if not script and not is_interactive:
+        raise Usage("The query is empty.")
+    try:
+        with (
+            stop_on_signals(),
+            options.open_admin(connection) as admin,
+            database.open_database(range_options.parse_bytes("--memory", memory), read_only=read_only) as tables,
+        ):
+            session = Session(tables, connection, admin, read_options, output)
+            if is_interactive:
+                from kcli.commands.sql import prompt  # slow to import
+
+                prompt.run(session, read_only=read_only)
+            are_complete = [session.run(statement, read_only=read_only) for statement in script]
+    except Stopped as stopped:
+        return stopped.exit_code
+    return SUCCESS if all(are_complete) else FAILED
+
+
+def _query_text(query: str | None) -> str:
+    if query not in (None, "-"):
+        if not spelling.is_text(query):
+            raise Usage("The query is not text in UTF-8.")
+        return query
+    data = sys.stdin.buffer.read(MAX_QUERY_BYTES + 1)
+    if len(data) > MAX_QUERY_BYTES:
+        raise Setup("The query on standard input is longer than 1 MB.")
+    try:
+        return documents.decode_text(data)[0].removeprefix("\ufeff")
+    except ValueError as error:
+        raise Setup(f"The query on standard input cannot be read: {error}.") from error

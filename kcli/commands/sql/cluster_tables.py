@@ -1,0 +1,92 @@
+"""The tables about the cluster itself: kcli.topics, kcli.partitions and others. What is not known is NULL."""
+
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from kcli.client import Admin
+from kcli.common.groups import lag
+from kcli.common.groups.lag import Failed
+from kcli.errors import Refused
+from kcli.model import ConfigResource
+from kcli.model.offsets import EARLIEST, LATEST
+
+Rows = Iterator[tuple[object, ...]]
+
+
+class ClusterTable(NamedTuple):
+    """columns: as in CREATE TABLE. read: returns the rows, and adds what it cannot read to its second argument"""
+
+    columns: str
+    read: Callable[[Admin, Failed], Rows]
+
+    @property
+    def column_names(self) -> list[str]:
+        return [column.split()[0] for column in self.columns.split(",")]
+
+
+def _topics(admin: Admin, failed: Failed) -> Rows:
+    for topic in admin.describe_topics():
+        replicas = min((len(partition.replicas) for partition in topic.partitions), default=None)
+        yield topic.name, topic.id, len(topic.partitions), replicas, topic.internal
+
+
+def _partitions(admin: Admin, failed: Failed) -> Rows:
+    partitions = {(topic.name, part.id): part for topic in admin.describe_topics() for part in topic.partitions}
+    online = [key for key, partition in partitions.items() if partition.leader is not None]
+    starts, ends = (lag.offsets_at(admin, online, place, failed) for place in (EARLIEST, LATEST))
+    for key, partition in partitions.items():
+        yield *key, partition.leader, partition.replicas, partition.isr, starts.get(key), ends.get(key)
+
+
+def _groups(admin: Admin, failed: Failed) -> Rows:
+    yield from admin.list_groups(failed)
+
+
+def _lag(admin: Admin, failed: Failed) -> Rows:
+    polled = lag.poll(admin, (), lambda topic: True)
+    for group in lag.lags(admin, polled, None):
+        for part in group.partitions or ():
+            seconds = None if part.lag_ms is None else part.lag_ms / 1000
+            yield group.group, part.topic, part.partition, part.committed, part.end, part.lag, seconds
+    failed |= polled.failed
+
+
+def _brokers(admin: Admin, failed: Failed) -> Rows:
+    yield from admin.describe_cluster(fenced=True).brokers
+
+
+def _configs(admin: Admin, failed: Failed) -> Rows:
+    resources = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
+    resources += [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
+    for resource, settings in admin.describe_configs(resources).items():
+        if isinstance(settings, Refused):
+            failed[" ".join(resource)] = settings
+        else:
+            yield from ((*resource, setting.name, setting.value, setting.source) for setting in settings)
+
+
+def _acls(admin: Admin, failed: Failed) -> Rows:
+    for acl in admin.describe_acls():
+        yield *acl.pattern, *acl.entry
+
+
+TABLES = {
+    "topics": ClusterTable("name TEXT, id TEXT, partitions INT, replication_factor INT, internal BOOL", _topics),
+    "partitions": ClusterTable(
+        "topic TEXT, partition INT, leader INT, replicas INT[], isr INT[], start_offset BIGINT, end_offset BIGINT",
+        _partitions,
+    ),
+    "groups": ClusterTable("group_id TEXT, type TEXT, protocol TEXT, state TEXT", _groups),
+    "lag": ClusterTable(
+        "group_id TEXT, topic TEXT, partition INT, committed_offset BIGINT, end_offset BIGINT, lag BIGINT, "
+        "lag_seconds DOUBLE",
+        _lag,
+    ),
+    "brokers": ClusterTable("id INT, host TEXT, port INT, rack TEXT, fenced BOOL", _brokers),
+    "configs": ClusterTable("resource_type TEXT, resource_name TEXT, name TEXT, value TEXT, source TEXT", _configs),
+    "acls": ClusterTable(
+        "resource_type TEXT, resource_name TEXT, pattern_type TEXT, principal TEXT, host TEXT, operation TEXT, "
+        "permission TEXT",
+        _acls,
+    ),
+}

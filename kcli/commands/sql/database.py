@@ -1,0 +1,100 @@
+"""A temporary DuckDB database: its limits, its clock, and its errors as messages."""
+
+import re
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+import duckdb
+import pyarrow
+
+from kcli.commands.sql.plan import CLUSTER_SCHEMA
+from kcli.commands.sql.statements import literal
+from kcli.errors import Failure, Setup
+from kcli.names.libraries import missing_libraries
+
+MIN_MAJOR_VERSION = 2
+DEFAULT_MEMORY_BYTES = 1_000_000_000
+CLOCK_FUNCTIONS = ("now", "get_current_timestamp", "transaction_timestamp")
+# What a constant becomes in a comparison with a column, as a number.
+AS_NUMBER = {
+    "partition": "coalesce({}, NULL::INTEGER)::DOUBLE",
+    "offset": "coalesce({}, NULL::BIGINT)::DOUBLE",
+    "timestamp": "epoch_us(coalesce({}, NULL::TIMESTAMPTZ)) / 1000",
+}
+Database = duckdb.DuckDBPyConnection
+
+
+@contextmanager
+def open_database(memory_bytes: int | None, *, read_only: bool) -> Iterator[Database]:
+    """What does not fit into `memory_bytes` goes to a folder that only this user can read. Raises Setup."""
+    if int(duckdb.__version__.partition(".")[0]) < MIN_MAJOR_VERSION:
+        raise missing_libraries("kcli sql", [f"duckdb>={MIN_MAJOR_VERSION}"])
+    try:
+        folder = tempfile.TemporaryDirectory(prefix="kcli-sql-")
+    except OSError as error:
+        raise Setup(
+            f"Cannot make a temporary folder: {error.strerror}", "Set TMPDIR to a folder with space."
+        ) from error
+    with folder, duckdb.connect(config={"temp_directory": folder.name}) as database:
+        database.execute(f"""
+            SET memory_limit = '{memory_bytes or DEFAULT_MEMORY_BYTES} bytes';
+            SET TimeZone = 'UTC';
+            SET enable_progress_bar = false;
+            SET python_enable_replacements = false;
+            CREATE SCHEMA {CLUSTER_SCHEMA};
+        """)
+        if read_only:
+            database.execute("""
+                SET autoinstall_known_extensions = false;
+                SET autoload_known_extensions = false;
+                SET enable_external_access = false;
+                SET lock_configuration = true;
+            """)
+        yield database
+
+
+@contextmanager
+def errors_as_failures() -> Iterator[None]:
+    try:
+        yield
+    except duckdb.OutOfMemoryException as error:
+        advice = "Allow more with --memory; for temporary files, set TMPDIR to a folder with space."
+        raise Failure(str(error).partition("\n")[0], advice) from error
+    except (duckdb.Error, RuntimeError) as error:
+        if isinstance(error.__cause__, KeyboardInterrupt):  # DuckDB wraps what a signal handler raises
+            raise error.__cause__ from None
+        if not isinstance(error, duckdb.Error):
+            raise
+        raise Failure(re.sub(r"\n+", "\n", str(error)).rstrip()) from error
+
+
+def set_clock(database: Database, now_ms: int) -> None:
+    """Let now() be the same when the records are chosen and when the statement runs, which may be minutes later."""
+    for function in CLOCK_FUNCTIONS:
+        database.execute(f"CREATE OR REPLACE TEMP MACRO {function}() AS make_timestamptz({now_ms * 1000})")
+
+
+def evaluate(database: Database, expression: str, column: str) -> float | None:
+    """The value of an expression that is compared with a column; None: it is not a constant of that type."""
+    try:
+        ((value,),) = database.execute(f"SELECT {AS_NUMBER[column].format(expression)}").fetchall()
+    except (duckdb.Error, ValueError):  # it has columns or several rows, or an error that the statement will report
+        return None
+    volatile = "SELECT 1 FROM duckdb_functions() WHERE stability = 'VOLATILE' AND list_contains(?, function_name)"
+    functions = re.findall(r"(\w+)\(", expression.lower())
+    is_volatile = set(functions) - set(CLOCK_FUNCTIONS) and database.execute(volatile, [functions]).fetchall()
+    return None if value is None or is_volatile else float(value)
+
+
+def user_tables(database: Database) -> list[str]:
+    """The tables and views that earlier statements have created."""
+    names = f"SELECT table_name FROM information_schema.tables WHERE table_schema <> {literal(CLUSTER_SCHEMA)}"
+    return [name for (name,) in database.execute(names).fetchall()]
+
+
+def replace_table(database: Database, name: str, columns: str, rows: Sequence[tuple[object, ...]]) -> None:
+    database.execute(f"CREATE OR REPLACE TABLE {name} ({columns})")
+    if rows:
+        arrays = {str(index): pyarrow.array(values) for index, values in enumerate(zip(*rows, strict=True))}
+        database.from_arrow(pyarrow.table(arrays)).insert_into(name)

@@ -1,0 +1,48 @@
+"""Prints the result of a statement page by page, so that it may be larger than the memory."""
+
+from collections.abc import Iterator
+
+import click
+import duckdb
+
+from kcli.command_line.printing import print_safely
+from kcli.commands.sql import render
+from kcli.commands.sql.database import Database
+from kcli.common.consoles.notices import warn
+from kcli.render.units import count_of
+
+PAGE_ROWS = 10_000
+NESTED_TYPES = frozenset({"struct", "list", "array", "map", "union"})
+
+
+def run_and_print(database: Database, statement: str, output: str) -> None:
+    kinds = {parsed.type for parsed in database.extract_statements(statement)}
+    result = database.sql(statement)
+    if result is None or kinds == {duckdb.StatementType.CREATE}:
+        return
+    if kinds == {duckdb.StatementType.COPY}:
+        warn(f"Copied {count_of(result.fetchall()[0][0], 'row')}.")
+    elif result.columns == ["explain_key", "explain_value"]:
+        print_safely("\n".join(text for _, text in result.fetchall()))
+    elif output == "json":
+        for page in _pages(result.set_alias("result row").project('to_json("result row")::VARCHAR')):
+            click.echo("".join(f"{line}\n" for (line,) in page), nl=False)
+    else:
+        types = [column_type.id for column_type in result.types]
+        columns = [
+            render.Column(name, kind in render.NUMBER_TYPES) for name, kind in zip(result.columns, types, strict=True)
+        ]
+        cells = [f"to_json(#{n})" if kind in NESTED_TYPES else f"#{n}" for n, kind in enumerate(types, start=1)]
+        write = render.csv_page if output == "csv" else render.table_page
+        for number, page in enumerate(_pages(result.project(", ".join(f"{cell}::VARCHAR" for cell in cells)))):
+            print_safely(write(columns, page, with_heading=number == 0), nl=False)
+
+
+def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, ...]]]:
+    """The rows of a result whose columns are texts: at least one page, which may be empty."""
+    is_empty = True
+    for batch in result.to_arrow_reader(PAGE_ROWS):
+        is_empty = False
+        yield list(zip(*(column.to_pylist() for column in batch.columns), strict=True))
+    if is_empty:
+        yield []

@@ -1,0 +1,81 @@
+"""Runs statements: fetches what each needs from the cluster, and prints its result."""
+
+import re
+from contextlib import ExitStack
+from functools import partial
+
+import duckdb
+
+from kcli.client import Admin
+from kcli.command_line import options
+from kcli.commands.sql import database, plan, results, statements
+from kcli.commands.sql.cluster_tables import TABLES
+from kcli.commands.sql.database import Database
+from kcli.commands.sql.plan import CLUSTER_SCHEMA
+from kcli.commands.sql.topic_reading import ReadOptions, TopicReading
+from kcli.common.consoles.notices import warn
+from kcli.common.groups.lag import Failed
+from kcli.connection import Connection
+from kcli.errors import Failure
+from kcli.names.spelling import did_you_mean
+from kcli.render import unknown
+
+CLUSTER_TABLES = [f"{CLUSTER_SCHEMA}.{name}" for name in TABLES]
+MISSING_TABLE = re.compile(r'Table with name "?(.+?)"? does not exist')
+# DuckDB's own list would be empty: topics are tables only while a statement uses them.
+SHOW_TABLES = ["show", "tables"]
+
+
+class Session:
+    """table_names: the topics, the user's own tables and those about the cluster, as of the last statement"""
+
+    def __init__(
+        self, tables: Database, connection: Connection, admin: Admin, read_options: ReadOptions, output: str
+    ) -> None:
+        self._database, self._connection, self._admin = tables, connection, admin
+        self._read_options, self._output = read_options, output
+        self.table_names: list[str] = []
+
+    def refresh_tables(self) -> frozenset[str]:
+        """Returns the topics whose names no other table has. Raises Failure."""
+        others = [*database.user_tables(self._database), *CLUSTER_TABLES]
+        other_names = {name.lower() for name in others}
+        topics = [topic.name for topic in self._admin.list_topics() if topic.name.lower() not in other_names]
+        self.table_names = [*topics, *others]
+        return frozenset(topics)
+
+    def run(self, typed: str, *, read_only: bool = False) -> bool:
+        """Run one statement; returns whether the cluster has reported all that it needs. Raises Failure."""
+        with database.errors_as_failures(), ExitStack() as cleanup:
+            topics = self.refresh_tables()
+            if [word.lower() for word in statements.words(typed)] == SHOW_TABLES:
+                typed = f"SELECT unnest([{', '.join(map(statements.literal, self.table_names))}]) AS name"
+            statement = statements.quote_names(typed, topics)
+            kinds = {parsed.type for parsed in self._database.extract_statements(statement)}
+            if read_only and kinds != {duckdb.StatementType.SELECT}:
+                raise Failure("Only queries are allowed here: SELECT, DESCRIBE and SUMMARIZE.")
+            database.set_clock(self._database, options.now_ms())
+            needs = plan.analyse(statement, topics, partial(database.evaluate, self._database))
+            is_complete = self._read_cluster_tables(needs.cluster_tables)
+            try:
+                if needs.topics:
+                    reading = TopicReading(self._database, self._connection, statement, needs, self._read_options)
+                    cleanup.callback(reading.drop)
+                    reading.read(self._admin)
+                results.run_and_print(self._database, statement, self._output)
+            except duckdb.CatalogException as error:
+                if missing := MISSING_TABLE.search(str(error)):
+                    advice = did_you_mean(missing[1], self.table_names) or "SHOW TABLES lists all."
+                    raise Failure(f"There is no topic or table '{missing[1]}'.", advice) from error
+                raise
+        return is_complete
+
+    def _read_cluster_tables(self, names: frozenset[str]) -> bool:
+        """Returns whether nothing is missing in them."""
+        failed: Failed = {}
+        for name in sorted(names & TABLES.keys()):
+            rows = list(TABLES[name].read(self._admin, failed))
+            database.replace_table(self._database, f"{CLUSTER_SCHEMA}.{name}", TABLES[name].columns, rows)
+        for line in unknown.error_lines(failed):
+            warn(line)
+        return not failed

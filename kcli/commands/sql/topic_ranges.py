@@ -1,0 +1,70 @@
+"""Turns the conditions of a statement into the offsets that have to be read.
+
+An offset for the start of a time range is exact: brokers return the first record of that time or later. There is none
+for its end, since a record may be older than those before it. Reading goes on for LATE_MS after the end, and to the
+end of the partition if samples show old records there.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client import Admin
+from kcli.commands.sql.conditions import LARGEST, Condition, Window, window_in
+from kcli.common.ranges.offset_range import Key, OffsetRange
+from kcli.common.ranges.source import RangeSource
+from kcli.errors import Refused
+from kcli.pipeline.decoding import first_timestamp
+
+LATE_MS = 60_000
+SAMPLES = 8  # of the records after the end of a time range, in each partition
+
+
+class TopicRanges(NamedTuple):
+    """What to read.
+
+    partitions    those that the conditions select, also if their ranges are empty
+    ends_by_time  whether records are left out on the assumption that they are in the order of their timestamps
+    """
+
+    partitions: list[Key]
+    ranges: list[OffsetRange]
+    ends_by_time: bool
+
+
+def find_ranges(
+    source: RangeSource, admin: Admin, topics: Mapping[str, Condition], *, read_to_end: bool
+) -> TopicRanges:
+    windows = {key: window for key in source.partitions(topics) if (window := window_in(topics[key[0]], key[1]))}
+    ranges = [_within(log, windows[log.key]) for log in source.resolve(list(windows))]
+    start_times = {key: window.timestamp.first for key, window in windows.items() if window.timestamp.first > 0}
+    starts = source.offsets(start_times)
+    ranges = [_from(offset_range, starts.get(offset_range.key, 0)) for offset_range in ranges]
+    ranges = [offset_range for offset_range in ranges if offset_range.length > 0]
+    ends = {} if read_to_end else _ends_by_time(source, admin, ranges, windows)
+    ranges = [offset_range._replace(end=ends.get(offset_range.key, offset_range.end)) for offset_range in ranges]
+    return TopicRanges(list(windows), ranges, bool(ends))
+
+
+def _within(log: OffsetRange, window: Window) -> OffsetRange:
+    return log._replace(start=max(log.start, window.offset.first), end=min(log.end, window.offset.last + 1))
+
+
+def _from(offset_range: OffsetRange, offset: int) -> OffsetRange:
+    """offset: -1 if no record is new enough"""
+    return offset_range._replace(start=offset_range.end if offset < 0 else max(offset_range.start, offset))
+
+
+def _ends_by_time(
+    source: RangeSource, admin: Admin, ranges: Sequence[OffsetRange], windows: Mapping[Key, Window]
+) -> dict[Key, int]:
+    """The offsets after which ranges seem to have only records that are too new."""
+    last_times = {part.key: last for part in ranges if (last := windows[part.key].timestamp.last) < LARGEST}
+    ends = source.offsets({key: max(last + LATE_MS, 0) for key, last in last_times.items()})
+    rests = [rest for part in ranges if (rest := _from(part, ends.get(part.key, -1))).length > 0]
+    places = {(rest.key, rest.end - 1 - rest.length * index // SAMPLES) for rest in rests for index in range(SAMPLES)}
+    unordered = set()
+    for (key, _), batches in (admin.read_records(places) if places else {}).items():
+        timestamp = None if isinstance(batches, Refused) else first_timestamp(memoryview(batches))
+        if timestamp is None or timestamp <= last_times[key]:
+            unordered.add(key)
+    return {rest.key: rest.start for rest in rests if rest.key not in unordered}

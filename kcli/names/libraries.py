@@ -1,0 +1,20 @@
+"""The message about optional libraries that are not installed."""
+
+import importlib.util
+import shlex
+import sys
+from collections.abc import Sequence
+
+from kcli.errors import Setup
+
+
+def missing_libraries(feature: str, libraries: Sequence[str]) -> Setup:
+    """The advice names this kcli's own interpreter: the shell's pip may belong to another environment."""
+    interpreter = shlex.quote(sys.executable)
+    has_pip = importlib.util.find_spec("pip") is not None
+    installer = f"{interpreter} -m pip install" if has_pip else f"uv pip install --python {interpreter}"
+    noun, pronoun = ("library", "it") if len(libraries) == 1 else ("libraries", "them")
+    return Setup(
+        f"{feature} needs the {noun} {', '.join(libraries)}",
+        f"Install {pronoun} with: {installer} {shlex.join(libraries)}",
+    )

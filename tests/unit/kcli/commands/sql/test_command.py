@@ -1,0 +1,175 @@
+"""kcli sql on a running broker."""
+
+import io
+import json
+import sys
+
+import pytest
+from confluent_kafka import Producer
+
+from kcli import cli
+from tests.support.broker import Broker
+
+START_MS, MINUTE_MS = 1_767_225_600_000, 60_000  # 2026-01-01
+
+
+def kcli(node, *args):
+    return cli.run([*args, "--bootstrap-server", node.bootstrap])
+
+
+def write(node, topic, records, partitions=1):
+    """records: the arguments of `produce`; each ten are a batch"""
+    settings = ("--partitions", str(partitions), "--config", "retention.ms=-1")
+    assert kcli(node, "topics", "--create", "--topic", topic, *settings) == 0
+    producer = Producer({"bootstrap.servers": node.bootstrap, "batch.num.messages": 10, "enable.idempotence": True})
+    for record in records:
+        producer.produce(topic, **record)
+    assert producer.flush(60) == 0
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with Broker(tmp_path_factory.mktemp("sql")) as broker:
+        orders = (
+            {
+                "key": f"customer-{number % 3}",
+                "value": json.dumps({"id": number, "status": "open" if number % 4 else "paid"}),
+                "partition": number % 2,
+                "timestamp": START_MS + number * MINUTE_MS,
+                "headers": [("source", "web"), ("source", "app"), ("trace", b"\xff")],
+            }
+            for number in range(3000)
+        )
+        write(broker, "orders.created", orders, partitions=2)
+        minutes = [*range(200), *range(200)]
+        write(broker, "replayed", ({"timestamp": START_MS + minute * MINUTE_MS} for minute in minutes))
+        write(broker, "texts", ({"value": text} for text in ("=1+1", "-5", 'a,"b"\n\x1b[2J', "", None)))
+        yield broker
+
+
+@pytest.fixture
+def sql(node, capsys, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def run(*args):
+        capsys.readouterr()
+        code = kcli(node, "sql", *args)
+        return (*capsys.readouterr(), code)
+
+    return run
+
+
+def test_fields_of_json_are_columns(sql):
+    out, err, code = sql("SELECT value.status, count(*) AS orders FROM orders.created GROUP BY 1 ORDER BY 1")
+    assert (out, code) == ("status      orders\nopen          2250\npaid           750\n", 0)
+    assert err.startswith("Reading 3000 records, ")
+
+
+def test_one_record_is_found_without_reading_others(sql):
+    out, err, _ = sql("SELECT * FROM orders.created WHERE partition = 1 AND offset = 2", "--output", "json")
+    assert json.loads(out) == {
+        "partition": 1,
+        "offset": 2,
+        "timestamp": "2026-01-01 00:05:00+00",
+        "key": "customer-2",
+        "value": {"id": 5, "status": "open"},
+        "headers": {"source": "app", "trace": r"\xff"},
+    }
+    assert err.startswith("Reading 1 record, ")
+    assert err.endswith(" from 1 partition of orders.created.\n")
+
+
+def test_exact_bytes_and_repeated_headers_are_there_when_they_are_named(sql):
+    query = "SELECT hex(header_list[3].value), len(header_list), octet_length(key_bytes) FROM orders.created LIMIT 1"
+    assert sql(query, "--output", "csv")[0].splitlines()[1] == "FF,3,10"
+
+
+def test_only_a_time_range_is_read(sql):
+    query = (
+        "SELECT count(*) n FROM orders.created WHERE timestamp >= '2026-01-01 10:00' AND timestamp < '2026-01-01 11:00'"
+    )
+    out, err, _ = sql(query, "--output", "json")
+    assert out == '{"n":60}\n'
+    assert "Reading ends a minute after the time range" in err
+    assert "Reading 61 records" in err
+    assert "Reading 2400 records" in sql(query, "--read-to-end")[1]
+
+
+def test_old_records_after_a_time_range_are_noticed(sql):
+    out, err, _ = sql("SELECT count(*) n FROM replayed WHERE timestamp < '2026-01-01 01:00'", "--output", "json")
+    assert out == '{"n":120}\n'
+    assert "Reading ends" not in err
+
+
+def test_a_limit_ends_the_reading_unless_the_query_aggregates(sql):
+    assert sql("FROM orders.created LIMIT 2", "--max-size", "1kB", "--output", "json")[0].count("\n") == 2
+    assert sql("SELECT count(*) n FROM orders.created LIMIT 1", "--output", "json")[0] == '{"n":3000}\n'
+    assert (
+        sql("SELECT value.id FROM orders.created WHERE value.id = 2999 LIMIT 1", "--output", "json")[0]
+        == '{"id":2999}\n'
+    )
+
+
+def test_a_range_without_records_has_an_empty_result(sql):
+    assert sql("SELECT value.status FROM orders.created WHERE offset > 9999", "--output", "csv")[::2] == ("status\n", 0)
+
+
+def test_texts_stay_texts_in_tables_and_spreadsheets(sql):
+    assert sql("SELECT value FROM texts")[0] == 'value\n=1+1\n-5\na,"b"\\n\\x1b[2J\n\nNULL\n'
+    assert sql("SELECT value FROM texts", "--output", "csv")[0] == 'value\n\'=1+1\n-5\n"a,""b""\n\x1b[2J"\n""\n\n'
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_script_writes_a_file_and_keeps_its_own_tables(sql, monkeypatch, encoding):
+    script = """-- Größen\r
+        COPY (SELECT value.* FROM orders.created) TO 'orders.parquet';\r
+        CREATE TABLE paid AS FROM 'orders.parquet' WHERE status = 'paid';\r
+        SELECT max(id) AS id FROM paid\r
+    """
+    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(script.encode(encoding))))
+    out, err, code = sql("--output", "json")
+    assert (out, code) == ('{"id":2996}\n', 0)
+    assert err.endswith("Copied 3000 rows.\n")
+
+
+def test_the_cluster_is_in_tables(sql, node):
+    reset = ("--reset-offsets", "--group", "billing", "--topic", "texts", "--to-offset", "2", "--execute")
+    assert kcli(node, "consumer-groups", *reset) == 0
+    query = """
+        SELECT partitions, isr = replicas AS in_sync, p.end_offset, state, lag, c.value, count(b.id) AS brokers
+        FROM kcli.topics t, kcli.partitions p, kcli.lag l, kcli.groups g, kcli.configs c, kcli.brokers b
+        WHERE t.name = 'texts' AND p.topic = t.name AND l.topic = t.name AND g.group_id = l.group_id
+          AND c.resource_name = t.name AND c.name = 'retention.ms' AND b.id = p.leader GROUP BY ALL
+    """
+    assert sql(query, "--output", "csv")[0].splitlines()[1:] == ["1,true,5,Empty,3,-1,1"]
+    assert {"orders.created", "kcli.acls"} < set(sql("show tables")[0].split())
+
+
+@pytest.mark.parametrize(
+    ("args", "message"),
+    [
+        (["FROM text"], "There is no topic or table 'text'.\nDid you mean texts?\n"),
+        (["SELEC 1"], "Parser Error: "),
+        (["SELECT valeu FROM texts"], 'Binder Error: Referenced column "valeu" not found'),
+        ([" "], "The query is empty."),
+        (["FROM '/etc/hostname.csv'", "--read-only"], "Permission Error: "),
+        (["COPY texts TO 'x.csv'", "--read-only"], "Only queries are allowed here"),
+        (["SET enable_external_access = true", "--read-only"], "Only queries are allowed here"),
+    ],
+)
+def test_mistakes_are_reported_before_anything_is_read(sql, args, message):
+    out, err, code = sql(*args)
+    assert (out, err[: len(message)], code) == ("", message, 1)
+
+
+def test_a_statement_that_needs_too_much_is_refused(sql):
+    out, err, code = sql("SELECT count(*) FROM orders.created", "--max-size", "1kB")
+    assert (out, code) == ("", 1)
+    assert err.endswith("and the limit is 1.0 kB.\nAdd a condition on timestamp, partition or offset.\n")
+
+
+def test_without_its_libraries_it_says_how_to_install_them(sql, monkeypatch):
+    monkeypatch.setitem(sys.modules, "duckdb", None)
+    _, err, code = sql("SELECT 1")
+    assert code == 1
+    assert err.endswith(" install duckdb pyarrow sqlglot\n")

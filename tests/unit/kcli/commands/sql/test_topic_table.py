@@ -1,0 +1,63 @@
+"""The types that keys and values get from their contents."""
+
+import pytest
+
+from kcli.commands.sql import database
+from kcli.commands.sql.topic_table import TopicTable
+
+
+@pytest.fixture(scope="module")
+def duck():
+    with database.open_database(None, read_only=False) as opened:
+        yield opened
+
+
+def query(duck, values, expression, fields=None):
+    table = TopicTable(duck, "t", {"value": fields})
+    for value in values:
+        table.append([[value]])
+    warnings = table.publish()
+    rows = duck.execute(f"SELECT {expression} FROM t").fetchall()
+    table.drop()
+    return [row[0] for row in rows], warnings
+
+
+@pytest.mark.parametrize(
+    ("values", "expression", "expected"),
+    [
+        ([b'{"a": {"b": [1, 2]}}', None], "value.a.b[2]", [2, None]),
+        ([b'{"a": 1}', b'\n {"late": "x"}'], "value.late", [None, "x"]),
+        ([b'{"a": 1, "b": 2}'], "value.a - value.b", [-1]),
+        ([b'{"a": 1}', b'{"a": 2.5}'], "value.a", [1.0, 2.5]),
+        ([b'{"a": 18446744073709551615}'], "value.a", [2**64 - 1]),
+        ([b'{"a": 1}', b'{"a": "x"}'], "value.a", ["1", '"x"']),
+        ([b'{"id": 1, "ID": 2}'], "value->>'ID'", ["2"]),
+        ([b'{"it\'s \\"so\\"": "007"}'], 'value."it\'s ""so"""', ["007"]),
+        ([b'{"a": null}'], "value.a", [None]),
+        ([b"[1, 2]"], "list_sum(value)", [3]),
+        ([b"1", "größe".encode(), b""], "value", ["1", "größe", ""]),
+        ([b"text", b"more", b"\xff"], "value", ["text", "more", r"\xFF"]),
+        ([b"\0\0\0\1", b"\xff", b"a"], "value", [b"\0\0\0\1", b"\xff", b"a"]),
+        ([None], "value.a.b", [None]),
+    ],
+)
+def test_values_are_nested_text_or_bytes(duck, values, expression, expected):
+    assert query(duck, values, expression) == (expected, [])
+
+
+@pytest.mark.parametrize("field", ["status", "STATUS"])
+def test_a_field_is_found_in_any_case_where_only_it_is_used(duck, field):
+    assert query(duck, [b'{"status": "paid", "id": 1}'], f"value.{field}", {field}) == (["paid"], [])
+
+
+def test_records_that_are_not_json_among_others_are_counted(duck):
+    warning = "value is NULL for 2 records of t without a JSON object or array. The column value_bytes has the bytes."
+    assert query(duck, [b'{"a": 1}', b'{"a": ', b'{"a": 3}', b"\xff"], "value.a") == ([1, None, 3, None], [warning])
+
+
+def test_a_timestamp_that_is_none_or_impossible_is_null(duck):
+    table = TopicTable(duck, "t", {"timestamp": None})
+    table.append([[-1, None, 1500, 1_800_000_000_000_000_000]])
+    table.publish()
+    assert duck.execute("SELECT epoch_ms(timestamp) FROM t").fetchall() == [(None,), (None,), (1500,), (None,)]
+    table.drop()
