@@ -12,7 +12,7 @@ from kcli.commands.sql.plan import Needs
 from kcli.commands.sql.record_columns import RecordColumns
 from kcli.commands.sql.topic_table import PARTS, TopicTable
 from kcli.common.ranges import options as range_options
-from kcli.common.ranges.offset_range import Estimate, OffsetRange, total
+from kcli.common.ranges.offset_range import Estimate, OffsetRange, describe_size, total
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.reader import RangeReader
 from kcli.common.ranges.source import RangeSource
@@ -99,7 +99,7 @@ class TopicReading:
         return chosen.ranges
 
     def _announce(self, ranges: Sequence[OffsetRange], size: Estimate, *, may_stop: bool) -> None:
-        amount = f"{'up to ' if may_stop else ''}{range_options.describe_size(size)}"
+        amount = f"{'up to ' if may_stop else ''}{describe_size(size)}"
         self._bar.notice(f"Reading {amount} from {count_of(len(ranges), 'partition')} of {few_of(self._tables)}.")
 
     def _confirm(self, size: Estimate) -> None:
