@@ -37,18 +37,19 @@ class Cluster:
         brokers: int = 1,
         controllers: int | None = None,
         config: Mapping[str, str] | None = None,
+        schema_registry: bool = False,
     ) -> None:
         """Start the cluster, and wait until it answers.
 
-        folder       for the nodes' files; it is created if necessary
-        controllers  number of nodes that are only controllers; None: the first three brokers are controllers, too
-        config       broker settings of all nodes, for example {"min.insync.replicas": "2"}
+        folder           for the nodes' files; it is created if necessary
+        controllers      number of nodes that are only controllers; None: the first three brokers are controllers, too
+        config           broker settings of all nodes, for example {"min.insync.replicas": "2"}
+        schema_registry  whether the brokers serve one: see `schema_registry_url`
         """
         self.dir = Path(folder)
         self._cluster = LocalCluster(str(folder))
-        nodes = node_settings.plan_nodes(
-            brokers, controllers, NodeAddresses(port=0), local.port_allocator(node_settings.HOST)
-        )
+        places = NodeAddresses(port=0, registry_port=0 if schema_registry else None)
+        nodes = node_settings.plan_nodes(brokers, controllers, places, local.port_allocator(node_settings.HOST))
         settings = node_settings.parse_config([f"{name}={value}" for name, value in (config or {}).items()])
         with self._cluster.locked():
             membership.create_cluster(self._cluster, nodes, settings)
@@ -63,6 +64,14 @@ class Cluster:
         nodes = tuple(local.read_node(folder) for folder in self._nodes.values())
         self.bootstrap = node_settings.bootstrap_servers(nodes)
         self.addresses = {node.id: node_settings.bootstrap_servers([node]) for node in nodes if node.port is not None}
+        self.schema_registry_urls = node_settings.registry_urls(nodes)
+
+    @property
+    def schema_registry_url(self) -> str:
+        """The address of the first broker's schema registry. `schema_registry_urls` has that of each broker."""
+        if not self.schema_registry_urls:
+            raise Failure("The cluster has no schema registry: start it with schema_registry=True.")
+        return next(iter(self.schema_registry_urls.values()))
 
     def __enter__(self) -> Self:
         return self

@@ -32,11 +32,11 @@ class LocalCluster:
 
     def write_client_properties(self, user: str, settings: Mapping[str, str]) -> None:
         """Write the client.properties of a user, and add the user to the list. Raises Failure."""
-        if user not in self._users():
-            write_atomically(self._path(USERS), "".join(f"{name}\n" for name in (*self._users(), user)))
+        if user not in self.users():
+            write_atomically(self._path(USERS), "".join(f"{name}\n" for name in (*self.users(), user)))
         write_atomically(self.client_properties(user), format_properties(settings), secret=True)
 
-    def _users(self) -> list[str]:
+    def users(self) -> list[str]:
         """The users with a client.properties here. Older versions created two users, and no list."""
         try:
             with open(self._path(USERS), encoding="utf-8") as file:
@@ -125,7 +125,7 @@ class LocalCluster:
         files = [self._path(name) for name in (REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE)]
         for name in (CLONE_SCHEMAS, PENDING_SNAPSHOT):
             shutil.rmtree(self._path(name), ignore_errors=not os.path.exists(self._path(name)))
-        for path in (*map(self.client_properties, self._users()), *files):
+        for path in (*map(self.client_properties, self.users()), *files):
             if os.path.exists(path):
                 os.remove(path)
 

@@ -17,7 +17,8 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.node_settings import NodeAddresses
 from kcli.cluster.nodes import PortTaken, dir_option, read_node
-from kcli.cluster.security_settings import ADMIN, NODE, USER, client_properties, node_security
+from kcli.cluster.security_settings import ADMIN, NODE, USER, client_properties, node_security, registry_properties
+from kcli.connection import properties
 from kcli.errors import Failure, Refused, Unreachable
 from kcli.model import DirectoryMeta, LocalNode, ScramCredential
 from kcli.render.units import count_of
@@ -55,6 +56,17 @@ def create_cluster(
     if secure:
         for user in (ADMIN, USER):
             cluster.write_client_properties(user, client_properties(secrets.authority, user, secrets.passwords[user]))
+        tell_users_of_registry(cluster)
+
+
+def tell_users_of_registry(cluster: LocalCluster) -> None:
+    """Add the schema registry of a secured cluster to the client.properties of its users. Raises Failure."""
+    nodes = [read_node(folder) for folder in cluster.folders()]
+    if nodes[0].login and (urls := node_settings.registry_urls(nodes).values()):
+        for user in cluster.users():
+            if os.path.exists(path := cluster.client_properties(user)):
+                settings = properties.load(path)
+                cluster.write_client_properties(user, settings | registry_properties(settings, urls))
 
 
 def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Mapping[str, str]) -> list[NodeFolder]:
@@ -109,6 +121,7 @@ def change_addresses(cluster: LocalCluster, places: NodeAddresses) -> None:
     local.check_ports(after, cluster)
     for folder, node in zip(folders, after, strict=True):
         folder.change_settings(node_settings.listener_settings(after, node))
+    tell_users_of_registry(cluster)
 
 
 def start_on_free_ports(cluster: LocalCluster) -> set[int]:
@@ -179,7 +192,10 @@ def _is_change(nodes: Sequence[LocalNode], places: NodeAddresses) -> bool:
         return True
     broker_port = min((node.port for node in nodes if node.port is not None), default=None)
     controller_port = min((node.controller_port for node in nodes if node.controller_port is not None), default=None)
-    current = NodeAddresses(broker_port, controller_port, nodes[0].host, nodes[0].advertised)
+    registry_port = next((node.registry_port for node in nodes if node.registry_port is not None), None)
+    if places.registry_port == 0 and registry_port is None:
+        return True
+    current = NodeAddresses(broker_port, controller_port, nodes[0].host, nodes[0].advertised, registry_port)
     return any(requested not in (None, 0, value) for requested, value in zip(places, current, strict=True))
 
 

@@ -22,7 +22,8 @@ LAST_PORT = 65_535
 MAX_CONTROLLERS = 3
 MAX_NODES = 32  # of one machine
 BROKER, CONTROLLER = "broker", "controller"
-METRICS = "metrics.listener"
+METRICS, REGISTRY = "metrics.listener", "schema.registry.listener"
+DEFAULT_REGISTRY_PORT = 8081
 
 # Settings that kcli cluster sets itself; users cannot change them with --config.
 RESERVED = frozenset(
@@ -37,7 +38,7 @@ RESERVED = frozenset(
 PER_NODE = frozenset(
     {
         "process.roles", "node.id", "broker.id", "broker.rack", "listeners", "advertised.listeners",
-        "log.dir", "log.dirs", "metadata.log.dir",
+        "log.dir", "log.dirs", "metadata.log.dir", REGISTRY,
     }
 )  # fmt: skip
 
@@ -61,6 +62,8 @@ def parse_config(texts: Sequence[str]) -> dict[str, str]:
         name, equals, value = (part.strip() for part in text.partition("="))
         if not equals or not name:
             raise Failure(f"--config {text}: not a setting", "Write it as NAME=VALUE.")
+        if name == REGISTRY:
+            raise Failure(f"--config {text}: each broker needs a port of its own", "Use: --schema-registry PORT")
         if name in RESERVED:
             raise Failure(f"--config {text}: kcli cluster sets {name} itself, for each node")
         settings[name] = value
@@ -74,12 +77,14 @@ class NodeAddresses(NamedTuple):
     controller_port  of the first controller, the others follow; None: P + id + 10000 if that is free, else any port
     host             the address to listen at
     advertised       the host name for clients, if it differs
+    registry_port    of the first broker's schema registry, the others follow; 0: any free port for each
     """
 
     port: int | None = None
     controller_port: int | None = None
     host: str | None = None
     advertised: str | None = None
+    registry_port: int | None = None
 
 
 def plan_nodes(
@@ -127,15 +132,33 @@ def assign_addresses(
         }
     if shared := {*broker_ports.values()} & {*controller_ports.values()}:
         raise Failure(f"Port {min(shared)} would be a broker's and a controller's.", "See: --port, --controller-port")
+    registry_ports = _registry_ports(nodes, places, {*broker_ports.values(), *controller_ports.values()}, allocate_port)
     return tuple(
         node._replace(
             port=broker_ports.get(node.id),
             controller_port=controller_ports.get(node.id),
+            registry_port=registry_ports.get(node.id),
             host=node.host if places.host is None else places.host,
             advertised=node.advertised if places.advertised is None else places.advertised,
         )
         for node in nodes
     )
+
+
+def _registry_ports(
+    nodes: Sequence[Node], places: NodeAddresses, other_ports: set[int], allocate_port: Callable[[int], int]
+) -> dict[int, int]:
+    """node -> port, for the brokers that are to serve a schema registry. Raises Failure."""
+    brokers = [node for node in nodes if node.port is not None]
+    ports = {node.id: node.registry_port for node in brokers if node.registry_port is not None}
+    if places.registry_port:
+        ports = _consecutive_ports("--schema-registry", places.registry_port, [node.id for node in brokers])
+    elif places.registry_port == 0 or (ports and places.port == 0):
+        allocate = _allocator_avoiding(other_ports, allocate_port)
+        ports = {node.id: allocate(node.registry_port or 0) for node in brokers}
+    if shared := other_ports & {*ports.values()}:
+        raise Failure(f"Port {min(shared)} would be a node's and the schema registry's.", "See: --schema-registry PORT")
+    return ports
 
 
 def _allocator_avoiding(ports: Collection[int], allocate_port: Callable[[int], int]) -> Callable[[int], int]:
@@ -169,20 +192,25 @@ def plan_new_brokers(
     """
     _check_size(len(nodes) + len(ids))
     brokers = [node for node in nodes if node.port is not None]
-    used_ports = {port for node in nodes for port in (node.port, node.controller_port) if port is not None}
+    used_ports = {port for node in nodes for port in (node.port, node.controller_port, node.registry_port) if port}
     last, allocate = max(node.port or 0 for node in brokers), _allocator_avoiding(used_ports, allocate_port)
     requested = _consecutive_ports("--port", port, ids)
     if conflicts := used_ports & {*requested.values()}:
         raise Failure(f"--port {port}: port {min(conflicts)} is another node's.")
     next_ports = {id_: last + 1 + index if last + index < LAST_PORT else 0 for index, id_ in enumerate(ids)}
+    last_registry_port = max(node.registry_port or 0 for node in brokers)
+    allocate_other = _allocator_avoiding({*used_ports, *requested.values(), *next_ports.values()}, allocate_port)
     return tuple(
         brokers[0]._replace(
             id=id_,
             roles=(BROKER,),
             port=requested.get(id_) or allocate(next_ports[id_] if port is None else 0),
             controller_port=None,
+            registry_port=allocate_other(min(last_registry_port + 1 + index, LAST_PORT))
+            if last_registry_port
+            else None,
         )
-        for id_ in ids
+        for index, id_ in enumerate(ids)
     )
 
 
@@ -241,6 +269,8 @@ def listener_settings(nodes: Sequence[Node], node: Node) -> dict[str, str]:
     }
     if node.port is not None and (node.advertised or node.host in EVERY_ADDRESS):
         settings["advertised.listeners"] = _listener(client_listener, node.advertised or HOST, node.port)
+    if node.registry_port is not None:
+        settings[REGISTRY] = _listener("", node.host or "0.0.0.0", node.registry_port).removeprefix("://")
     return settings
 
 
@@ -281,6 +311,7 @@ def node_of(settings: Mapping[str, str]) -> Node:
         controller_host if host is None else host,
         advertised_listeners.get(client_listener, (None, None))[0],
         login,
+        int(settings[REGISTRY].rpartition(":")[2]) if settings.get(REGISTRY) else None,
     )
 
 
@@ -297,6 +328,16 @@ def parse_listeners(text: str) -> dict[str, tuple[str, int]]:
 def bootstrap_servers(nodes: Sequence[Node]) -> str:
     """The addresses of the brokers, for clients."""
     return ",".join(_host_and_port(node.advertised or node.host, node.port) for node in nodes if node.port is not None)
+
+
+def registry_urls(nodes: Sequence[Node]) -> dict[int, str]:
+    """The address of each broker's schema registry, for clients. They all have the same schemas."""
+    return {
+        node.id: ("https://" if node.login else "http://")
+        + _host_and_port(node.advertised or node.host, node.registry_port)
+        for node in nodes
+        if node.registry_port is not None
+    }
 
 
 def check_counts(nodes: Sequence[Node], brokers: int | None, controllers: int | None) -> None:

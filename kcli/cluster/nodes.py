@@ -133,8 +133,9 @@ def check_ports(nodes: Sequence[LocalNode], cluster: LocalCluster, patience_s: f
     for node in nodes:
         while problem := port_conflict(node):
             if time.monotonic() >= deadline:
+                option = "--port" if port_conflict(node._replace(registry_port=None)) else "--schema-registry"
                 raise PortTaken(
-                    problem, f"Free it, or choose other ports: kcli cluster up --port P{dir_option(cluster)}"
+                    problem, f"Free it, or choose other ports: kcli cluster up {option} P{dir_option(cluster)}"
                 )
             time.sleep(POLL_S)
 
@@ -152,7 +153,11 @@ def check_names(nodes: Sequence[LocalNode]) -> None:
 
 def port_conflict(node: LocalNode) -> str | None:
     """Why a node could not listen at its ports; None: it could."""
-    listeners = ((node.host, node.port), (node_settings.connect_host(node.host), node.controller_port))
+    listeners = (
+        (node.host, node.port),
+        (node_settings.connect_host(node.host), node.controller_port),
+        (node.host, node.registry_port),
+    )
     return next((problem for host, port in listeners if port and (problem := ports.port_problem(host, port))), None)
 
 

@@ -5,10 +5,11 @@ certificates. Keys and certificates are in the settings themselves, so that the 
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.errors import Failure
+from kcli_security import jaas
 
 CLIENTS, PLAIN = "SASL_SSL", "PLAINTEXT"  # names of the listener for clients: secured, and not
 MECHANISM = "SCRAM-SHA-512"
@@ -51,6 +52,17 @@ def client_properties(authority: str, user: str, password: str) -> dict[str, str
     return _client_settings(authority, JAAS.format(user, password))
 
 
+def registry_properties(client_settings: Mapping[str, str], urls: Iterable[str]) -> dict[str, str]:
+    """What a user's client.properties needs for the schema registry: the same certificate and password."""
+    login = jaas.options(client_settings.get("sasl.jaas.config", ""))
+    return {
+        "schema.registry.url": ",".join(urls),
+        "basic.auth.credentials.source": "USER_INFO",
+        "basic.auth.user.info": f"{login.get('username', '')}:{login.get('password', '')}",
+        **{f"schema.registry.{name}": text for name, text in client_settings.items() if name.startswith("ssl.trust")},
+    }
+
+
 def authority_of(settings: Mapping[str, str]) -> str:
     """The certificate of the authority, in PEM, from a node's settings."""
     return settings["ssl.truststore.certificates"]
@@ -73,11 +85,11 @@ def login(settings: Mapping[str, str]) -> Mapping[str, str]:
     return {"security.protocol": "SSL"} | {name: text for name, text in settings.items() if name.startswith("ssl.")}
 
 
-def _client_settings(authority: str, jaas: str) -> dict[str, str]:
+def _client_settings(authority: str, jaas_entry: str) -> dict[str, str]:
     return {
         "security.protocol": CLIENTS,
         "sasl.mechanism": MECHANISM,
-        "sasl.jaas.config": jaas,
+        "sasl.jaas.config": jaas_entry,
         "ssl.truststore.type": "PEM",
         "ssl.truststore.certificates": authority,
     }

@@ -4,6 +4,7 @@ import shlex
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kcli.cluster import node_settings
 from kcli.errors import few_of
 from kcli.model import Broker, LocalNode
 from kcli.render.units import format_duration, format_size
@@ -36,7 +37,14 @@ class NodeRow(NamedTuple):
 
 
 def up(
-    path: str, bootstrap: str, summary: str, *, dir_option: str, is_default: bool, admin_properties: str | None = None
+    path: str,
+    bootstrap: str,
+    summary: str,
+    *,
+    dir_option: str,
+    is_default: bool,
+    admin_properties: str | None = None,
+    registry_urls: Sequence[str] = (),
 ) -> str:
     """The result of `up`.
 
@@ -63,6 +71,8 @@ def up(
         ]
     elif not is_default:
         lines.insert(2, f"  use it   export KCLI_BOOTSTRAP_SERVER={bootstrap}")
+    if registry_urls:
+        lines.insert(2, f"  schemas  {','.join(registry_urls)}")
     return "\n".join(lines) + "\n"
 
 
@@ -85,7 +95,9 @@ def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = ""
     causes = "".join(f"node {row.node.id} crashed: {row.why}\n" for row in rows if row.why)
     brokers = few_of(bootstrap.split(","), ",", SHOWN_ADDRESSES)
     shortened = path if len(path) <= WIDTH - 9 else f"...{path[12 - WIDTH :]}"
-    return f"{columns(table, HEADINGS)}\n\n{_wrapped(causes + summary)}brokers  {brokers}\nfiles    {shortened}\n"
+    urls = [*node_settings.registry_urls([row.node for row in rows]).values()]
+    addresses = f"brokers  {brokers}\n" + (f"schemas  {few_of(urls, ',', SHOWN_ADDRESSES)}\n" if urls else "")
+    return f"{columns(table, HEADINGS)}\n\n{_wrapped(causes + summary)}{addresses}files    {shortened}\n"
 
 
 def columns(table: Sequence[Sequence[str]], headings: Sequence[str]) -> str:
@@ -121,9 +133,11 @@ def summary(
 
 def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: str) -> dict[str, object]:
     """partition: the network partition in force, as `kcli cluster partition` reads it; empty: none"""
+    registry_urls = node_settings.registry_urls([row.node for row in rows])
     return {
         "directory": path,
         "bootstrapServers": bootstrap,
+        **({"schemaRegistryUrl": ",".join(registry_urls.values())} if registry_urls else {}),
         "partition": partition or None,
         "nodes": [
             {

@@ -226,9 +226,10 @@ class LogDir(NamedTuple):
 class LocalNode(NamedTuple):
     """A node of a local cluster. The port of a role that the node does not have is None.
 
-    host        the address on which it listens; 0.0.0.0: all addresses of this machine
-    advertised  the host name for clients, if it differs from `host`
-    login       client settings to authenticate as the cluster itself; empty: no authentication is required
+    host           the address on which it listens; 0.0.0.0: all addresses of this machine
+    advertised     the host name for clients, if it differs from `host`
+    login          client settings to authenticate as the cluster itself; empty: no authentication is required
+    registry_port  of the broker's schema registry; None: it serves none
     """
 
     id: int
@@ -238,3 +239,4 @@ class LocalNode(NamedTuple):
     host: str = "localhost"
     advertised: str | None = None
     login: Mapping[str, str] = {}
+    registry_port: int | None = None

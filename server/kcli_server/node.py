@@ -43,11 +43,12 @@ from kcli_server.model.features import METADATA_VERSION, unsupported_level
 from kcli_server.model.settings.definition import ResourceType
 from kcli_server.model.settings.validators import host_and_port
 from kcli_server.net.connection_limits import INT_MAX
-from kcli_server.ports import Clock, Disk, Network, Rng, Workers
+from kcli_server.ports import Clock, Disk, Network, Rng, Tls, Workers
 from kcli_server.quorum import metadata_log_loader
 
 if TYPE_CHECKING:
-    from kcli_server.metrics.http_server import MetricsServer
+    from kcli_server.net.http_server import HttpServer
+    from kcli_server.schema_registry.service import SchemaRegistry
 
 logger = logging.getLogger(__name__)
 
@@ -93,7 +94,8 @@ class Node:
         self._logged_controller = NO_LEADER
         self._recovering = False
         self._network = network
-        self.metrics: MetricsServer | None = None
+        self.metrics: HttpServer | None = None
+        self.schema_registry: SchemaRegistry | None = None
         try:
             listener_security = ListenerSecurity(config, network)
         except SecurityError as unusable:
@@ -154,6 +156,7 @@ class Node:
         logger.info("node %d starts as %s, with %s", self.config.node_id, roles, folders)
         await self._listeners.open()
         await self._open_metrics()
+        await self._open_schema_registry()
         lifecycle, end_points = self.broker.lifecycle, self._listeners.end_points()
         self._listeners.serves.add(apis.CONTROLLER)
         self.quorum.start()
@@ -182,11 +185,9 @@ class Node:
 
     async def _open_metrics(self) -> None:
         """Serve metrics from the start on, if they are configured. Raises CannotStart."""
-        address = host_and_port(self.config.word("metrics.listener"))
-        if address is None:
+        if not self.config.word("metrics.listener"):
             return
-        from kcli_server.metrics.http_server import MetricsServer  # takes more than a tenth of all import time
-        from kcli_server.metrics.pages import Pages
+        from kcli_server.metrics.pages import Pages  # takes more than a tenth of all import time
 
         pages = Pages(
             self.broker,
@@ -197,13 +198,35 @@ class Node:
             self._listeners.registries,
             lambda: self.state,
         )
+        self.metrics = pages.server()
+        logger.info("metrics are at %s/metrics", await self._listen("metrics.listener", self.metrics))
+
+    async def _open_schema_registry(self) -> None:
+        """Serve a schema registry, if it is configured; its requests wait for the broker. Raises CannotStart."""
+        if not self.config.word("schema.registry.listener") or not self.config.is_broker:
+            return
+        from kcli_server.schema_registry.service import SchemaRegistry
+
         try:
-            self.metrics = await MetricsServer.open(self._network, pages, *address)
+            self.schema_registry = registry = SchemaRegistry(self.broker, lambda: self._ready)
+        except SecurityError as unusable:
+            raise CannotStart("\n".join(filter(None, (unusable.message, unusable.advice)))) from unusable
+        url = await self._listen("schema.registry.listener", registry.server, registry.access.tls)
+        logger.info("the schema registry is at %s", url)
+
+    async def _listen(self, setting: str, server: "HttpServer", tls: Tls | None = None) -> str:
+        """Open an HTTP server at the address of a setting, and return its URL. Raises CannotStart."""
+        address = host_and_port(self.config.word(setting))
+        assert address is not None
+        host, port = address
+        try:
+            await server.open(self._network, host, port, tls)
         except OSError as e:
-            name = self.config.word("metrics.listener")
-            raise CannotStart(f"Cannot listen on metrics.listener={name}: {e.strerror or e}.") from e
-        if address[1] == 0:  # monitors find it in the settings
-            self.broker.set_static_setting("metrics.listener", f"{address[0]}:{self.metrics.port}")
+            raise CannotStart(f"Cannot listen on {setting}={self.config.word(setting)}: {e.strerror or e}.") from e
+        bound_address = f"[{host}]:{server.port}" if ":" in host else f"{host}:{server.port}"
+        if port == 0:  # clients find it in the settings
+            self.broker.set_static_setting(setting, bound_address)
+        return f"{'http' if tls is None else 'https'}://{bound_address}"
 
     @property
     def needs_others(self) -> bool:
@@ -353,6 +376,8 @@ class Node:
     def _close_all(self) -> None:
         if self.metrics is not None:
             self.metrics.close()
+        if self.schema_registry is not None:
+            self.schema_registry.close()
         self._listeners.close()
         self.broker.close()
         self.controller.resign()

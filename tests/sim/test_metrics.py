@@ -8,8 +8,9 @@ import pytest
 from kcli_protocol import api
 from kcli_protocol.messages import fetch, produce
 from kcli_protocol.records import batch, build
-from kcli_server.metrics.http_server import IDLE_SECONDS, MAX_CONNECTIONS, MAX_HEADER_BYTES
+from kcli_server.metrics.pages import MAX_CONNECTIONS
 from kcli_server.model.settings.broker_extensions import FAST_PATHS
+from kcli_server.net.http_server import IDLE_SECONDS, MAX_HEADER_BYTES
 from tests.sim.client import FETCH, PRODUCE
 from tests.sim.doors import BIRTH_MS
 from tests.sim.monitor import LISTENER, PORT, Scrape, get

@@ -27,6 +27,8 @@ EXAMPLES = """
     kcli cluster up --from prod --topic orders --since -2h --group billing
 """
 
+USUAL_PORT = -1  # --schema-registry without a value
+
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
 @click.option(
@@ -71,6 +73,16 @@ EXAMPLES = """
     help="Create the cluster with TLS, authentication and an authorizer. Clients use the settings in "
     "DIR/admin.properties and DIR/user.properties.",
 )
+@click.option(
+    "--schema-registry",
+    "registry_port",
+    type=options.INT,
+    is_flag=False,
+    flag_value=str(USUAL_PORT),
+    metavar="[PORT]",
+    help="Serve a schema registry: the first broker at PORT, the second at PORT+1 ... Default: "
+    f"{node_settings.DEFAULT_REGISTRY_PORT}; 0: any free ports. An existing cluster must be down for it.",
+)
 @dir_option
 @cluster_folder.config_option
 @clone.clone_options
@@ -84,6 +96,7 @@ def up(
     host: str | None,
     advertised_host: str | None,
     secure: bool,
+    registry_port: int | None,
     path: str | None,
     config: Sequence[str],
     clone_request: clone.Request | None,
@@ -94,7 +107,6 @@ def up(
     kcli cluster pull later copies what is new there.
     """
     cluster, settings = cluster_at(path), node_settings.parse_config(config)
-    places = NodeAddresses(port, controller_port, host, advertised_host)
     with cluster.locked():
         if missing := cluster.missing_settings_file():
             raise Failure(
@@ -102,6 +114,9 @@ def up(
                 f"Put it back, or remove {cluster.path} and create the cluster again.",
             )
         is_new = not cluster.folders()
+        places = NodeAddresses(
+            port, controller_port, host, advertised_host, _registry_port(cluster, registry_port, port)
+        )
         if not is_new:
             if secure and not local.read_node(cluster.folders()[0]).login:
                 raise Failure(
@@ -131,8 +146,18 @@ def up(
         dir_option=local.dir_option(cluster),
         is_default=contexts.leads_to(bootstrap) and admin_properties is None,
         admin_properties=admin_properties,
+        registry_urls=[*node_settings.registry_urls(nodes).values()],
     )
     return clone.report(cluster, cloned, text) if cloned else cluster_folder.report(cluster, text)
+
+
+def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:
+    """Without a PORT, a registry stays where it is; a new one takes any free port if the brokers do."""
+    if requested != USUAL_PORT:
+        return requested
+    if any(local.read_node(folder).registry_port for folder in cluster.folders()):
+        return None
+    return 0 if broker_port == 0 else node_settings.DEFAULT_REGISTRY_PORT
 
 
 def _change(

@@ -22,8 +22,11 @@ from kcli_server.metrics.metric import Metric
 from kcli_server.metrics.object_name_pattern import BadPattern, Pattern
 from kcli_server.metrics.rates import Rates
 from kcli_server.net.connection_registry import ConnectionRegistry
+from kcli_server.net.http_server import HttpRequest, HttpResponse, HttpServer
 from kcli_server.quorum.metadata_quorum import MetadataQuorum
 
+MAX_CONNECTIONS = 32
+MAX_BODY_BYTES = 64 * 1024  # no page reads it
 RUNNING = 3  # a value of BrokerState
 TEXT, JSON = "text/plain; charset=utf-8", "application/json"
 FOR_PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8"
@@ -33,15 +36,6 @@ def _process() -> CollectorRegistry:
     registry = CollectorRegistry()
     ProcessCollector(registry=registry)
     return registry
-
-
-@dataclass(frozen=True)
-class Page:
-    """content: in portions; other clients are served in between"""
-
-    status: int
-    kind: str
-    content: Iterator[bytes]
 
 
 @dataclass(frozen=True)
@@ -67,11 +61,19 @@ class Pages:
         ):
             pass
 
-    def find(self, target: str) -> Page:
+    def server(self) -> HttpServer:
+        return HttpServer(self._answer, max_connections=MAX_CONNECTIONS, max_body_bytes=MAX_BODY_BYTES)
+
+    async def _answer(self, request: HttpRequest) -> HttpResponse:
+        if request.method not in ("GET", "HEAD"):
+            return _text_page(405, "Only GET is supported.")
+        return self.find(request.target)
+
+    def find(self, target: str) -> HttpResponse:
         """The page of a request's target."""
         path, _, query = target.partition("?")
         if path == "/metrics":
-            return Page(200, FOR_PROMETHEUS, exposition.text(self.metrics(), self._process))
+            return HttpResponse(200, FOR_PROMETHEUS, exposition.text(self.metrics(), self._process))
         if path == "/jmx":
             return self._jmx(query)
         if path == "/healthz":
@@ -80,12 +82,12 @@ class Pages:
             return _text_page(200, "ok") if self.state() == RUNNING else _text_page(503, f"broker state {self.state()}")
         return _text_page(404, "The pages are /metrics, /jmx, /healthz and /readyz.")
 
-    def _jmx(self, query: str) -> Page:
+    def _jmx(self, query: str) -> HttpResponse:
         try:
             patterns = [Pattern(text) for text in parse_qs(query).get("qry", ["*:*"])]
         except BadPattern as e:
             return _text_page(400, str(e))
-        return Page(200, JSON, exposition.beans(self.metrics(), patterns))
+        return HttpResponse(200, JSON, exposition.beans(self.metrics(), patterns))
 
     def metrics(self) -> Iterator[Metric | None]:
         """All metrics. None: clients should be served before the next one is read."""
@@ -108,5 +110,5 @@ class Pages:
             yield from compaction.metrics(broker.logs)
 
 
-def _text_page(status: int, line: str) -> Page:
-    return Page(status, TEXT, iter([f"{line}\n".encode()]))
+def _text_page(status: int, line: str) -> HttpResponse:
+    return HttpResponse(status, TEXT, iter([f"{line}\n".encode()]))

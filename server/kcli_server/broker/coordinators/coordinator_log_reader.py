@@ -7,6 +7,7 @@ them.
 
 import asyncio
 from collections.abc import Callable
+from typing import NamedTuple
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -16,7 +17,7 @@ from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffset
 from kcli_protocol.records import batch
 from kcli_server.broker.membership.broker_connections import BrokerConnections
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.metadata.image import Image
+from kcli_server.metadata.image import Image, Topic
 from kcli_server.ports import Clock
 
 TakeBatch = Callable[
@@ -25,7 +26,7 @@ TakeBatch = Callable[
 
 SLICE_MS = 20  # the longest time between two turns of the event loop
 FETCH, LIST_OFFSETS = 1, 2
-CONSUMER, LATEST = -1, -1
+CONSUMER, LATEST, EARLIEST = -1, -1, -2
 ATTEMPT_MS = 5_000  # timeout of a request
 
 
@@ -85,13 +86,44 @@ class CoordinatorLogReader:
             raise Rejected(ErrorCode.LEADER_NOT_AVAILABLE)
         if registration.leader == self._node_id:
             raise Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER)  # this node will lead in a moment, or its log has failed
-        end = await self._high_watermark(registration.leader, index)
+        reader = LeaderReader(self._connections, registration.leader, topic, index)
+        await reader.read(offset, await reader.offset(LATEST), self._load_bytes, take)
+
+    def _replica_in_sync(self, index: int) -> Partition | None:
+        try:
+            partition = self._find(self._topic, index)
+        except Rejected:
+            return None
+        return partition if partition.in_sync and not partition.log.failed else None
+
+
+class LeaderReader(NamedTuple):
+    """Reads the committed records of a partition from its leader. Methods raise Rejected, Unreachable."""
+
+    connections: BrokerConnections
+    leader: NodeId
+    topic: Topic
+    partition: int
+
+    async def offset(self, timestamp: int) -> int:
+        """EARLIEST, or LATEST: the high watermark, which a new leader tells once it knows the former one (KIP-207)."""
+        requested = ListOffsetsTopic(self.topic.name, [ListOffsetsPartition(self.partition, timestamp=timestamp)])
+        response = await self.connections.request(
+            self.leader, LIST_OFFSETS, ListOffsetsRequest(CONSUMER, 0, [requested]), ATTEMPT_MS
+        )
+        row = response.topics[0].partitions[0]
+        _raise_error(row.error_code)
+        offset: int = row.offset
+        return offset
+
+    async def read(self, offset: int, end: int, fetch_bytes: int, take: TakeBatch) -> None:
+        """The first batch may begin before `offset`, and the last ones after `end`."""
         while offset < end:
-            requested = FetchPartition(index, fetch_offset=offset, partition_max_bytes=self._load_bytes)
+            requested = FetchPartition(self.partition, fetch_offset=offset, partition_max_bytes=fetch_bytes)
             request = FetchRequest(
-                max_bytes=self._load_bytes, topics=[FetchTopic(self._topic, topic.topic_id, [requested])]
+                max_bytes=fetch_bytes, topics=[FetchTopic(self.topic.name, self.topic.topic_id, [requested])]
             )
-            response = await self._connections.request(registration.leader, FETCH, request, ATTEMPT_MS)
+            response = await self.connections.request(self.leader, FETCH, request, ATTEMPT_MS)
             _raise_error(response.error_code)
             row = response.responses[0].partitions[0]
             _raise_error(row.error_code)
@@ -103,24 +135,6 @@ class CoordinatorLogReader:
             if offset == previous_offset:
                 break  # compaction has left a gap at the end
             await asyncio.sleep(0)
-
-    def _replica_in_sync(self, index: int) -> Partition | None:
-        try:
-            partition = self._find(self._topic, index)
-        except Rejected:
-            return None
-        return partition if partition.in_sync and not partition.log.failed else None
-
-    async def _high_watermark(self, leader: NodeId, index: int) -> int:
-        """The high watermark; a new leader answers once it knows its predecessor's (KIP-207)."""
-        requested = ListOffsetsTopic(self._topic, [ListOffsetsPartition(index, timestamp=LATEST)])
-        response = await self._connections.request(
-            leader, LIST_OFFSETS, ListOffsetsRequest(CONSUMER, 0, [requested]), ATTEMPT_MS
-        )
-        row = response.topics[0].partitions[0]
-        _raise_error(row.error_code)
-        offset: int = row.offset
-        return offset
 
 
 def _raise_error(code: int) -> None:

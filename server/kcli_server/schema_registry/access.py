@@ -1,0 +1,141 @@
+"""RegistryAccess: who may use the registry. It is protected like one of the broker's listeners.
+
+It has that listener's certificate. Users of SCRAM and PLAIN send their password by HTTP's Basic scheme, those of
+OAUTHBEARER their token; without SASL, a client's certificate names it. An authorizer decides by the ACLs of the topic
+`_schemas`: the registry allows what the client could do there itself.
+"""
+
+import asyncio
+import base64
+import hashlib
+import hmac
+import logging
+from functools import partial
+
+from kcli_protocol.acls import Operation, Resource
+from kcli_security import scram
+from kcli_security.scram import LoginRefused
+from kcli_security.security_error import SecurityError
+from kcli_server.background.jobs import run_in_thread
+from kcli_server.broker.broker import Broker
+from kcli_server.model.client_addresses import java_address
+from kcli_server.net.http_server import HttpRequest
+from kcli_server.ports import Tls
+from kcli_server.schema_registry.core.errors import Code, RegistryError
+from kcli_server.schema_registry.schemas_topic import TOPIC
+from kcli_server.scram_credentials import ScramCredentials
+from kcli_server.security import bearer_tokens, certificate_names
+from kcli_server.security.listener_access import ListenerAccess
+from kcli_server.security.sasl_mechanisms import Plain
+
+logger = logging.getLogger(__name__)
+
+SETTING = "schema.registry.security.listener.name"
+ANONYMOUS = "ANONYMOUS"
+LOGINS = "logins"  # the queue of the thread that hashes passwords
+MAX_REMEMBERED_LOGINS = 1_000
+_MECHANISMS = (*scram.MECHANISMS, "PLAIN", "OAUTHBEARER")
+
+
+class RegistryAccess:
+    """Raises SecurityError: the listener does not exist, or nobody could log in."""
+
+    def __init__(self, broker: Broker) -> None:
+        self._broker = broker
+        self._listener = _protecting_listener(broker)
+        context = None if self._listener is None else broker.listener_security.context(self._listener.listener)
+        self.tls = None if context is None else Tls(context, partial(logger.info, "schema registry: %s"))
+        # Hashing a password takes milliseconds. These matched: each credential with a quick hash of its password.
+        self._logins: dict[scram.Credential, bytes] = {}
+
+    async def principal(self, request: HttpRequest) -> str:
+        """Raises RegistryError: the client has not proved who it is."""
+        listener = self._listener
+        if listener is None:
+            return f"User:{ANONYMOUS}"
+        try:
+            return f"User:{await self._user(listener, request)}"
+        except LoginRefused as refusal:
+            if "authorization" in request.headers:  # some clients send it only after a first refusal
+                logger.info("schema registry: no log-in of %s: %s", request.host, refusal)
+                await asyncio.sleep(listener.failure_delay_ms / 1000)
+            raise RegistryError(Code.UNAUTHORIZED, "Unauthorized") from refusal
+
+    def require(self, operation: Operation, principal: str, host: str) -> None:
+        """Raises RegistryError: the ACLs of `_schemas` do not allow it."""
+        authorizer = self._broker.authorizer
+        if authorizer is None or authorizer.authorizer().allows(
+            principal, java_address(host), operation, Resource.TOPIC, TOPIC
+        ):
+            return
+        message = f"{principal} lacks the right {operation.name.title()} on the topic {TOPIC}"
+        logger.info("schema registry: %s", message)
+        raise RegistryError(Code.FORBIDDEN, message)
+
+    async def _user(self, listener: ListenerAccess, request: HttpRequest) -> str:
+        if not listener.mechanisms:
+            return ANONYMOUS if request.certificate is None else _certified_user(listener, request.certificate)
+        scheme, _, credentials = request.headers.get("authorization", "").partition(" ")
+        if scheme.lower() == "basic":
+            return await self._password_user(listener, credentials)
+        if scheme.lower() != "bearer" or listener.tokens is None:
+            raise LoginRefused("it has sent neither a password nor a token that the listener accepts")
+        try:
+            return (await listener.tokens.owner(credentials.strip(), self._broker.clock.timestamp_ms() / 1000)).name
+        except (bearer_tokens.TokenRefused, SecurityError) as error:
+            raise LoginRefused(f"its token is refused: {error}") from error
+
+    async def _password_user(self, listener: ListenerAccess, credentials: str) -> str:
+        try:
+            user, _, password = base64.b64decode(credentials).decode().partition(":")
+        except ValueError as error:
+            raise LoginRefused("its name and password are not UTF-8 in base64") from error
+        for mechanism in scram.MECHANISMS:
+            if mechanism in listener.mechanisms and await self._matches(mechanism, user, password.encode()):
+                return user
+        Plain(listener.accounts).respond(f"\0{user}\0{password}".encode())
+        return user
+
+    async def _matches(self, mechanism: str, user: str, password: bytes) -> bool:
+        """An unknown user takes as long as a wrong password."""
+        credential = ScramCredentials(self._broker).credential(mechanism, user, token=False)
+        quick_hash, algorithm = hmac.digest(credential.salt, password, "sha256"), scram.MECHANISMS[mechanism]
+        if hmac.compare_digest(self._logins.get(credential, b""), quick_hash):
+            return True
+        salting = partial(hashlib.pbkdf2_hmac, algorithm, password, credential.salt, credential.iterations)
+        salted = await run_in_thread(self._broker.logs.workers, LOGINS, salting)
+        computed = scram.credential(algorithm, credential.salt, salted, credential.iterations)
+        if not hmac.compare_digest(computed.stored_key, credential.stored_key):
+            return False
+        if len(self._logins) >= MAX_REMEMBERED_LOGINS:
+            self._logins.clear()
+        self._logins[credential] = quick_hash
+        return True
+
+
+def _certified_user(listener: ListenerAccess, certificate: bytes) -> str:
+    name = certificate_names.name(certificate)
+    user = listener.rules.principal(name)
+    if user is None:
+        raise LoginRefused(f"no rule of ssl.principal.mapping.rules matches {name}")
+    return user
+
+
+def _protecting_listener(broker: Broker) -> ListenerAccess | None:
+    """None: it is a PLAINTEXT listener."""
+    config, security = broker.config, broker.listener_security
+    names = [listener.name for listener in config.listeners if listener.name not in config.controller_listener_names]
+    if chosen_name := config.word(SETTING).upper():
+        if chosen_name not in names:
+            raise SecurityError(
+                f"{SETTING}={chosen_name}: the broker has no such listener", f"It has {', '.join(names)}."
+            )
+        names = [chosen_name]
+    listener = next(filter(None, map(security.access, names)), None)
+    if listener is not None and listener.mechanisms and listener.mechanisms.keys().isdisjoint(_MECHANISMS):
+        raise SecurityError(
+            f"Nobody could log in to the schema registry: listener {listener.listener} has none of "
+            f"{', '.join(_MECHANISMS)}",
+            f"Name another listener in {SETTING}.",
+        )
+    return listener

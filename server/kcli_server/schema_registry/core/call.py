@@ -1,0 +1,96 @@
+"""What the handler of a request gets and returns.
+
+A handler does not parse schemas itself. It asks `Call.findings`, which raises NeedsExamination unless the answers are
+known. The caller then has them examined, and runs the handler again, on the state of that later moment.
+"""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import islice
+from typing import NamedTuple, TypeVar
+
+from kcli_server.model.coordination import Entry
+from kcli_server.schema_registry.core import subject_names
+from kcli_server.schema_registry.core.errors import Code, RegistryError
+from kcli_server.schema_registry.core.json_fields import MAX_INT, Fields, parse_int
+from kcli_server.schema_registry.core.state import RegistryState
+from kcli_server.schema_registry.core.versions import LATEST
+from kcli_server.schema_registry.formats.examinations import Examination, Finding
+
+T = TypeVar("T")
+
+
+class NeedsExamination(Exception):
+    def __init__(self, examinations: Sequence[Examination]) -> None:
+        super().__init__()
+        self.examinations = examinations
+
+
+class Decision(NamedTuple):
+    """response: a JSON value, or bytes to send as they are. It is sent when the records are committed."""
+
+    response: object
+    records: Sequence[Entry] = ()
+
+
+@dataclass(frozen=True)
+class Call:
+    """path: the variable parts of the request's path, by name. known_finding: None if it has to be examined"""
+
+    state: RegistryState
+    cluster_id: str
+    path: Mapping[str, str]
+    query: Mapping[str, Sequence[str]]
+    body: bytes
+    known_finding: Callable[[Examination], Finding | None]
+
+    def findings(self, examinations: Sequence[Examination]) -> list[Finding]:
+        """Raises NeedsExamination."""
+        findings = {examination: self.known_finding(examination) for examination in examinations}
+        if missing := [examination for examination, finding in findings.items() if finding is None]:
+            raise NeedsExamination(missing)
+        return [finding for examination in examinations if (finding := findings[examination]) is not None]
+
+    @property
+    def scope(self) -> str:
+        """The subject or context of the path; empty if it has none."""
+        return subject_names.normalize(self.path.get("subject", ""))
+
+    @property
+    def subject(self) -> str:
+        """The subject of the path, or the one that it is an alias of."""
+        config = self.state.configs.get(self.scope)
+        alias = config and config.text("alias")
+        return subject_names.relative_to(self.scope, alias) if alias else self.scope
+
+    @property
+    def version(self) -> int:
+        """Raises RegistryError."""
+        text = self.path["version"]
+        number = LATEST if text.strip().lower() == "latest" else parse_int(text)
+        if number is None or (number < 1 and number != LATEST):
+            raise RegistryError(
+                Code.INVALID_VERSION,
+                f"The specified version '{text}' is not a valid version id. "
+                'Allowed values are between [1, 2^31-1] and the string "latest"',
+            )
+        return number
+
+    def fields(self) -> Fields:
+        """The body. Raises RegistryError, Malformed."""
+        if not self.body.strip():
+            raise RegistryError(Code.UNPROCESSABLE, "The request must have a body")
+        return Fields.parse(self.body, "The body")
+
+    def parameter(self, name: str, default: str = "") -> str:
+        return next(iter(self.query.get(name, ())), default)
+
+    def flag(self, name: str) -> bool:
+        return self.parameter(name).lower() == "true"
+
+    def page(self, rows: Iterable[T], max_rows: int = MAX_INT) -> list[T]:
+        """The rows that the parameters `offset` and `limit` select. Raises RegistryError."""
+        offset, limit = parse_int(self.parameter("offset", "0")), parse_int(self.parameter("limit", "-1"))
+        if offset is None or limit is None or offset < 0:
+            raise RegistryError(Code.BAD_REQUEST, "offset and limit must be integers, and offset must not be negative")
+        return list(islice(rows, offset, offset + (limit if 0 < limit <= max_rows else max_rows)))

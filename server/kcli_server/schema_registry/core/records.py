@@ -1,0 +1,65 @@
+"""The records of the topic `_schemas`, as Confluent's registry writes them: JSON keys and values.
+
+`state` reads them. A scope is a subject, a context (`:.test:`), or empty for the default context.
+"""
+
+import base64
+from collections.abc import Mapping
+from uuid import UUID
+
+import orjson
+
+from kcli_server.model.coordination import Entry
+from kcli_server.schema_registry.core.config import Config
+from kcli_server.schema_registry.core.json_fields import JsonObject, without_empty
+from kcli_server.schema_registry.core.versions import Version, VersionKey
+from kcli_server.schema_registry.formats import AVRO
+
+SCHEMA, CONFIG, MODE, CONTEXT, NOOP = "SCHEMA", "CONFIG", "MODE", "CONTEXT", "NOOP"
+DELETE_SUBJECT, CLEAR_SUBJECT = "DELETE_SUBJECT", "CLEAR_SUBJECT"
+HIGHEST_IDS = "highestIds"
+
+
+def of_version(version: Version) -> Entry:
+    value = {"subject": version.subject, "version": version.version, "id": version.id} | version.schema.to_json()
+    if version.schema.type == AVRO:
+        del value["schemaType"]
+    if version.guid != version.schema.guid():  # Confluent's registry has encrypted a part of its metadata
+        value["md5"] = base64.b64encode(UUID(version.guid).bytes).decode()
+    return Entry(_version_key(version.key), orjson.dumps(value | {"deleted": version.deleted}))
+
+
+def of_removed_version(key: VersionKey) -> Entry:
+    return Entry(_version_key(key), None)
+
+
+def _version_key(key: VersionKey) -> bytes:
+    return orjson.dumps({"keytype": SCHEMA, "subject": key.subject, "version": key.version, "magic": 1})
+
+
+def of_deleted_subject(subject: str, last_version: int) -> Entry:
+    return _of_scope(DELETE_SUBJECT, subject, {"version": last_version})
+
+
+def of_config(scope: str, config: Config | None) -> Entry:
+    return _of_scope(CONFIG, scope, None if config is None else config.to_json())
+
+
+def of_mode(scope: str, mode: str | None) -> Entry:
+    return _of_scope(MODE, scope, None if mode is None else {"mode": mode})
+
+
+def _of_scope(key_type: str, scope: str, value: JsonObject | None) -> Entry:
+    subject = without_empty({"subject": scope})
+    key = orjson.dumps({"keytype": key_type, **subject, "magic": 0})
+    return Entry(key, None if value is None else orjson.dumps(subject | value))
+
+
+def of_context(context: str) -> Entry:
+    names = {"tenant": "default", "context": context}
+    return Entry(orjson.dumps({"keytype": CONTEXT, **names, "magic": 0}), orjson.dumps(names))
+
+
+def of_highest_ids(ids_by_context: Mapping[str, int]) -> Entry:
+    """Keeps the ids of removed schemas in use after a compaction. Other registries skip records with this key."""
+    return Entry(orjson.dumps({"keytype": NOOP, "magic": 0}), orjson.dumps({HIGHEST_IDS: ids_by_context}))

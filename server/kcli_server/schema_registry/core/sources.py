@@ -1,0 +1,64 @@
+"""A schema together with the schemas that it refers to, and its text in other styles."""
+
+from dataclasses import replace
+
+from kcli_server.schema_registry.core.call import Call
+from kcli_server.schema_registry.core.errors import Code, RegistryError
+from kcli_server.schema_registry.core.state import RegistryState
+from kcli_server.schema_registry.core.versions import Reference, Schema, Version
+from kcli_server.schema_registry.formats import AVRO, PROTOBUF, TYPES, Source, Style
+from kcli_server.schema_registry.formats.examinations import Rewrite
+
+MAX_IMPORTS = 500  # of one schema, directly or not
+_STYLES_BY_FORMAT = {(AVRO, "resolved"): Style.RESOLVED, (PROTOBUF, "serialized"): Style.SERIALIZED}
+
+
+def invalid_schema(schema_type: str, reason: str) -> RegistryError:
+    return RegistryError(Code.INVALID_SCHEMA, f"Invalid schema of type {schema_type}, details: {reason}")
+
+
+def referenced_version(state: RegistryState, subject: str, reference: Reference, *, deleted: bool) -> Version:
+    """Raises RegistryError."""
+    target = reference.target(subject)
+    version = state.version(*target, deleted=deleted)
+    if version is None:
+        reason = f'No schema reference found for subject "{target.subject}" and version {target.version}'
+        raise RegistryError(Code.INVALID_SCHEMA, f"Invalid schema, details: {reason}")
+    return version
+
+
+def source_of(state: RegistryState, subject: str, schema: Schema) -> Source:
+    """Raises RegistryError: its type is unknown, or a schema that it refers to is missing."""
+    if schema.type not in TYPES:
+        raise RegistryError(Code.INVALID_SCHEMA, f"Invalid schema type {schema.type}")
+    imports, visited_names = list[tuple[str, str]](), set[str]()
+
+    def add_imports(referring_subject: str, referring_schema: Schema) -> None:
+        for reference in referring_schema.references:
+            if reference.name not in visited_names:
+                visited_names.add(reference.name)
+                if len(visited_names) > MAX_IMPORTS:
+                    raise invalid_schema(schema.type, f"It refers to more than {MAX_IMPORTS} schemas")
+                version = referenced_version(state, referring_subject, reference, deleted=True)
+                add_imports(version.subject, version.schema)
+                imports.append((reference.name, version.schema.text))
+
+    add_imports(subject, schema)
+    return Source(schema.type, schema.text, tuple(imports))
+
+
+def rewrite(call: Call, source: Source, style: Style) -> str:
+    """Raises RegistryError: the schema is invalid; NeedsExamination."""
+    (finding,) = call.findings([Rewrite(source, style)])
+    if finding.error is not None:
+        raise invalid_schema(source.type, finding.error)
+    return finding.text
+
+
+def in_requested_format(call: Call, version: Version) -> Version:
+    """With the text that the parameter `format` asks for. Unknown formats give the stored text."""
+    style = _STYLES_BY_FORMAT.get((version.schema.type, call.parameter("format").lower()))
+    if style is None:
+        return version
+    text = rewrite(call, source_of(call.state, version.subject, version.schema), style)
+    return replace(version, schema=replace(version.schema, text=text))

@@ -1,0 +1,54 @@
+"""Subjects and their contexts. `:.test:orders-value` is a subject in the context `.test`, which has ids of its own."""
+
+import re
+
+from kcli_server.schema_registry.core.errors import Code, RegistryError
+
+DEFAULT_CONTEXT = "."
+GLOBAL_SCOPE = ":.__GLOBAL:"  # its config and mode apply to all contexts that have none
+ALL_CONTEXTS = ":*:"
+_RESERVED = ("__GLOBAL", "__EMPTY")
+_CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f]")
+
+
+def split(subject: str) -> tuple[str, str]:
+    """The context, and the name within it."""
+    if not subject.startswith(":."):
+        return DEFAULT_CONTEXT, subject
+    context, _, name = subject[1:].partition(":")
+    return context, name
+
+
+def context_of(subject: str) -> str:
+    return split(subject)[0]
+
+
+def join(context: str, name: str) -> str:
+    return name if context == DEFAULT_CONTEXT else f":{context}:{name}"
+
+
+def normalize(subject: str) -> str:
+    return join(*split(subject))
+
+
+def relative_to(parent: str, subject: str) -> str:
+    """A subject that another one names, in a reference or as its alias: by default it is in the same context."""
+    return normalize(subject) if subject.startswith(":.") else join(context_of(parent), subject)
+
+
+def is_in_scope(subject: str, scope: str) -> bool:
+    """scope: a subject, or a context (`:.test:`); empty for the default context."""
+    context, name = split(scope)
+    return subject == scope if name else context_of(subject) == context
+
+
+def has_prefix(subject: str, prefix: str) -> bool:
+    if prefix.startswith(ALL_CONTEXTS):
+        return split(subject)[1].startswith(prefix.removeprefix(ALL_CONTEXTS))
+    return subject.startswith(normalize(prefix))
+
+
+def check_valid(subject: str) -> None:
+    """Raises RegistryError."""
+    if _CONTROL_CHARACTERS.search(subject) or split(subject)[1] in _RESERVED:
+        raise RegistryError(Code.INVALID_SUBJECT, f"The specified subject '{subject}' is not a valid.")

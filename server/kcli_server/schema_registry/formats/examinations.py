@@ -1,0 +1,85 @@
+"""The questions about schemas that take too long for the event loop. A worker process answers them.
+
+A question is a value, and its answer depends on nothing else, so answers can be cached.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, Protocol
+
+from kcli_schemas import InvalidSchema
+from kcli_server.ports import Disk
+from kcli_server.schema_registry.formats import AVRO, JSON, Incompatibility, Source, Style
+
+
+class Rewrite(NamedTuple):
+    source: Source
+    style: Style
+
+
+class Compare(NamedTuple):
+    """Whether `reader` can read what was written with `writer`. lenient: JSON Schema's compatibilityPolicy"""
+
+    reader: Source
+    writer: Source
+    lenient: bool = False
+
+
+class Finding(NamedTuple):
+    """The text for a Rewrite, the incompatibilities for a Compare, or why a schema is invalid."""
+
+    text: str = ""
+    incompatibilities: tuple[Incompatibility, ...] = ()
+    error: str | None = None
+
+
+Examination = Rewrite | Compare
+
+
+class Format(Protocol):
+    """The module of a format. Its functions raise InvalidSchema."""
+
+    def write(self, source: Source, style: Style) -> str:
+        """The schema's text; a style that the format does not have is CANONICAL."""
+        ...
+
+    def incompatibilities(self, reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:
+        """Why data that was written with one schema cannot be read with the other."""
+        ...
+
+
+@dataclass(frozen=True)
+class Examine:
+    """A ProcessJob; its result is the list of findings."""
+
+    examinations: Sequence[Examination]
+
+    def steps(self, disk: Disk) -> Iterator[object]:
+        yield [examine(examination) for examination in self.examinations]
+
+
+def examine(examination: Examination) -> Finding:
+    try:
+        if isinstance(examination, Rewrite):
+            return Finding(text=_format(examination.source.type).write(*examination))
+        reader, writer, lenient = examination
+        return Finding(incompatibilities=(*_format(reader.type).incompatibilities(reader, writer, lenient=lenient),))
+    except InvalidSchema as error:
+        return Finding(error=str(error))
+    except RecursionError:
+        return Finding(error="The schema is nested too deeply")
+
+
+def _format(schema_type: str) -> Format:
+    """Imports only the libraries of this format."""
+    if schema_type == AVRO:
+        from kcli_server.schema_registry.formats import avro_schemas
+
+        return avro_schemas
+    if schema_type == JSON:
+        from kcli_server.schema_registry.formats import json_schemas
+
+        return json_schemas
+    from kcli_server.schema_registry.formats import protobuf_schemas
+
+    return protobuf_schemas

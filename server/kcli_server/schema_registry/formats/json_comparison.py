@@ -1,0 +1,315 @@
+"""Whether one JSON schema accepts all that another one accepts, judged as Confluent's registry does.
+
+It compares keyword by keyword, so it may refuse a change that is harmless. The rule that surprises most: an object
+without `"additionalProperties": false` may have had any property with any value, so none can be added to it.
+"""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from fractions import Fraction
+from itertools import islice
+from typing import NamedTuple
+
+import regex
+
+from kcli_schemas import InvalidSchema
+from kcli_server.schema_registry.formats.json_constraints import (
+    ALL_OF,
+    ANY_OF,
+    ANYTHING,
+    COMBINATIONS,
+    NOTHING,
+    ONE_OF,
+    Constraint,
+)
+
+MAX_CONFLICTS = 100  # that are collected for a pair of constraints
+_NUMBER_BOUNDS = ("maximum", "minimum", "exclusiveMaximum", "exclusiveMinimum")
+_BOUNDS_BY_KIND = {
+    "string": ("maxLength", "minLength"),
+    "number": _NUMBER_BOUNDS,
+    "integer": _NUMBER_BOUNDS,
+    "object": ("maxProperties", "minProperties"),
+    "array": ("maxItems", "minItems", "maxContains", "minContains"),
+}
+ONLY_READER = "The {reader} schema has a constraint that the {writer} schema lacks"
+STRICTER = "The {reader} schema allows fewer values than the {writer} schema"
+OTHER_TYPE = "A type is different in the {reader} schema and the {writer} schema"
+NOW_REQUIRED = "The {reader} schema requires a property that is optional or missing in the {writer} schema"
+WAS_OPEN = (
+    "The {writer} schema has an open content model, so its data may have any value where the {reader} one adds this"
+)
+IS_CLOSED = "The {reader} schema has a closed content model, and lacks this part of the {writer} schema"
+
+
+class Conflict(NamedTuple):
+    """path: from the compared constraints to the keyword"""
+
+    kind: str
+    path: tuple[str, ...]
+    problem: str
+
+
+def _below(path: tuple[str, ...], conflicts: Iterable[Conflict]) -> Iterator[Conflict]:
+    return (conflict._replace(path=path + conflict.path) for conflict in conflicts)
+
+
+class Comparison:
+    """lenient: properties may be added and removed whatever the content model is"""
+
+    def __init__(self, *, lenient: bool) -> None:
+        self._lenient = lenient
+        self._conflicts: dict[tuple[Constraint, Constraint], list[Conflict]] = {}
+        self._compatible: dict[tuple[Constraint, Constraint], None] = {}  # in the order in which they were assumed
+
+    def conflicts(self, reader: Constraint, writer: Constraint) -> list[Conflict]:
+        """A pair that is met again while it is compared counts as compatible, until it proves not to be."""
+        pair = reader, writer
+        if pair in self._compatible or pair in self._conflicts:
+            return self._conflicts.get(pair, [])
+        earlier_assumptions = len(self._compatible)
+        self._compatible[pair] = None
+        conflicts = list(islice(self._compare(reader, writer), MAX_CONFLICTS))
+        if conflicts:
+            self._conflicts[pair] = conflicts
+            while len(self._compatible) > earlier_assumptions:  # what was found since may rest on this pair
+                self._compatible.popitem()
+        return conflicts
+
+    def _compare(self, reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
+        kinds = {reader.kind, writer.kind}
+        if kinds <= set(COMBINATIONS):
+            yield from self._combinations(reader, writer)
+        elif len(kinds) > 1 and kinds != {"number", "integer"}:
+            if not self._reads_other_kind(reader, writer):
+                yield Conflict("TYPE_CHANGED", (), OTHER_TYPE)
+        elif reader.kind == "object":
+            yield from self._objects(reader, writer)
+        elif reader.kind == "array":
+            yield from self._arrays(reader, writer)
+        elif reader.kind == "not":
+            if self.conflicts(writer.load(writer.keywords["not"]), reader.load(reader.keywords["not"])):
+                yield Conflict("NOT_TYPE_EXTENDED", ("not",), STRICTER)
+        else:
+            yield from _values(reader, writer)
+
+    def _reads_other_kind(self, reader: Constraint, writer: Constraint) -> bool:
+        if reader.kind == ANYTHING or writer.kind == NOTHING:
+            return True
+        if reader.kind in (ANY_OF, ONE_OF) or len(reader.branches) == 1:
+            return any(not self.conflicts(branch, writer) for branch in reader.branches)
+        if writer.kind == ALL_OF or len(writer.branches) == 1:
+            return any(not self.conflicts(reader, branch) for branch in writer.branches)
+        return reader.keywords.get("connect.type") == writer.keywords.get("connect.type") == "bytes"
+
+    def _combinations(self, reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
+        """Each branch of the shorter list needs a compatible one of its own in the other."""
+        reader_count, writer_count = len(reader.branches), len(writer.branches)
+        if not (
+            reader.kind in (writer.kind, ANY_OF)
+            or (writer_count == 1 and (reader_count == 1 or reader.kind == ONE_OF))
+            or (reader_count == 1 and writer.kind == ALL_OF)
+        ):
+            yield Conflict("COMBINED_TYPE_CHANGED", (), OTHER_TYPE)
+            return
+        if reader_count > writer_count and reader.kind == ALL_OF:
+            yield Conflict("PRODUCT_TYPE_EXTENDED", (), ONLY_READER)
+        if reader_count < writer_count and writer.kind != ALL_OF:
+            yield Conflict("SUM_TYPE_NARROWED", (), STRICTER)
+        partners = [
+            [index for index, branch in enumerate(reader.branches) if not self.conflicts(branch, written)]
+            for written in writer.branches
+        ]
+        if _matching_size(partners) < min(reader_count, writer_count):
+            yield Conflict("COMBINED_TYPE_SUBSCHEMAS_CHANGED", (), STRICTER)
+
+    def _objects(self, reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
+        read, written = reader.mapping("properties"), writer.mapping("properties")
+        required, was_required = {*map(str, reader.array("required"))}, {*map(str, writer.array("required"))}
+        for name in written | read:
+            path = ("properties", name)
+            if name not in read:
+                yield from _below(path, self._removed_property(name, reader, writer.load(written[name])))
+                continue
+            schema = read[name]
+            has_default = isinstance(schema, dict) and "default" in schema
+            if name in written:
+                if name in required and name not in was_required and not has_default:
+                    yield Conflict("REQUIRED_ATTRIBUTE_ADDED", ("required", name), NOW_REQUIRED)
+                yield from _below(path, self.conflicts(reader.load(schema), writer.load(written[name])))
+            else:
+                need = "OPTIONAL" if name not in required else "DEFAULTED" if has_default else "REQUIRED"
+                yield from _below(path, self._added_property(name, need, reader.load(schema), writer))
+        yield from self._dependencies(reader, writer)
+        yield from self._remainders(reader, writer, "Properties")
+        yield from _bounds(reader, writer)
+
+    def _added_property(self, name: str, need: str, added: Constraint, writer: Constraint) -> Iterator[Conflict]:
+        former = _unlisted_property(writer, name)
+        if former is None:
+            if added.kind != ANYTHING and (need == "REQUIRED" or not self._lenient):
+                prefix = "REQUIRED_PROPERTY_WITH_DEFAULT" if need == "DEFAULTED" else f"{need}_PROPERTY"
+                yield Conflict(f"{prefix}_ADDED_TO_OPEN_CONTENT_MODEL", (), WAS_OPEN)
+            return
+        if conflicts := self.conflicts(added, former):
+            yield from conflicts
+            yield Conflict("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", (), STRICTER)
+        if need == "REQUIRED":
+            yield Conflict("REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", (), NOW_REQUIRED)
+
+    def _removed_property(self, name: str, reader: Constraint, removed: Constraint) -> Iterator[Conflict]:
+        replacement = _unlisted_property(reader, name)
+        if replacement is not None and not (self._lenient and replacement.kind == NOTHING):
+            yield from self._removed("PROPERTY", replacement, removed)
+
+    def _removed(self, part: str, replacement: Constraint, removed: Constraint) -> Iterator[Conflict]:
+        """replacement: what the reader allows in the place of a property or an item that it does not list"""
+        if conflicts := self.conflicts(replacement, removed):
+            if replacement.kind == NOTHING:
+                yield Conflict(f"{part}_REMOVED_FROM_CLOSED_CONTENT_MODEL", (), IS_CLOSED)
+            else:
+                yield from conflicts
+                yield Conflict(f"{part}_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", (), STRICTER)
+
+    def _dependencies(self, reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
+        for keyword in ("dependentRequired", "dependentSchemas"):
+            former_dependencies = writer.mapping("dependencies") | writer.mapping(keyword)
+            for name, dependency in (reader.mapping("dependencies") | reader.mapping(keyword)).items():
+                former, path = former_dependencies.get(name), ("dependencies", name)
+                if isinstance(dependency, list) != (keyword == "dependentRequired"):
+                    continue
+                if isinstance(dependency, list):
+                    if not isinstance(former, list):
+                        yield Conflict("DEPENDENCY_ARRAY_ADDED", path, ONLY_READER)
+                    elif any(other not in former for other in dependency):
+                        change = "EXTENDED" if all(other in dependency for other in former) else "CHANGED"
+                        yield Conflict(f"DEPENDENCY_ARRAY_{change}", path, STRICTER)
+                elif isinstance(former, dict | bool):
+                    yield from _below(path, self.conflicts(reader.load(dependency), writer.load(former)))
+                else:
+                    yield Conflict("DEPENDENCY_SCHEMA_ADDED", path, ONLY_READER)
+
+    def _arrays(self, reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
+        if "prefixItems" not in reader.keywords and (items := reader.child("items")):
+            former_items = None if "prefixItems" in writer.keywords else writer.child("items")
+            if former_items is None:
+                yield Conflict("SCHEMA_ADDED", ("items",), ONLY_READER)
+            else:
+                yield from _below(("items",), self.conflicts(items, former_items))
+        read, written = _listed_items(reader), _listed_items(writer)
+        for index in range(max(len(read), len(written))):
+            path = ("items", str(index))
+            if index >= len(written):
+                yield from _below(path, self._added_item(read[index], _unlisted(writer, "Items")))
+            elif index < len(read):
+                yield from _below(path, self.conflicts(read[index], written[index]))
+            elif replacement := _unlisted(reader, "Items"):
+                yield from _below(path, self._removed("ITEM", replacement, written[index]))
+        yield from self._remainders(reader, writer, "Items")
+        yield from _bounds(reader, writer)
+        if reader.keywords.get("uniqueItems") and not writer.keywords.get("uniqueItems"):
+            yield Conflict("UNIQUE_ITEMS_ADDED", ("uniqueItems",), ONLY_READER)
+
+    def _added_item(self, added: Constraint, former: Constraint | None) -> Iterator[Conflict]:
+        if former is None:
+            if added.kind != ANYTHING:
+                yield Conflict("ITEM_ADDED_TO_OPEN_CONTENT_MODEL", (), WAS_OPEN)
+        elif conflicts := self.conflicts(added, former):
+            yield from conflicts
+            yield Conflict("ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", (), STRICTER)
+
+    def _remainders(self, reader: Constraint, writer: Constraint, parts: str) -> Iterator[Conflict]:
+        """Compare what is allowed besides the listed parts, which are "Properties" or "Items"."""
+        for keyword in (f"additional{parts}", f"unevaluated{parts}"):
+            allowed, former = _remainder(reader, keyword), _remainder(writer, keyword)
+            if allowed is None or (former is not None and former.kind == NOTHING):
+                continue
+            if former is not None and allowed.kind != NOTHING:
+                yield from _below((keyword,), self.conflicts(allowed, former))
+            elif not (self._lenient and parts == "Properties"):
+                change = "REMOVED" if allowed.kind == NOTHING else "NARROWED"
+                yield Conflict(f"{_upper(keyword)}_{change}", (keyword,), STRICTER)
+
+
+def _remainder(constraint: Constraint, keyword: str) -> Constraint | None:
+    """None: the keyword is missing or true. Since draft 2020-12, `items` beside `prefixItems` is `additionalItems`."""
+    if keyword == "additionalItems" and "prefixItems" in constraint.keywords:
+        keyword = "items"
+    return None if constraint.keywords.get(keyword) is True else constraint.child(keyword)
+
+
+def _unlisted(constraint: Constraint, parts: str) -> Constraint | None:
+    """What a part that is not listed must be; None: the content model is open."""
+    return _remainder(constraint, f"additional{parts}") or _remainder(constraint, f"unevaluated{parts}")
+
+
+def _unlisted_property(constraint: Constraint, name: str) -> Constraint | None:
+    patterns = constraint.mapping("patternProperties")
+    try:
+        pattern = next((pattern for pattern in patterns if regex.search(pattern, name)), None)
+    except regex.error as error:
+        raise InvalidSchema(f"A pattern of patternProperties is invalid: {error}") from error
+    if pattern is not None:
+        return constraint.load(patterns[pattern])
+    return _unlisted(constraint, "Properties") or (constraint.load(False) if patterns else None)
+
+
+def _listed_items(constraint: Constraint) -> list[Constraint]:
+    return [constraint.load(schema) for schema in constraint.array("prefixItems") or constraint.array("items")]
+
+
+def _values(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
+    """Compare constraints of one kind that have no schemas within them."""
+    yield from _bounds(reader, writer)
+    if reader.kind == "string" and reader.keywords.get("pattern") not in (None, writer.keywords.get("pattern")):
+        yield Conflict(f"PATTERN_{'CHANGED' if 'pattern' in writer.keywords else 'ADDED'}", ("pattern",), ONLY_READER)
+    elif reader.kind in ("number", "integer"):
+        yield from _steps(reader, writer)
+    elif reader.kind == "const" and reader.keywords["const"] != writer.keywords["const"]:
+        yield Conflict("ENUM_ARRAY_CHANGED", ("const",), STRICTER)
+    elif reader.kind == "enum":
+        values, former_values = {*map(repr, reader.array("enum"))}, {*map(repr, writer.array("enum"))}
+        if not values >= former_values:
+            yield Conflict(f"ENUM_ARRAY_{'NARROWED' if values < former_values else 'CHANGED'}", ("enum",), STRICTER)
+
+
+def _steps(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
+    step, former_step = reader.number("multipleOf"), writer.number("multipleOf")
+    if step and not former_step:
+        yield Conflict("MULTIPLE_OF_ADDED", ("multipleOf",), ONLY_READER)
+    elif step and former_step and (ratio := Fraction(former_step) / Fraction(step)).denominator != 1:
+        yield Conflict(f"MULTIPLE_OF_{'EXPANDED' if ratio.numerator == 1 else 'CHANGED'}", ("multipleOf",), STRICTER)
+    if (reader.kind, writer.kind) == ("integer", "number"):
+        yield Conflict("TYPE_NARROWED", (), STRICTER)
+
+
+def _bounds(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
+    for keyword in _BOUNDS_BY_KIND.get(reader.kind, ()):
+        bound, former_bound, is_upper = reader.number(keyword), writer.number(keyword), "max" in keyword.lower()
+        if bound is None:
+            continue
+        if former_bound is None:
+            yield Conflict(f"{_upper(keyword)}_ADDED", (keyword,), ONLY_READER)
+        elif bound < former_bound if is_upper else bound > former_bound:
+            yield Conflict(f"{_upper(keyword)}_{'DECREASED' if is_upper else 'INCREASED'}", (keyword,), STRICTER)
+
+
+def _upper(keyword: str) -> str:
+    """MAX_LENGTH of maxLength."""
+    return re.sub("(?=[A-Z])", "_", keyword).upper()
+
+
+def _matching_size(partners: Sequence[Sequence[int]]) -> int:
+    """How many rows can each have one of their partners for themselves: a maximum matching, by augmenting paths."""
+    row_by_partner: dict[int, int] = {}
+
+    def assign(row: int, visited: set[int]) -> bool:
+        for partner in sorted(partners[row], key=row_by_partner.__contains__):
+            if partner not in visited:
+                visited.add(partner)
+                if partner not in row_by_partner or assign(row_by_partner[partner], visited):
+                    row_by_partner[partner] = row
+                    return True
+        return False
+
+    return sum(assign(row, set()) for row in range(len(partners)))

@@ -1,0 +1,28 @@
+"""Reads the text of an Avro or JSON schema."""
+
+import json
+import re
+from collections.abc import Callable
+
+from kcli_schemas import InvalidSchema
+
+_STRING_OR_COMMENT = re.compile(r'("(?:[^"\\]|\\.)*+"?)|/\*.*?(?:\*/|\Z)|//[^\n]*', re.DOTALL)
+
+
+def parse(text: str, parse_number: Callable[[str], object] | None = None) -> object:
+    """parse_number: makes the value of a number from its text. Raises InvalidSchema."""
+    try:
+        return json.loads(
+            text.removeprefix("\ufeff"), parse_int=parse_number, parse_float=parse_number, parse_constant=_refuse
+        )
+    except ValueError as error:
+        raise InvalidSchema(f"It is not JSON: {error}") from error
+
+
+def without_comments(text: str) -> str:
+    """Avro's Java library allows comments. Lines and columns stay as they are."""
+    return _STRING_OR_COMMENT.sub(lambda match: match[1] or re.sub(r"[^\n]", " ", match[0]), text)
+
+
+def _refuse(constant: str) -> None:
+    raise ValueError(f"{constant} is not a number of JSON")

@@ -1,0 +1,173 @@
+"""SchemaRegistry: answers the HTTP requests of a registry's clients.
+
+A request first catches up with the topic, so it sees every change that any node has confirmed. Its handler then decides
+on the state. If the decision has records, the response waits until they are committed.
+"""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from contextlib import nullcontext
+from typing import TypeVar
+
+import orjson
+
+from kcli_protocol.acls import Operation
+from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_server.broker.broker import Broker
+from kcli_server.net.http_server import HttpRequest, HttpResponse, HttpServer
+from kcli_server.net.node_client import Unreachable
+from kcli_server.schema_registry.access import RegistryAccess
+from kcli_server.schema_registry.core.call import Call, Decision, NeedsExamination
+from kcli_server.schema_registry.core.errors import Code, RegistryError
+from kcli_server.schema_registry.core.json_fields import Malformed
+from kcli_server.schema_registry.core.routes import IMMUTABLE_READS, find_route
+from kcli_server.schema_registry.examiner import Examiner
+from kcli_server.schema_registry.formats.examinations import Examination, Finding
+from kcli_server.schema_registry.schemas_topic import TOPIC, SchemasTopic, UnusableTopic
+
+T = TypeVar("T")
+
+logger = logging.getLogger(__name__)
+
+MAX_CONNECTIONS = 256
+MAX_BODY_BYTES = 4 << 20
+TOPIC_TIMEOUT_S = 15  # longer than the election of a new leader takes
+IMMUTABLE_READ_TIMEOUT_S = 1
+FIRST_PAUSE_S, LONGEST_PAUSE_S = 0.01, 0.25
+REGISTRY_JSON = "application/vnd.schemaregistry.v1+json"
+# Web pages cannot send these to another site without asking it first, so none can change a registry on localhost.
+CONTENT_TYPES = (REGISTRY_JSON, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream")
+TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
+
+
+class SchemaRegistry:
+    """is_ready: whether the broker serves clients. Raises SecurityError."""
+
+    def __init__(self, broker: Broker, is_ready: Callable[[], bool]) -> None:
+        self._cluster_id, self._is_ready = broker.cluster_id, is_ready
+        self.access = RegistryAccess(broker)
+        self.server = HttpServer(self._answer, max_connections=MAX_CONNECTIONS, max_body_bytes=MAX_BODY_BYTES)
+        self._topic = SchemasTopic(broker)
+        self._examiner = Examiner(broker.logs.workers)
+        self._writing = asyncio.Lock()  # the writes of one node do not compete
+
+    def close(self) -> None:
+        self.server.close()
+        self._topic.close()
+
+    async def _answer(self, request: HttpRequest) -> HttpResponse:
+        try:
+            return _response(request, 200, await self._serve(request))
+        except RegistryError as error:
+            return _response(request, error.code.status, {"error_code": error.code, "message": error.message})
+
+    async def _serve(self, request: HttpRequest) -> object:
+        """Raises RegistryError."""
+        await _patiently(self._require_ready)
+        principal = await self.access.principal(request)
+        route = find_route(request.method, request.target)
+        self.access.require(Operation.READ, principal, request.host)
+        content_type = request.headers.get("content-type", REGISTRY_JSON).partition(";")[0].strip().lower()
+        if request.body and (content_type not in CONTENT_TYPES or _is_from_other_page(request)):
+            raise RegistryError(Code.UNSUPPORTED_MEDIA_TYPE, "HTTP 415 Unsupported Media Type")
+        findings: dict[Examination, Finding] = {}
+
+        def known_finding(examination: Examination) -> Finding | None:
+            finding = findings.get(examination) or self._examiner.cached(examination)
+            if finding is not None:
+                findings[examination] = finding  # the cache may drop it before the handler's next run
+            return finding
+
+        def decide() -> Decision:
+            try:
+                call = Call(self._topic.state, self._cluster_id, route.path, route.query, request.body, known_finding)
+                return route.handler(call)
+            except Malformed as error:
+                raise RegistryError(Code.BAD_REQUEST, str(error)) from error
+
+        while True:
+            try:
+                decision = await (self._read_immutable if route.handler in IMMUTABLE_READS else self._read)(decide)
+                if decision.records:
+                    self.access.require(Operation.WRITE, principal, request.host)
+                    decision = await self._write(decide)
+                return decision.response
+            except NeedsExamination as need:
+                findings |= await self._examiner.examine(need.examinations)
+
+    async def _require_ready(self) -> None:
+        if not self._is_ready():
+            raise Rejected(ErrorCode.BROKER_NOT_AVAILABLE, "This broker is starting or stopping")
+
+    async def _read(self, decide: Callable[[], Decision]) -> Decision:
+        await _patiently(self._topic.catch_up)
+        return decide()
+
+    async def _read_immutable(self, decide: Callable[[], Decision]) -> Decision:
+        """Consumers get the schemas that this node knows, also while the topic has no leader."""
+        try:
+            await _patiently(self._topic.catch_up, IMMUTABLE_READ_TIMEOUT_S)
+        except RegistryError:
+            try:
+                return decide()
+            except RegistryError:
+                return await self._read(decide)
+        return decide()
+
+    async def _write(self, decide: Callable[[], Decision]) -> Decision:
+        """Decide and append, until the decision is written, or needs no records any more."""
+        unconfirmed: Decision | None = None
+
+        async def attempt() -> Decision:
+            nonlocal unconfirmed
+            while True:
+                await self._topic.catch_up()
+                if unconfirmed is not None and self._topic.was_appended(unconfirmed.records):
+                    return unconfirmed
+                unconfirmed = decide()
+                if not unconfirmed.records:
+                    return unconfirmed
+                await self._topic.append(unconfirmed.records)
+
+        return await _patiently(attempt, lock=self._writing)
+
+
+async def _patiently(
+    step: Callable[[], Awaitable[T]], timeout_s: float = TOPIC_TIMEOUT_S, lock: asyncio.Lock | None = None
+) -> T:
+    """Repeat a step with the topic until it works; the lock is held all that time. Raises RegistryError."""
+    reason, pause_s = "Its leader does not answer", FIRST_PAUSE_S
+    try:
+        async with asyncio.timeout(timeout_s), lock or nullcontext():
+            while True:
+                try:
+                    return await step()
+                except (Rejected, Unreachable) as error:
+                    if isinstance(error, Rejected) and error.code in TOO_LARGE:
+                        message = (
+                            f"Register operation failed because schema is too large for max.message.bytes of {TOPIC}"
+                        )
+                        raise RegistryError(Code.SCHEMA_TOO_LARGE, message) from error
+                    reason = str(error)
+                await asyncio.sleep(pause_s)
+                pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
+    except TimeoutError as error:
+        raise RegistryError(Code.TIMEOUT, f"The topic {TOPIC} is not available: {reason}") from error
+    except UnusableTopic as error:
+        raise RegistryError(Code.STORE_ERROR, str(error)) from error
+
+
+def _is_from_other_page(request: HttpRequest) -> bool:
+    """A body without a type is JSON, unless a web page sends it."""
+    return "content-type" not in request.headers and "origin" in request.headers
+
+
+def _response(request: HttpRequest, status: int, value: object) -> HttpResponse:
+    content = value if isinstance(value, bytes) else orjson.dumps(value)
+    accepted = request.headers.get("accept", "")
+    kind = next((kind for kind in CONTENT_TYPES[:3] if kind in accepted), REGISTRY_JSON)
+    headers = [("Content-Length", str(len(content)))]
+    if status == Code.UNAUTHORIZED:
+        headers.append(("WWW-Authenticate", 'Basic realm="schema-registry"'))
+    return HttpResponse(status, kind, [content], headers)
