@@ -221,13 +221,18 @@ def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Fai
 
 
 def _normalize(args: Sequence[str]) -> list[str]:
-    """Write `help topics` and `version` as options, and a class of `run-class` as a command."""
+    """Write `help topics` and `version` as options; a class of `run-class` and Confluent's scripts as commands."""
     if args[:1] == ["help"]:
         return [*args[1:], "--help"]
     if args and _command_name(args[0]) == "run-class":
         from kcli.names import kafka_scripts
 
         return kafka_scripts.command_of_class(args[1:])
+    if args and "-console-" in (name := _command_name(args[0])):
+        from kcli.names import confluent_scripts
+
+        if name in confluent_scripts.COMMANDS:
+            return confluent_scripts.command_line(name, args[1:])
     return ["--version"] if args == ["version"] else list(args)
 
 

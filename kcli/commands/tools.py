@@ -16,7 +16,7 @@ import click
 
 from kcli.command_line import options
 from kcli.errors import Failure, Usage
-from kcli.names import kafka_scripts
+from kcli.names import confluent_scripts, kafka_scripts
 from kcli.report import Report
 
 EXAMPLES = """
@@ -33,6 +33,7 @@ SCRIPT = """#!/bin/sh
 # {name} as a command of kcli, {mark}.
 exec {program} {name} "$@"
 """
+FILES = (*kafka_scripts.FILES, *confluent_scripts.FILES)
 DIRECTORY = click.argument("directory", metavar="DIR", type=click.Path())
 
 
@@ -60,7 +61,7 @@ def list_() -> Report:
     """List Kafka's scripts, the commands that replace them, and what a shell runs by their names."""
     import tabulate  # only for a table
 
-    scripts = [_script(name) for name in kafka_scripts.FILES]
+    scripts = [_script(name) for name in FILES]
     rows = [
         (
             script.script,
@@ -84,7 +85,7 @@ def install(directory: str, force: bool, no_suffix: bool) -> Report:
     Even --force keeps Kafka's scripts that need a JVM, and kafka-run-class.sh, which starts it for them.
     """
     directory, program = _absolute(directory), _program()
-    names = [name.removesuffix(SUFFIX) if no_suffix else name for name in kafka_scripts.FILES]
+    names = sorted(name.removesuffix(SUFFIX) if no_suffix else name for name in FILES)
     existing = _other_files(directory, names)
     if existing and not force:
         others = f"and {len(existing) - 1} others exist and are" if existing[1:] else "exists and is"
@@ -92,7 +93,7 @@ def install(directory: str, force: bool, no_suffix: bool) -> Report:
             f"{os.path.join(directory, existing[0])} {others} not from kcli. Nothing was changed.",
             f"Choose another directory, or say --force: it renames them to NAME{BACKUP_SUFFIX}.",
         )
-    foreign = [name for name in existing if _tool(name) not in kafka_scripts.TOOLS]
+    foreign = [name for name in existing if _tool(name) not in (*kafka_scripts.TOOLS, *confluent_scripts.COMMANDS)]
     installed = [name for name in names if name not in foreign]
     to_rename = [name for name in existing if name not in foreign]
     try:
@@ -118,7 +119,7 @@ def install(directory: str, force: bool, no_suffix: bool) -> Report:
 def uninstall(directory: str) -> Report:
     """Remove the commands from a directory, and restore the files that --force had renamed."""
     directory = _absolute(directory)
-    names = [name for script in kafka_scripts.FILES for name in (script, script.removesuffix(SUFFIX))]
+    names = dict.fromkeys(name for script in FILES for name in (script, script.removesuffix(SUFFIX)))
     removed, restored = [], []
     try:
         os.listdir(directory)
@@ -190,9 +191,8 @@ def _tool(name: str) -> str:
 def _script(name: str) -> Script:
     tool = _tool(name)
     path = shutil.which(name) or shutil.which(name.removesuffix(SUFFIX))
-    return Script(
-        name, tool if tool in (*kafka_scripts.TOOLS, "run-class") else None, path, path is not None and _is_kcli(path)
-    )
+    has_command = tool in (*kafka_scripts.TOOLS, *confluent_scripts.COMMANDS, "run-class")
+    return Script(name, tool if has_command else None, path, path is not None and _is_kcli(path))
 
 
 def _data(script: Script) -> dict[str, object]:

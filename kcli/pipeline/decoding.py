@@ -43,6 +43,10 @@ class Corrupt(Failure):
     """A batch that is damaged, or has an unknown format."""
 
 
+class _UnwantedHeader(Exception):
+    """Ends the search for values."""
+
+
 def split_batches(data: memoryview) -> Iterator[tuple[Header, memoryview]]:
     """Yield each complete batch of a response; brokers may cut the last one off. Only the length has been checked."""
     try:
@@ -136,12 +140,19 @@ class FetchedBatch:
 
     def values(self) -> list[bytes | None]:
         """The values from `start` up to `end`."""
+        return self.values_without_header(b"") or []
+
+    def values_without_header(self, name: bytes) -> list[bytes | None] | None:
+        """As `values`; None: a record may have a header of this name."""
         header = self.head
-        if (
-            header.count != header.last_offset_delta + 1
-        ):  # compaction has removed records: their offsets have to be read
-            return [record.value for record in self.records()]
-        values = self._read(_values)
+        if header.count != header.last_offset_delta + 1:  # compaction has removed records: their offsets are needed
+            records, text = self.records(), name.decode()
+            has_header = name and any(key == text for record in records for key, _ in record.headers)
+            return None if has_header else [record.value for record in records]
+        try:
+            values = self._read(lambda data, head: _values(data, head, name))
+        except _UnwantedHeader:
+            return None
         return values[max(self.start - header.base_offset, 0) : max(self.end - header.base_offset, 0)]
 
     def decompressed(self) -> Buffer:
@@ -209,8 +220,8 @@ def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Rec
     return records
 
 
-def _values(data: bytes, head: Header) -> list[bytes | None]:
-    """All values of a batch."""
+def _values(data: bytes, head: Header, unwanted_header: bytes) -> list[bytes | None]:
+    """All values of a batch. Raises _UnwantedHeader: the headers of a value contain this name, unless it is empty."""
     values: list[bytes | None] = []
     position, end = 0, len(data)
     while position < end:
@@ -242,6 +253,8 @@ def _values(data: bytes, head: Header) -> list[bytes | None]:
         position += size
         if data[position] or position + 1 != record_end or record_end > end:
             check_headers(data, position, record_end, end)
+            if unwanted_header and data.find(unwanted_header, position, record_end) >= 0:
+                raise _UnwantedHeader
             position = record_end
             continue
         position = record_end
@@ -252,6 +265,29 @@ def _values(data: bytes, head: Header) -> list[bytes | None]:
     if len(values) != head.count:
         raise Corrupt(f"A batch of {head.count} records holds {len(values)}")
     return values
+
+
+def has_leading_zero(data: bytes) -> bool:
+    """Whether a key or a value of these records begins with a zero byte. Raises Corrupt, IndexError, Rejected."""
+    position, end = 0, len(data)
+    while position < end:
+        record_start = position
+        body_start, record_end = record_bounds(data, position)
+        offset_at = varint(data, body_start + 1)[1]
+        key_size_at = varint(data, offset_at)[1]
+        key_size, key_at = varint(data, key_size_at)
+        size, value_at = varint(data, key_at + max(key_size, 0))
+        if (key_size > 0 and not data[key_at]) or (size > 0 and not data[value_at]):
+            return True
+        position, stride = record_end, record_end - record_start
+        is_simple = key_size < 0 < size and value_at + size + 1 == record_end
+        if is_simple and record_end < end and data[record_end] == data[record_start]:
+            pattern, _ = run_pattern(stride, size, offset_at - body_start - 1, key_size_at - offset_at)
+            if match := pattern.match(data, position):
+                position += (match.end() - position) // stride * stride
+                if 0 in data[value_at:position:stride]:
+                    return True
+    return False
 
 
 def _run(

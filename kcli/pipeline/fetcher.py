@@ -9,7 +9,7 @@ have passed or an error occurs. While there is no connection to it, it reads fro
 Source: KIP-98 (read_committed), KIP-320 (leader epochs; a truncated log is reported as out of range), KIP-516.
 """
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -84,6 +84,7 @@ class Fetcher:
         self._nodes_with_data: set[int] = set()  # nodes with a response that has not been returned
         self._offset_requests = OffsetRequests(network, settings.committed)
         self._failures: deque[Failure] = deque()
+        self.skipped_offsets = Counter[Key]()  # by auto.offset.reset, since a position was out of range
 
     # --- assignment
 
@@ -286,6 +287,8 @@ class Fetcher:
             elif offset.error:
                 self._failures.append(partition_failure(offset.error, key))
             else:
+                if 0 <= state.position < offset.offset:
+                    self.skipped_offsets[key] += offset.offset - state.position
                 state.next_fetch = state.position = offset.offset
                 state.misses = 0
 

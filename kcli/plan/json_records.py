@@ -3,64 +3,86 @@
     {"topic":"orders","partition":3,"offset":17,"timestamp":1769860800000,"key":"ann","value_base64":"AP8="}
     {"key":"ann","value":{"id":1},"headers":{"source":"web"}}
 
-A key or value that is not a string becomes compact JSON text; null stays null.
+A key or value that is not a string becomes compact JSON text; null stays null. The bytes of a printed record are
+used, not their decoded form, unless the producer encodes anew.
 """
 
 import binascii
-import json
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from kcli.errors import Failure
+from kcli.model import exact_json
+from kcli.model.json_value import JsonValue
 from kcli.plan.console import Headers, ParsedRecord
 from kcli.plan.line_splitter import LineSplitter
 
 # Fields that the consumer prints, and that say nothing about the new record.
-IGNORED = frozenset({"topic", "offset", "timestamp_type", "delivery_count"})
-FIELDS = frozenset({"partition", "timestamp", "headers", "key", "key_base64", "value", "value_base64"})
+IGNORED = frozenset({"topic", "offset", "timestamp_type", "delivery_count", "key_schema", "value_schema"})
+_CONTENTS = [f"{part}{ending}" for part in ("key", "value") for ending in ("", "_base64", "_decoded")]
+FIELDS = frozenset({"partition", "timestamp", "headers", *_CONTENTS})
+SKIP_ADVICE = "--skip-message-on-error leaves such lines out."
 _NO_TIMESTAMP = -1
 _MAX_INT, _MAX_LONG = (1 << 31) - 1, (1 << 63) - 1
 
 
 class JsonRecordParser:
-    """Parses lines in the place of `RecordParser`. keeps_partitions: whether the partition of a line is used"""
+    """Parses lines in the place of `RecordParser`.
+
+    keeps_partitions  whether the partition of a line is used
+    encoded           which of "key" and "value" will be encoded: these are returned as JSON text
+    """
 
     plain = False
 
-    def __init__(self, *, keeps_partitions: bool = True) -> None:
+    def __init__(self, *, keeps_partitions: bool = True, encoded: Collection[str] = ()) -> None:
         self.splitter = LineSplitter(None)
-        self._keeps_partitions = keeps_partitions
+        self._keeps_partitions, self._encoded = keeps_partitions, encoded
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """None: the line is empty. Raises Failure: it is no record."""
-        import orjson  # slow to import
-
         if not line.strip():
             return None
         try:
-            fields = orjson.loads(line)
-        except orjson.JSONDecodeError as error:
+            fields = exact_json.loads(line)
+        except ValueError as error:
             raise _invalid(number, f"is not JSON: {error}") from error
         if not isinstance(fields, dict):
             raise _invalid(number, "is not a JSON object")
-        if any(isinstance(fields.get(name), int | float | dict | list) for name in ("key", "value", "headers")):
-            fields = json.loads(line)  # slower than orjson, which rounds integers of more than 64 bits
         if unknown := sorted(fields.keys() - FIELDS - IGNORED):
             raise _invalid(number, f"has the unknown field '{unknown[0]}'")
-        if not fields.keys() & {"value", "value_base64"}:
+        if not fields.keys() & {"value", "value_base64", "value_decoded"}:
             raise _invalid(number, 'has no value: write "value": null for a record without one')
         return ParsedRecord(
-            _content(fields, "key", number),
-            _content(fields, "value", number),
+            self._part(fields, "key", number),
+            self._part(fields, "value", number),
             _headers(fields.get("headers"), number),
             _number(fields, "partition", _MAX_INT, number) if self._keeps_partitions else None,
             _timestamp(fields, number),
         )
 
+    def _part(self, fields: Mapping[str, JsonValue], name: str, number: int) -> bytes | None:
+        decoded = f"{name}_decoded"
+        if name not in self._encoded:
+            if decoded in fields and name not in fields and f"{name}_base64" not in fields:
+                option = "--schema" if name == "value" else "--key-schema"
+                raise _invalid(number, f"has only {decoded}, which needs {option} or --{name}-format")
+            return _content(fields, name, number)
+        if decoded in fields:
+            return exact_json.dumps(fields[decoded])
+        if isinstance(fields.get(name), str) and not _is_printed(fields):  # a printed one has the JSON in its text
+            return exact_json.dumps(fields[name])
+        return _content(fields, name, number)
+
+
+def _is_printed(fields: Mapping[str, object]) -> bool:
+    """Whether the consumer has printed a line."""
+    return "offset" in fields
+
 
 def _timestamp(fields: Mapping[str, Any], number: int) -> int | None:
-    if fields.get("timestamp") is None and "offset" in fields:
-        return _NO_TIMESTAMP  # it was printed by the consumer, and has none
+    if fields.get("timestamp") is None and _is_printed(fields):
+        return _NO_TIMESTAMP
     return _number(fields, "timestamp", _MAX_LONG, number)
 
 
@@ -86,10 +108,10 @@ def _content(fields: Mapping[str, Any], name: str, number: int) -> bytes | None:
         raise _invalid(number, f"has a {name}_base64 that is not base64") from error
 
 
-def _text(content: object) -> bytes | None:
+def _text(content: JsonValue) -> bytes | None:
     if content is None or isinstance(content, str):
         return None if content is None else content.encode()
-    return json.dumps(content, ensure_ascii=False, separators=(",", ":")).encode()
+    return exact_json.dumps(content)
 
 
 def _headers(headers: object, number: int) -> Headers:
@@ -110,4 +132,4 @@ def _header(header: Mapping[str, Any], number: int) -> tuple[str, bytes | None]:
 
 
 def _invalid(number: int, problem: str) -> Failure:
-    return Failure(f"Line {number} {problem}", "--skip-message-on-error leaves such lines out.")
+    return Failure(f"Line {number} {problem}", SKIP_ADVICE)

@@ -1,6 +1,7 @@
 """Which records to print: by key, by header, and by text anywhere in a record.
 
 A batch is searched as a whole first, because most batches have no matching record: then none of its records is decoded.
+Keys and values with a schema are also compared in their decoded form, if their bytes do not match.
 """
 
 import re
@@ -19,6 +20,23 @@ class Record(Protocol):
     def headers(self) -> Sequence[tuple[str, bytes | None]]: ...
 
 
+class DecodedPart(Protocol):
+    @property
+    def value(self) -> object: ...
+    @property
+    def text(self) -> bytes: ...
+
+
+class Decoder(Protocol):
+    """What a filter needs of `kcli.serialization.decoder.RecordDecoder`."""
+
+    def key(self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]]) -> DecodedPart | None: ...
+
+    def value(self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]]) -> DecodedPart | None: ...
+
+    def may_decode_batch(self, records: bytes) -> bool: ...
+
+
 class RecordFilter(NamedTuple):
     """All conditions must be true for a record. Without conditions, every record is selected.
 
@@ -26,25 +44,36 @@ class RecordFilter(NamedTuple):
     key_pattern  matches the whole key
     texts        each is found in the key, in the value, or in the name or value of a header
     headers      names and values that the record has
+    decoder      None: only bytes are compared
     """
 
     key: bytes | None = None
     key_pattern: re.Pattern[bytes] | None = None
     texts: tuple[re.Pattern[bytes], ...] = ()
     headers: tuple[tuple[str, bytes], ...] = ()
+    decoder: Decoder | None = None
 
     @property
     def selects_all(self) -> bool:
-        return self == RecordFilter()
+        return self.key is None and self.key_pattern is None and not self.texts and not self.headers
 
     def selects(self, record: Record) -> bool:
-        if self.key is not None and record.key != self.key:
+        if self.headers and any(header not in record.headers for header in self.headers):
             return False
-        if self.key_pattern is not None and (record.key is None or not self.key_pattern.fullmatch(record.key)):
-            return False
-        if any(header not in record.headers for header in self.headers):
+        if (self.key is not None or self.key_pattern is not None) and not self._has_key(record):
             return False
         return not self.texts or self._has_texts(record)
+
+    def _has_key(self, record: Record) -> bool:
+        if record.key is None or self._is_key(record.key):
+            return record.key is not None
+        decoded = self.decoder.key(record.key, record.headers) if self.decoder else None
+        if decoded is None:
+            return False
+        return self._is_key(decoded.text) or (isinstance(decoded.value, str) and self._is_key(decoded.value.encode()))
+
+    def _is_key(self, key: bytes) -> bool:
+        return self.key in (None, key) and (self.key_pattern is None or self.key_pattern.fullmatch(key) is not None)
 
     def _has_texts(self, record: Record) -> bool:
         fields = [field for field in (record.key, record.value) if field is not None]
@@ -52,16 +81,22 @@ class RecordFilter(NamedTuple):
             fields.append(name.encode("utf-8", "surrogateescape"))
             if value is not None:
                 fields.append(value)
-        return all(any(map(text.search, fields)) for text in self.texts)
+        missing = [text for text in self.texts if not any(map(text.search, fields))]
+        if missing and self.decoder:
+            for decode, data in ((self.decoder.value, record.value), (self.decoder.key, record.key)):
+                if missing and (decoded := decode(data, record.headers)):
+                    missing = [text for text in missing if not text.search(decoded.text)]
+        return not missing
 
     def positions(self, records: bytes) -> Iterator[int] | None:
         """Positions in the bytes of a batch, in rising order: only the records at these can be selected.
 
         None: every record has to be decoded.
         """
-        texts = [*self.texts, *(re.compile(re.escape(value)) for _, value in self.headers if value)]
-        if self.key:
-            texts.append(re.compile(re.escape(self.key)))
+        texts = [*self.texts, re.compile(re.escape(self.key))] if self.key else [*self.texts]
+        if texts and self.decoder and self.decoder.may_decode_batch(records):
+            texts = []  # they may appear only in the decoded form
+        texts += [re.compile(re.escape(value)) for _, value in self.headers if value]
         if not texts:
             return None
         if not all(text.search(records) for text in texts):
@@ -76,6 +111,7 @@ def record_filter(
     headers: Sequence[str] = (),
     *,
     ignore_case: bool = False,
+    decoder: Decoder | None = None,
 ) -> RecordFilter:
     """The filter for what the user typed. headers: as NAME=VALUE. Raises Setup."""
     key_pattern = None
@@ -89,6 +125,7 @@ def record_filter(
         key_pattern,
         tuple(_text_pattern(text, ignore_case=ignore_case) for text in texts if text),
         tuple(map(_header, headers)),
+        decoder,
     )
 
 

@@ -47,8 +47,12 @@ def require_registry(connection: Connection) -> "RegistryClient":
 
 
 def _local_urls(connection: Connection) -> list[str]:
-    """The registries that the brokers of a cluster on this machine run. Other clusters are not asked."""
-    if not all(_is_loopback(host) for host, _ in connection.bootstrap):
+    """The registries that the brokers of a cluster on this machine run. Other clusters are not asked.
+
+    Nor are secured ones: their registry needs a login, and is named in their client settings.
+    """
+    is_secured = connection.settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
+    if is_secured or not all(_is_loopback(host) for host, _ in connection.bootstrap):
         return []
     try:
         with client.connect(connection) as admin, admin.within(LOOKUP_TIMEOUT_MS):

@@ -7,8 +7,8 @@ deserializers are those of org.apache.kafka.common.serialization, and print the 
 import base64
 import re
 import struct
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
-from typing import Protocol
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from typing import NamedTuple, Protocol
 from uuid import UUID
 
 from kcli.errors import Failure, Usage
@@ -53,6 +53,33 @@ class Record(Protocol):
     def headers(self) -> Sequence[tuple[str, bytes | None]]: ...
 
 
+class DecodedPart(Protocol):
+    """A key or value, as decoded by `kcli.serialization`."""
+
+    @property
+    def json(self) -> bytes: ...
+    @property
+    def schema(self) -> Mapping[str, object]: ...
+
+
+class DecodedRecord(NamedTuple):
+    """A record whose key and value are the texts to print. original: the record with its own bytes"""
+
+    offset: int
+    timestamp: int
+    key: bytes | None
+    value: bytes | None
+    headers: Sequence[tuple[str, bytes | None]]
+    original: Record
+    decoded_key: DecodedPart | None
+    decoded_value: DecodedPart | None
+
+
+def original(record: Record) -> Record:
+    """A record as it was fetched."""
+    return record.original if isinstance(record, DecodedRecord) else record
+
+
 class CoordinatorRecord(Protocol):
     """A record of a coordinator, as parsed by `kcli.formats`."""
 
@@ -78,12 +105,23 @@ class Formatter:
     """
 
     values_only = False  # whether only values are printed, so that `values` can be used, which is faster
+    schema_header = b""  # values with a header of this name need `records`; empty: none do
+    parts: Collection[str] = ()  # which of "key" and "value" are printed in their decoded form
+
+    def decoded(self, records: Sequence[Record]) -> Sequence[Record]:
+        """The records as `records` needs them. Call it once for each: it counts what cannot be decoded."""
+        return records
 
     def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
         raise NotImplementedError
 
-    def values(self, values: Sequence[bytes | None]) -> bytes:
+    def values(self, values: Sequence[bytes | None]) -> bytes | None:
+        """None: one of them needs `records`."""
         raise NotImplementedError
+
+    def problems(self) -> list[str]:
+        """Lines for the end of the run, about records that could not be decoded."""
+        return []
 
 
 class Text(Formatter):
@@ -106,6 +144,7 @@ class Text(Formatter):
 
         shown = ("timestamp", "partition", "offset", "delivery", "epoch", "headers", "key")
         self._shown = [name for name in shown if is_printed(name)] + (["value"] if is_printed("value", "true") else [])
+        self.parts = [name for name in ("key", "value") if name in self._shown]
         self._separator = text("key.separator", "\t")
         self._end = text("line.separator", "\n")
         self._header_separator = text("headers.separator", ",")
@@ -141,7 +180,7 @@ class Text(Formatter):
                         b"NO_TIMESTAMP" if when < 0 else f"{kind}:{format_utc(when) if self._dates else when}".encode()
                     )
                 else:  # delivery and epoch, which records of Kafka's tool do not have either
-                    fields.append(f"{name.capitalize()}:{getattr(record, name, 'NOT_PRESENT')}".encode())
+                    fields.append(f"{name.capitalize()}:{getattr(original(record), name, 'NOT_PRESENT')}".encode())
             lines.append(self._separator.join(fields))
         lines.append(b"")
         return self._end.join(lines)
@@ -183,18 +222,29 @@ class Nothing(Formatter):
 
 
 class Json(Formatter):
-    """One JSON object per line. Bytes that are not UTF-8 are encoded in a field whose name ends with `_base64`."""
+    """One JSON object per line. Bytes that are not UTF-8 are encoded in a field whose name ends with `_base64`.
+
+    A decoded key or value has further fields; the others always have the bytes, so that the record can be copied.
+    """
+
+    parts = ("key", "value")
 
     def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
         import orjson  # slow to import, and only needed here
 
         kind = "LogAppendTime" if append_time else "CreateTime"
         lines = []
-        for record in records:
+        for printed in records:
+            record = original(printed)
             fields: dict[str, object] = {"topic": topic, "partition": partition, "offset": record.offset}
             if record.timestamp >= 0:
                 fields |= {"timestamp": record.timestamp, "timestamp_type": kind}
             fields |= _text_or_base64("key", record.key) | _text_or_base64("value", record.value)
+            if isinstance(printed, DecodedRecord):
+                for name, part in (("key", printed.decoded_key), ("value", printed.decoded_value)):
+                    if part is not None:
+                        fields[f"{name}_decoded"] = orjson.Fragment(part.json)
+                        fields |= {f"{name}_schema": part.schema} if part.schema else {}
             if delivery := getattr(record, "delivery_count", None):
                 fields["delivery_count"] = delivery
             if record.headers:

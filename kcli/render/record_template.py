@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 from kcli.errors import Setup
 from kcli.render import utf8
-from kcli.render.console import Formatter, Record
+from kcli.render.console import Formatter, Record, original
 
 PLACEHOLDERS = {
     "t": "the topic",
@@ -29,6 +29,7 @@ PLACEHOLDERS = {
 }
 _PARTS = re.compile(r"%(.?)|\\(x[0-9a-fA-F]{2}|.?)", re.DOTALL)
 _ESCAPES = {"n": b"\n", "t": b"\t", "r": b"\r", "\\": b"\\", "0": b"\0"}
+_DECODED = {"k": "key", "s": "value", "v": "value"}
 Part = Callable[[str, int, Record], bytes]
 
 
@@ -36,19 +37,20 @@ class Template(Formatter):
     """Raises Setup: the text has an unknown placeholder or escape."""
 
     def __init__(self, text: str) -> None:
-        self._parts: list[bytes | Part] = []
+        self._pieces: list[bytes | Part] = []
         end = 0
         for match in _PARTS.finditer(text):
-            self._parts += [text[end : match.start()].encode(), _part(match)]
+            self._pieces += [text[end : match.start()].encode(), _part(match)]
             end = match.end()
-        self._parts.append(text[end:].encode())
+        self._pieces.append(text[end:].encode())
+        self.parts = {_DECODED[match[1]] for match in _PARTS.finditer(text) if match[1] in _DECODED}
 
     def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
         return b"".join(
             [
                 part if isinstance(part, bytes) else part(topic, partition, record)
                 for record in records
-                for part in self._parts
+                for part in self._pieces
             ]
         )
 
@@ -85,8 +87,8 @@ _PARTS_BY_PLACEHOLDER: dict[str, bytes | Part] = {
     "v": lambda topic, partition, record: record.value or b"",
     "h": lambda topic, partition, record: _headers(record.headers),
     "T": lambda topic, partition, record: b"%d" % record.timestamp,
-    "K": lambda topic, partition, record: b"%d" % _size(record.key),
-    "S": lambda topic, partition, record: b"%d" % _size(record.value),
-    "R": lambda topic, partition, record: struct.pack(">i", _size(record.value)),
+    "K": lambda topic, partition, record: b"%d" % _size(original(record).key),
+    "S": lambda topic, partition, record: b"%d" % _size(original(record).value),
+    "R": lambda topic, partition, record: struct.pack(">i", _size(original(record).value)),
     "%": b"%",
 }

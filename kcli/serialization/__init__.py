@@ -5,9 +5,10 @@
 
 import enum
 from collections.abc import Sequence
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
-JsonValue: TypeAlias = "dict[str, JsonValue] | list[JsonValue] | str | int | float | bool | None"
+from kcli.model.json_value import JsonValue as JsonValue
+
 Headers = Sequence[tuple[str, bytes | None]]
 KEY, VALUE = "key", "value"
 
@@ -17,6 +18,7 @@ class Notation(enum.Enum):
 
     READABLE = enum.auto()  # unions without their type, dates as text, Protobuf fields by the names in the schema
     CONFLUENT = enum.auto()  # as in Confluent's console tools: Avro's JSON encoding, Protobuf's JSON mapping
+    CONFLUENT_PROTO_NAMES = enum.auto()  # the same, with Protobuf fields by the names in the schema
 
 
 class Undecodable(Exception):

@@ -1,6 +1,7 @@
 """Reads an Avro schema into the types of `avro_types`. Source: the specification of Apache Avro 1.12."""
 
 import json
+import operator
 from collections.abc import Iterable, Mapping
 from functools import cached_property, partial
 from typing import Any
@@ -33,10 +34,8 @@ _PRIMITIVES = {
     "double": Conversion(json_values.from_double, json_values.to_double),
     "string": Conversion(None, partial(_exactly, str, "a string")),
 }
-_BYTES = {
-    Notation.READABLE: Conversion(json_values.from_bytes, json_values.to_bytes),
-    Notation.CONFLUENT: Conversion(lambda data: data.decode("latin-1"), _latin_bytes),
-}
+_BYTES_IN_BASE64 = Conversion(json_values.from_bytes, json_values.to_bytes)
+_BYTES_AS_CHARACTERS = Conversion(lambda data: data.decode("latin-1"), _latin_bytes)
 
 
 class AvroSchema:
@@ -48,6 +47,7 @@ class AvroSchema:
 
     def __init__(self, text: str, references: Iterable[str], notation: Notation) -> None:
         self._texts, self._notation = (*references, text), notation
+        self._bytes = _BYTES_IN_BASE64 if notation is Notation.READABLE else _BYTES_AS_CHARACTERS
         self._named: dict[str, AvroType] = {}
         self._unfinished: set[str] = set()
         self.is_recursive = False
@@ -74,7 +74,7 @@ class AvroSchema:
             case "map":
                 return Map(self._type(schema["values"], namespace))
             case str() if kind in _PRIMITIVES or kind == "bytes":
-                return Simple(kind, self._logical(schema) or _PRIMITIVES.get(kind) or _BYTES[self._notation])
+                return Simple(kind, self._logical(schema) or _PRIMITIVES.get(kind) or self._bytes)
             case str():
                 return self._defined_type(kind, namespace)
         return self._type(kind, namespace)
@@ -94,8 +94,8 @@ class AvroSchema:
             conversion = Conversion(None, partial(_symbol, symbols))
             self._named[full_name] = Simple(full_name, conversion, {"type": "enum", "symbols": symbols})
         elif schema["type"] == "fixed":
-            size, as_bytes = schema["size"] + 0, _BYTES[self._notation]
-            conversion = self._logical(schema) or Conversion(as_bytes.to_json, partial(_fixed, as_bytes, size))
+            size = operator.index(schema["size"])
+            conversion = self._logical(schema) or Conversion(self._bytes.to_json, partial(_fixed, self._bytes, size))
             self._named[full_name] = Simple(full_name, conversion, {"type": "fixed", "size": size})
         else:
             record = self._named[full_name] = Record(full_name)

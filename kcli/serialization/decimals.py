@@ -2,6 +2,7 @@
 
 from decimal import Decimal, InvalidOperation
 
+from kcli.model import exact_json
 from kcli.serialization import JsonValue, Undecodable, json_values
 
 MAX_DIGITS = 4_000  # on each side of the point
@@ -20,7 +21,7 @@ def parse(value: JsonValue) -> tuple[int, int]:
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         json_values.refuse("a decimal number", value)
     try:
-        number = Decimal(value.text if isinstance(value, json_values.LongFraction) else str(value))
+        number = Decimal(value.text if isinstance(value, exact_json.LongFraction) else str(value))
     except InvalidOperation:
         json_values.refuse("a decimal number", value)
     sign, digits, exponent = number.as_tuple()

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from kcli.connection import Connection
 from kcli.connection.registry_settings import URL
 from kcli.errors import Failure
+from kcli.pipeline.decoding import has_leading_zero
 from kcli.registry import SchemaSource
 from kcli.serialization import KEY, VALUE, Codec, Headers, JsonValue, Notation, Undecodable, formats, framing
 from kcli.serialization.formats import Format
@@ -60,7 +61,25 @@ class RecordDecoder:
     def is_active(self) -> bool:
         """Whether any record could be decoded. The first call may look for the registry of a local cluster."""
         uses_registry = any(chosen.uses_registry for chosen in self._formats.values())
-        return any(self._codecs.values()) or (uses_registry and self._schemas.source is not None)
+        return any(self._codecs.values()) or (uses_registry and self.has_registry)
+
+    @property
+    def has_registry(self) -> bool:
+        return self._schemas.source is not None
+
+    def may_decode_part(self, part: str) -> bool:
+        """Whether keys, or values, are decoded if they have a schema."""
+        return self._formats[part].name != formats.BYTES
+
+    def has_named_format(self, part: str) -> bool:
+        """Whether all keys, or all values, are expected to be decodable."""
+        return self._formats[part].name not in (formats.AUTOMATIC, formats.BYTES)
+
+    def may_decode_batch(self, records: bytes) -> bool:
+        """Whether the records of a batch, as decompressed bytes, may have a key or value to decode."""
+        if self.has_named_format(KEY) or self.has_named_format(VALUE):
+            return True
+        return self.is_active and (framing.HEADER_ENDING in records or has_leading_zero(records))
 
     def key(self, data: bytes | None, headers: Headers = ()) -> Decoded | None:
         """None: it is null, has no schema, or cannot be decoded."""
@@ -85,7 +104,9 @@ class RecordDecoder:
             if codec is not None:
                 return _in_named_format(self._formats[part].name, codec, data)
             frame = framing.frame_of(data, headers, part)
-            if frame is None or not self._formats[part].uses_registry or self._schemas.source is None:
+            if frame is None and self.has_named_format(part):
+                raise Undecodable("it names no schema of the registry")
+            if frame is None or not self._formats[part].uses_registry or not self.has_registry:
                 return None
             reading, payload = self._schemas.reading(frame, part)
             value = reading.codec.decode(payload)
@@ -132,6 +153,6 @@ def _in_named_format(name: str, codec: Codec, data: bytes) -> Decoded:
 
 @functools.cache
 def _dumps() -> Callable[[JsonValue], bytes]:
-    from kcli.serialization import json_values  # orjson is slow to import
+    from kcli.model import exact_json  # orjson is slow to import
 
-    return json_values.dumps
+    return exact_json.dumps

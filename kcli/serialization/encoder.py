@@ -4,17 +4,23 @@ import re
 from typing import NamedTuple
 
 from kcli.errors import Setup
+from kcli.model import exact_json
 from kcli.registry import LATEST, NOT_FOUND, PROTOBUF, RegistryRefused, Schema, SchemaSource
-from kcli.serialization import Codec, InvalidValue, JsonValue, Notation, formats, framing, json_values
+from kcli.serialization import Codec, InvalidValue, JsonValue, Notation, formats, framing
 from kcli.serialization.formats import Format
 from kcli_schemas import InvalidSchema
 
 MAX_SCHEMA_ID = (1 << 31) - 1
 
 
+class UnknownSchema(Setup):
+    """The registry has no schema of the name that the user gave."""
+
+
 class Encoder(NamedTuple):
     """prefix: the frame that names the schema
 
+    header   the value of a header that names it instead
     indexes  those of a Protobuf message in its schema
     is_text  whether values are typed as they are, not as JSON
     """
@@ -23,6 +29,7 @@ class Encoder(NamedTuple):
     prefix: bytes = b""
     indexes: tuple[int, ...] | None = None
     is_text: bool = False
+    header: bytes | None = None
 
     def encode(self, value: JsonValue) -> bytes:
         """Raises InvalidValue."""
@@ -31,7 +38,7 @@ class Encoder(NamedTuple):
     def encode_text(self, text: bytes) -> bytes:
         """Encode what a user has typed. Raises InvalidValue."""
         try:
-            value = text.decode() if self.is_text else json_values.loads(text)
+            value = text.decode() if self.is_text else exact_json.loads(text)
         except UnicodeDecodeError as error:
             raise InvalidValue("it is not text in UTF-8") from error
         except ValueError as error:
@@ -76,5 +83,5 @@ def _find_schema(source: SchemaSource, name: str) -> tuple[int, Schema]:
         if refusal.status != NOT_FOUND:
             raise
         message = f"The schema registry has no schema {name}: {refusal.message}"
-        raise Setup(message, "List the subjects:", command=("schemas", "list")) from refusal
+        raise UnknownSchema(message, "List the subjects:", command=("schemas", "list")) from refusal
     return registered.id, registered.schema

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from kcli.serialization import KEY, VALUE, Headers, Undecodable
 
 HEADERS = {KEY: "__key_schema_id", VALUE: "__value_schema_id"}
+HEADER_ENDING = b"_schema_id"
 ID_MAGIC, GUID_MAGIC = b"\x00", b"\x01"
 ID_PREFIX_BYTES, GUID_PREFIX_BYTES = 5, 17
 MAX_MESSAGE_DEPTH = 100

@@ -5,7 +5,8 @@ import json
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from kcli.serialization import InvalidValue, JsonValue, Undecodable, json_values
+from kcli.model import exact_json
+from kcli.serialization import InvalidValue, JsonValue, Undecodable
 from kcli_schemas import InvalidSchema
 
 if TYPE_CHECKING:
@@ -18,12 +19,12 @@ MAX_PROBLEM_CHARACTERS = 300
 class JsonCodec:
     def decode(self, payload: bytes) -> JsonValue:
         try:
-            return json_values.loads(payload)
+            return exact_json.loads(payload)
         except ValueError as error:
             raise Undecodable("it is not JSON") from error
 
     def encode(self, value: JsonValue) -> bytes:
-        return json_values.dumps(value)
+        return exact_json.dumps(value)
 
 
 class JsonSchemaCodec(JsonCodec):

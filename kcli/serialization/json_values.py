@@ -1,62 +1,18 @@
-"""JSON text to values and back without losing digits, and the values that JSON has no type for."""
+"""Numbers, bytes and UUIDs as JSON values, and back."""
 
 import base64
 import binascii
-import json
 import math
-import re
 import struct
 import uuid
 from typing import NoReturn
 
-import orjson
-
+from kcli.model.exact_json import dumps
 from kcli.serialization import InvalidValue, JsonValue
 
 MAX_SHOWN = 60  # characters of a value in a message
 NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
-_LONG_NUMBER = re.compile(rb"[0-9][0-9.]{15}")  # which a double may not hold
 _FLOAT32 = struct.Struct("f")
-
-
-class LongFraction(float):
-    """A number that keeps its text, which may have more digits than a double."""
-
-    text: str
-
-    def __new__(cls, text: str) -> "LongFraction":
-        number = super().__new__(cls, text)
-        number.text = text
-        return number
-
-
-def loads(text: bytes) -> JsonValue:
-    """Raises ValueError."""
-    value: JsonValue = orjson.loads(text)  # also the stricter of the two parsers
-    if _LONG_NUMBER.search(text):
-        try:
-            value = json.loads(text, parse_float=_fraction)
-        except RecursionError as error:
-            raise ValueError("it is nested too deeply") from error
-    return value
-
-
-def dumps(value: JsonValue) -> bytes:
-    """Compact JSON in UTF-8. Raises RecursionError."""
-    try:
-        return orjson.dumps(value, default=_original_text)
-    except orjson.JSONEncodeError:  # an integer of more than 64 bits, or more than 255 levels
-        return json.dumps(value, ensure_ascii=False, separators=(",", ":")).encode(errors="backslashreplace")
-
-
-def _fraction(text: str) -> float:
-    return float(text) if repr(float(text)) == text else LongFraction(text)
-
-
-def _original_text(number: object) -> orjson.Fragment:
-    if not isinstance(number, LongFraction):
-        raise TypeError(f"{type(number).__name__} is not a JSON value")
-    return orjson.Fragment(number.text)
 
 
 def from_double(number: float) -> float | str:

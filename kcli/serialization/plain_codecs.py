@@ -4,6 +4,7 @@ import struct
 import uuid
 from collections.abc import Callable
 
+from kcli.model import exact_json
 from kcli.serialization import InvalidValue, JsonValue, Undecodable, json_values
 
 
@@ -15,7 +16,7 @@ class TextCodec:
             raise Undecodable("it is not text in UTF-8") from error
 
     def encode(self, value: JsonValue) -> bytes:
-        return value.encode() if isinstance(value, str) else json_values.dumps(value)
+        return value.encode() if isinstance(value, str) else exact_json.dumps(value)
 
 
 class NumberCodec:
@@ -71,7 +72,7 @@ class MessagePackCodec:
 
 def _with_text_keys(pairs: list[tuple[object, object]]) -> dict[str, object]:
     keys = (_from_message_pack(key) for key, _ in pairs)
-    texts = (key if isinstance(key, str) else json_values.dumps(key).decode() for key in keys)
+    texts = (key if isinstance(key, str) else exact_json.dumps(key).decode() for key in keys)
     return dict(zip(texts, (content for _, content in pairs), strict=True))
 
 

@@ -1,8 +1,7 @@
 """Protobuf messages as JSON values, and back. Source: "ProtoJSON Format" in Protobuf's documentation.
 
-The readable notation differs from that format where it would hide something from a reader: fields have the names and
-the order of the schema, zeros and empty lists are shown, decimals are numbers in a text, and an `Any` of an unknown
-type shows its bytes. The runtime's json_format converts all else, and parses both notations.
+The runtime's json_format converts the well-known types, and parses values. Other messages are walked here, because it
+puts fields with default values last, and refuses a whole message for one `Any` of an unknown type.
 """
 
 import functools
@@ -28,7 +27,7 @@ _PLACE = re.compile(r"^(Failed to parse \w+ field: )+| at [\w.\[\]-]+?\.*$|\.+$"
 def to_json(message: Message, notation: Notation) -> JsonValue:
     """Raises Undecodable, DecodeError."""
     try:
-        return _readable(message) if notation is Notation.READABLE else _standard(message)
+        return _message(notation, message)
     except (json_format.Error, TypeError, ValueError) as error:  # such as a timestamp beyond the year 9999
         raise Undecodable(f"it has no form in JSON: {error}") from error
     except RecursionError as error:
@@ -40,46 +39,56 @@ def _standard(message: Any) -> JsonValue:
     return value
 
 
-def _readable(message: Message) -> JsonValue:
-    return _message_converter(message.DESCRIPTOR)(message)
+def _message(notation: Notation, message: Message) -> JsonValue:
+    return _message_converter(message.DESCRIPTOR, notation)(message)
 
 
 @functools.lru_cache(CACHED_MESSAGES)
-def _message_converter(descriptor: Descriptor) -> Convert:
-    if descriptor.full_name == DECIMAL:
+def _message_converter(descriptor: Descriptor, notation: Notation) -> Convert:
+    is_readable = notation is Notation.READABLE
+    if descriptor.full_name == DECIMAL and is_readable:
         return lambda decimal: decimals.to_text(decimal.value, decimal.scale)
     if descriptor.full_name == ANY:
-        return _any
+        return functools.partial(_any, notation)
     if descriptor.full_name.startswith(WELL_KNOWN):
         return _standard
-    fields = [(field.name, field.has_presence, _field_converter(field)) for field in descriptor.fields]
+    fields = [
+        (
+            field.json_name if notation is Notation.CONFLUENT else field.name,
+            field.name,
+            field.has_presence,
+            _field_converter(field, notation),
+        )
+        for field in (descriptor.fields if is_readable else sorted(descriptor.fields, key=lambda field: field.number))
+    ]
 
     def convert(message: Message) -> JsonValue:
         value = {
-            name: convert_field(getattr(message, name))
-            for name, has_presence, convert_field in fields
+            shown_name: convert_field(getattr(message, name))
+            for shown_name, name, has_presence, convert_field in fields
             if not has_presence or message.HasField(name)
         }
         if descriptor.extension_ranges:
-            extensions = ((field, content) for field, content in message.ListFields() if field.is_extension)
-            value |= {f"[{field.full_name}]": _field_converter(field)(content) for field, content in extensions}
+            for field, content in message.ListFields():
+                if field.is_extension:
+                    value[f"[{field.full_name}]"] = _field_converter(field, notation)(content)
         return value
 
     return convert
 
 
-def _field_converter(field: FieldDescriptor) -> Convert:
+def _field_converter(field: FieldDescriptor, notation: Notation) -> Convert:
     if (map_value := _map_value(field)) is not None:
-        convert_value = _item_converter(map_value)
+        convert_value = _item_converter(map_value, notation)
         return lambda entries: {_map_key(key): convert_value(entries[key]) for key in sorted(entries)}
-    convert = _item_converter(field)
+    convert = _item_converter(field, notation)
     is_repeated = not field.has_presence and isinstance(field.default_value, list)
     return (lambda items: list(map(convert, items))) if is_repeated else convert
 
 
-def _item_converter(field: FieldDescriptor) -> Convert:
+def _item_converter(field: FieldDescriptor, notation: Notation) -> Convert:
     if field.message_type is not None:
-        return _readable
+        return functools.partial(_message, notation)
     if field.enum_type is not None:
         is_null = field.enum_type.full_name == "google.protobuf.NullValue"
         names = {value.number: None if is_null else value.name for value in reversed(field.enum_type.values)}
@@ -105,14 +114,14 @@ def _map_key(key: str | int) -> str:
     return str(key).lower() if isinstance(key, bool) else str(key)
 
 
-def _any(packed: Any) -> JsonValue:
+def _any(notation: Notation, packed: Any) -> JsonValue:
     try:
         descriptor = packed.DESCRIPTOR.file.pool.FindMessageTypeByName(packed.type_url.rpartition("/")[2])
     except KeyError:
         return {"@type": packed.type_url, "@bytes": json_values.from_bytes(packed.value)} if packed.type_url else {}
     if descriptor.full_name.startswith(WELL_KNOWN) or descriptor.full_name == DECIMAL:
         return _standard(packed)
-    content = _readable(message_factory.GetMessageClass(descriptor).FromString(packed.value))
+    content = _message(notation, message_factory.GetMessageClass(descriptor).FromString(packed.value))
     return {"@type": packed.type_url, **content} if isinstance(content, dict) else content
 
 

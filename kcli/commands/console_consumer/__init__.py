@@ -1,7 +1,7 @@
 """kcli console-consumer: print the records of a topic (bin/kafka-console-consumer.sh).
 
 Without --group partitions are read directly, without a consumer group. Beyond Kafka: --output json, --format, the last
-N records, --since and --until, filters by key, header and text.
+N records, --since and --until, filters by key, header and text; keys and values with a schema are decoded.
 """
 
 import re
@@ -21,6 +21,7 @@ from kcli.common.consoles import options as shared
 from kcli.common.consoles.notices import PendingNotices, warn
 from kcli.connection import Connection
 from kcli.errors import Setup, Usage
+from kcli.names.confluent_scripts import FORMATTERS
 from kcli.pipeline.client_settings import FetchSettings, TypedSettings
 from kcli.pipeline.group.group_settings import GroupSettings
 from kcli.pipeline.network import Network
@@ -30,6 +31,8 @@ from kcli.pipeline.topic_subscription import TopicSelection
 from kcli.plan import console as plan
 from kcli.plan import timestamps
 from kcli.plan.record_filter import record_filter
+from kcli.serialization import InvalidValue
+from kcli.serialization.formats import Format
 
 CLIENT_ID = "console-consumer"
 EXAMPLES = """
@@ -39,6 +42,7 @@ EXAMPLES = """
     kcli console-consumer --topic orders --since -1h --until now
     kcli console-consumer --topic orders --since -1d --until latest --grep 4711
     kcli console-consumer --topic orders --offset -5 --format '%T %p/%o %k %h %s\\n'
+    kcli console-consumer --topic orders --offset -5 --value-schema order.proto --value-type shop.Order
     kcli console-consumer --topic orders --partition 0 --offset 1000 --max-messages 1
 """
 DEPRECATED = {
@@ -47,6 +51,7 @@ DEPRECATED = {
     "consumer.config": "command-config",
 }
 BEFORE_THE_GROUP = ("offset", "since", "until")  # options that need a reader without a group
+NUMBER_FORMATS, TEXT_FORMATS = ("int", "long", "double"), (None, "auto", "text", "bytes", "uuid")  # of keys
 GROUP_ADVICE = "A group starts at its committed offsets, and reads on without an end."
 
 
@@ -67,10 +72,11 @@ def check_options(given: Given) -> None:
         if given.has(new) and given.has(old):
             raise Usage(f"Options --{old} and --{new} cannot be specified together.")
         if given.has(old):
-            is_json = given.values("output")[-1:] == ["json"]  # then a notice goes to standard error
+            # Where the output is JSON, a notice goes to standard error.
+            is_json = given.values("output")[-1:] == ["json"] or {*given.values("formatter")} & {*FORMATTERS}
             click.echo(
                 f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead.",
-                err=is_json,
+                err=bool(is_json),
             )
 
 
@@ -113,13 +119,13 @@ def _group(given: Mapping[str, Any]) -> str | None:
 )
 @shared.ends
 @click.option("--isolation-level", metavar="LEVEL", help="read_committed or read_uncommitted (default).")
-@click.option("--key", metavar="TEXT", help="Only records with this key.")
+@click.option("--key", metavar="TEXT", help="Only records with this key, as bytes or decoded.")
 @click.option("--key-regex", metavar="REGEX", help="Only records with keys that match as a whole.")
 @click.option(
     "--grep",
     metavar="TEXT",
     multiple=True,
-    help="Only records with this text in the key, the value or a header; repeatable: with all of them.",
+    help="Only records with this text in the key, the value or a header, as bytes or decoded; repeatable: with all.",
 )
 @click.option("--ignore-case", is_flag=True, help="With --grep: find upper and lower case.")
 @click.option("--header", metavar="NAME=VALUE", multiple=True, help="Only records with this header; repeatable.")
@@ -181,6 +187,8 @@ def _task(given: Mapping[str, Any], connection: Connection, group: str | None) -
     )
     max_records, timeout_ms = shared.limits(given)
     until, until_end = given["until"], given["until"] is not None
+    formatter = formatter_options.create_formatter(given, connection)
+    conditions = (given["key"], given["key_regex"], given["grep"], given["header"])
     return ReadTask(
         selection,
         settings,
@@ -189,11 +197,10 @@ def _task(given: Mapping[str, Any], connection: Connection, group: str | None) -
             until_end=until_end,
             until_time=None if until is None or until.strip().lower() == plan.LATEST else until,
             committed=settings.committed,
+            key=_key_bytes(given),
         ),
-        formatter_options.create_formatter(given),
-        record_filter(
-            given["key"], given["key_regex"], given["grep"], given["header"], ignore_case=given["ignore_case"]
-        ),
+        formatter,
+        record_filter(*conditions, ignore_case=given["ignore_case"], decoder=formatter.decoder),
         max_records,
         timeout_ms,
         skip=given["skip_message_on_error"],
@@ -201,6 +208,20 @@ def _task(given: Mapping[str, Any], connection: Connection, group: str | None) -
         systest=given["enable_systest_events"],
         group=None if group is None else GroupSettings.of(connection.settings, group),
     )
+
+
+def _key_bytes(given: Mapping[str, Any]) -> bytes | None:
+    """The bytes of --key, by which a producer chooses the partition. None: they are not known."""
+    if given["key"] is None or given["key_format"] not in NUMBER_FORMATS:
+        is_text = given["key"] is not None and given["key_schema"] is None and given["key_format"] in TEXT_FORMATS
+        return given["key"].encode() if is_text else None
+    from kcli.serialization.encoder import format_encoder
+
+    encoder = format_encoder(Format(given["key_format"]))
+    try:
+        return encoder.encode_text(given["key"].encode()) if encoder else None
+    except InvalidValue as error:
+        raise Setup(error.describe("--key")) from error
 
 
 def _settings(settings: Mapping[str, str], given: Mapping[str, Any]) -> dict[str, str]:
@@ -214,6 +235,8 @@ def _settings(settings: Mapping[str, str], given: Mapping[str, Any]) -> dict[str
         )
     if given["from_beginning"]:
         merged["auto.offset.reset"] = "earliest"
+    if given["since"] is not None or (given["offset"] or "").startswith(("@", "-")):
+        merged.setdefault("auto.offset.reset", "earliest")  # after records were deleted, the rest is still read
     return merged
 
 

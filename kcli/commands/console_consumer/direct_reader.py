@@ -4,6 +4,7 @@ import select
 
 from kcli.commands.console_consumer.printer import STDOUT, Printer
 from kcli.commands.console_consumer.reader import START_TIMEOUT_MS, ReadTask, TaskReader
+from kcli.commands.console_consumer.searched_records import Coverage
 from kcli.common.ranges.leaderless import LeaderlessPartitions
 from kcli.pipeline.fetcher import Fetcher
 from kcli.pipeline.network import Network
@@ -18,24 +19,35 @@ class DirectReader(TaskReader):
         self.printer = Printer(task.formatter, task.filter, task.max_records, skip=task.skip)
         self._output_poll = select.poll()
         self._output_poll.register(STDOUT, 0)  # reports only a closed output
+        self._fetcher = Fetcher(network, task.settings)
+        self._subscription = Subscription(
+            network,
+            self._fetcher,
+            task.selection,
+            lambda keys: task.range.starts(self._fetcher, keys),
+            task.range.new_partition_start,
+            waits_for_topic=not task.until_end,
+        )
+        self._leaderless = LeaderlessPartitions(network, self._fetcher, lambda: task.range.pending)
+
+    def _coverage(self) -> Coverage:
+        read_range = self._task.range
+        return Coverage(
+            self._subscription.seen,
+            read_range.unfinished(self._fetcher),
+            self._leaderless.current(),
+            self._fetcher.skipped_offsets,
+            read_range.key_partitions,
+        )
 
     def _read(self) -> None:
         task, network, printer, read_range = self._task, self._network, self.printer, self._task.range
-        fetcher = Fetcher(network, task.settings)
-        subscription = Subscription(
-            network,
-            fetcher,
-            task.selection,
-            lambda keys: read_range.starts(fetcher, keys),
-            read_range.new_partition_start,
-            waits_for_topic=not task.until_end,
-        )
-        leaderless = LeaderlessPartitions(network, fetcher, lambda: read_range.pending)
+        fetcher, subscription, leaderless = self._fetcher, self._subscription, self._leaderless
         start_ms = idle_since_ms = network.now_ms()
         has_started = False
         while printer.remaining > 0:
             subscription.discover()
-            wait_ms = min(subscription.wait_ms, read_range.look_up(fetcher), leaderless.check())
+            wait_ms = min(subscription.wait_ms, read_range.look_up(fetcher, network.now_ms()), leaderless.check())
             now_ms = network.now_ms()
             if not has_started and fetcher.has_positions:
                 has_started, idle_since_ms = True, now_ms

@@ -14,8 +14,7 @@ from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.group.group_reader import GroupListener, GroupReader
 from kcli.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
 from kcli.plan.record_filter import RecordFilter
-from kcli.render.console import Formatter
-from kcli_protocol.records.batch import Record
+from kcli.render.console import Formatter, Record
 
 
 class GroupPrinter(Printer, GroupListener):

@@ -10,8 +10,7 @@ from kcli.errors import Failure
 from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.stop_signals import write_all
 from kcli.plan.record_filter import RecordFilter
-from kcli.render.console import Formatter
-from kcli_protocol.records.batch import Record
+from kcli.render.console import Formatter, Record
 
 STDOUT = 1
 FLUSH_BYTES = 1 << 18
@@ -38,14 +37,10 @@ class Printer:
         """Print the matching records of a batch, up to the limit."""
         if self.remaining <= 0:
             return
-        if self._formatter.values_only and self._filter.selects_all:
-            values = batch.values()
-            next_offset = batch.end if len(values) <= self.remaining else batch.records()[self.remaining].offset
-            values = values[: self.remaining]
-            self._add(batch, self._formatter.values(values), next_offset, len(values), None)
+        if self._formatter.values_only and self._filter.selects_all and self._print_values(batch):
             return
         matching = self._matching_records(batch)
-        records = matching[: self.remaining]
+        records = self._formatter.decoded(matching[: self.remaining])
         next_offset = batch.end if len(matching) <= len(records) else records[-1].offset + 1
         try:
             text = self._formatter.records(batch.topic, batch.partition, batch.head.has_append_time, records)
@@ -54,7 +49,17 @@ class Printer:
         else:
             self._add(batch, text, next_offset, len(records), records)
 
-    def _matching_records(self, batch: FetchedBatch) -> list[Record]:
+    def _print_values(self, batch: FetchedBatch) -> bool:
+        """The fast way, without objects for records. Returns False if a value has to be decoded."""
+        values = batch.values_without_header(self._formatter.schema_header)
+        text = None if values is None else self._formatter.values(values[: self.remaining])
+        if values is None or text is None:
+            return False
+        next_offset = batch.end if len(values) <= self.remaining else batch.records()[self.remaining].offset
+        self._add(batch, text, next_offset, min(len(values), self.remaining), None)
+        return True
+
+    def _matching_records(self, batch: FetchedBatch) -> Sequence[Record]:
         if self._filter.selects_all:
             return batch.records()
         self.searched.add(batch)

@@ -1,22 +1,27 @@
 """Where reading starts (an offset, the last N records, a time), and where it ends, if it does.
 
 The offsets are requested from each partition's leader. Each partition starts as soon as its offset is known, so that
-one without a leader does not delay the others.
+one without a leader does not delay the others. A bounded search for a key begins with the partition that Kafka's
+default partitioner chooses. The others follow, because other producers choose differently.
 """
 
+from collections import Counter
 from collections.abc import Sequence
 
 from kcli.common.ranges.last_records import LastRecords
 from kcli.common.ranges.options import parse_time
 from kcli.common.ranges.source import describe_open_transactions
+from kcli.errors import Setup
 from kcli.pipeline.api_versions import EARLIEST, LATEST
 from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.fetcher import Fetcher, Key
 from kcli.pipeline.network import FOREVER_MS
 from kcli.pipeline.offset_lookup import OffsetLookup
+from kcli.pipeline.partitioner import partition_for_key
 from kcli.plan import console as plan
 
 END_WITH_OPEN_TRANSACTIONS = -100  # a key among the lookups; the others are timestamps, as in Kafka's protocol
+KEY_PARTITION_WAIT_MS = 1_000.0  # for the offsets of a key's partition, before the others are read without it
 
 
 class ReadRange:
@@ -25,15 +30,28 @@ class ReadRange:
     until_end   whether to stop at the end of the log as it was at the start
     until_time  stop there before the first record of this time or later
     committed   whether records of open transactions are left out
+    key         the bytes of the key that is searched
     """
 
     def __init__(
-        self, start: plan.StartOffset, *, until_end: bool, until_time: str | None = None, committed: bool = False
+        self,
+        start: plan.StartOffset,
+        *,
+        until_end: bool,
+        until_time: str | None = None,
+        committed: bool = False,
+        key: bytes | None = None,
     ) -> None:
         self._start = start
         self._end_ms = None if until_time is None else parse_time(until_time)
         self._until_end, self._committed = until_end, committed
         self._time_ms = parse_time(start.when) if start.when else 0
+        if self._end_ms is not None and self._time_ms > self._end_ms:
+            raise Setup(f"The start {start.when} is after --until {until_time}", "No record can be between them.")
+        self._key = key if until_end else None
+        self.key_partitions: set[Key] = set()  # those that are read first
+        self._others_wait = False
+        self._key_deadline_ms: float | None = None
         self._lookups: dict[int, OffsetLookup] = {}
         self._requested: set[Key] = set()  # partitions whose lookups are not complete
         self._last = LastRecords(start.last or 0)
@@ -64,9 +82,13 @@ class ReadRange:
             lookup = fetcher.start_lookup(dict.fromkeys(keys, LATEST), committed=False)
             self._lookups[END_WITH_OPEN_TRANSACTIONS] = lookup
         self._requested = set(keys)
+        if self._key is not None:
+            counts = Counter(topic for topic, _ in keys).items()
+            self.key_partitions = {(topic, partition_for_key(self._key, count)) for topic, count in counts if count > 1}
+            self._others_wait = bool(self.key_partitions)
         return {}
 
-    def look_up(self, fetcher: Fetcher) -> float:
+    def look_up(self, fetcher: Fetcher, now_ms: float) -> float:
         """Start to read the partitions whose lookups are complete; return when to call this again, in ms.
 
         Raises Failure: a broker refuses a lookup.
@@ -76,11 +98,24 @@ class ReadRange:
             return FOREVER_MS
         wait_ms = min(lookup.request_missing() for lookup in self._lookups.values())
         complete = {key for key in self._requested if all(key in lookup.found for lookup in self._lookups.values())}
+        if self._others_wait and self._waits_for_key_partitions(fetcher, now_ms):
+            complete &= self.key_partitions
+            wait_ms = 0 if complete else min(wait_ms, KEY_PARTITION_WAIT_MS)  # an empty one is finished at once
         if self._until_end:
             self._ends |= {key: self._end_offset(key) for key in complete}
         fetcher.assign({key: self._start_offset(key) for key in sorted(complete)})
         self._requested -= complete
         return wait_ms
+
+    def _waits_for_key_partitions(self, fetcher: Fetcher, now_ms: float) -> bool:
+        self._key_deadline_ms = self._key_deadline_ms or now_ms + KEY_PARTITION_WAIT_MS
+        self._drop_finished(fetcher)
+        being_read = self.key_partitions & self._ends.keys() - {*fetcher.leaderless()}
+        is_starting = self.key_partitions & self._requested and now_ms < self._key_deadline_ms
+        self._others_wait = bool(being_read or is_starting)
+        if not self._others_wait:
+            self.key_partitions -= self._requested | self._ends.keys()
+        return self._others_wait
 
     def _offset(self, time: int, key: Key) -> int:
         return self._lookups[time].found[key].offset
@@ -103,12 +138,20 @@ class ReadRange:
 
     def is_complete(self, fetcher: Fetcher) -> bool:
         """Whether all started partitions are read to their ends; never without `until_end`."""
+        self._drop_finished(fetcher)
+        return self._until_end and not self._ends and not (self._others_wait and self._requested)
+
+    def unfinished(self, fetcher: Fetcher) -> set[Key]:
+        """The partitions that are not read to their ends; none without `until_end`."""
+        self._drop_finished(fetcher)
+        return {*self._ends, *self.pending} if self._until_end else set()
+
+    def _drop_finished(self, fetcher: Fetcher) -> None:
         counting = self._last.counting
         finished = [key for key, end in self._ends.items() if key not in counting and fetcher.position(key) >= end]
         fetcher.drop(finished)
         for key in finished:
             del self._ends[key]
-        return self._until_end and not self._ends
 
     def open_transactions(self) -> list[str]:
         """Lines about records that were not read, since their transactions are still open."""

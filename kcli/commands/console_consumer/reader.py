@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from kcli.commands.console_consumer.printer import Printer
 from kcli.commands.console_consumer.read_range import ReadRange
+from kcli.commands.console_consumer.searched_records import Coverage
 from kcli.common.consoles.runs import ConsoleReader
 from kcli.errors import SUCCESS, Failure
 from kcli.pipeline.client_settings import FetchSettings
@@ -62,6 +63,11 @@ class TaskReader(ConsoleReader):
             self.printer.write_line(b"shutdown_complete\n")
         self._network.notice(render.summary(self.printer.count))
         if not self._task.filter.selects_all:
-            is_limited = self.printer.remaining <= 0
-            self._network.notice(self.printer.searched.summary(self.printer.count, is_limited=is_limited))
+            searched, is_limited = self.printer.searched, self.printer.remaining <= 0
+            self._network.notice(searched.summary(self.printer.count, self._coverage(), is_limited=is_limited))
+        for line in self._task.formatter.problems():
+            self._network.notice(line)
         return SUCCESS
+
+    def _coverage(self) -> Coverage:
+        return Coverage()

@@ -1,39 +1,72 @@
 """What a search has covered, so that the user can rely on its result."""
 
+from collections.abc import Collection, Mapping
 from math import inf
+from typing import NamedTuple
 
+from kcli.common.ranges.leaderless import partition_names
 from kcli.pipeline.decoding import FetchedBatch
+from kcli.pipeline.fetcher import Key
 from kcli.render.timestamps import format_utc
 from kcli.render.units import count_of
+
+
+class Coverage(NamedTuple):
+    """How far the partitions were read.
+
+    partitions  all that were to be read; empty: only those with records are known
+    unfinished  those that were not read to the end that --until has set
+    leaderless  those that had no leader at the end
+    deleted     how many offsets of a partition were skipped, because its next record had been deleted
+    first       those that were read before the others, because of --key
+    """
+
+    partitions: Collection[Key] = ()
+    unfinished: Collection[Key] = ()
+    leaderless: Collection[Key] = ()
+    deleted: Mapping[Key, int] = {}
+    first: Collection[Key] = ()
 
 
 class SearchedRecords:
     def __init__(self) -> None:
         self._count = 0
-        self._partitions = set[tuple[str, int]]()
+        self._partitions = set[Key]()
         self._first_ms, self._last_ms = inf, -inf
 
     def add(self, batch: FetchedBatch) -> None:
         head = batch.head
-        if batch.start <= head.base_offset and batch.end >= head.next_offset and not head.has_delete_horizon:
-            count, times = head.count, [head.base_timestamp, head.max_timestamp]
+        if batch.is_whole and not head.has_delete_horizon:
+            count, times = head.count, [head.max_timestamp] + ([] if head.has_append_time else [head.base_timestamp])
         else:
             records = batch.records()
             count, times = len(records), [record.timestamp for record in records]
         self._count += count
         self._partitions.add((batch.topic, batch.partition))
-        known_times = [time for time in times if time >= 0]
-        self._first_ms = min(self._first_ms, *known_times, inf)
-        self._last_ms = max(self._last_ms, *known_times, -inf)
+        for time in times:
+            if time >= 0:
+                self._first_ms, self._last_ms = min(self._first_ms, time), max(self._last_ms, time)
 
-    def summary(self, matches: int, *, is_limited: bool) -> str:
-        """A sentence for the end of the run. is_limited: whether --max-messages ended it"""
-        if not self._count:
-            return "No records were searched."
-        searched = f"Searched {count_of(self._count, 'record')} of {count_of(len(self._partitions), 'partition')}"
+    def summary(self, matches: int, coverage: Coverage, *, is_limited: bool) -> str:
+        """Sentences for the end of the run. is_limited: whether --max-messages ended it"""
+        partitions = count_of(len({*self._partitions, *coverage.partitions}), "partition")
+        searched = f"Searched {count_of(self._count, 'record')} of {partitions}"
         if self._first_ms <= self._last_ms:
             first, last = (format_utc(int(ms), "seconds") for ms in (self._first_ms, self._last_ms))
             searched += f", written from {first} to {last}"
-        end = " --max-messages ended the search." if is_limited else ""
-        verb = "matches" if matches == 1 else "match"
-        return f"{searched}: {count_of(matches, 'record')} {verb}.{end}"
+        sentences = [f"{searched}: {count_of(matches, 'record')} {'matches' if matches == 1 else 'match'}."]
+        if coverage.first:
+            names = partition_names(sorted(coverage.first))
+            sentences.append(f"Read first, because the default partitioner puts this key there: {names}.")
+        if is_limited:
+            sentences.append("--max-messages ended the search.")
+        elif unfinished := sorted({*coverage.unfinished} - {*coverage.leaderless}):
+            sentences.append(f"The search ended early. Not searched to the end: {partition_names(unfinished)}.")
+        if coverage.leaderless:
+            sentences.append(f"Skipped for lack of a leader: {partition_names(sorted(coverage.leaderless))}.")
+        if coverage.deleted:
+            offsets, names = sum(coverage.deleted.values()), partition_names(sorted(coverage.deleted))
+            sentences.append(
+                f"Skipped because records were deleted meanwhile: {count_of(offsets, 'offset')} of {names}."
+            )
+        return " ".join(sentences)

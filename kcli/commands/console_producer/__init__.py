@@ -5,19 +5,24 @@ and reports only the first failures one by one. With a transactional.id, which K
 are one transaction: they become visible together, or never.
 """
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from kcli.command_line import options
 from kcli.command_line.options import INT, LONG, Given
 from kcli.commands.console_producer.sender import LineSender
-from kcli.connection import properties
+from kcli.common.consoles import format_options
+from kcli.connection import Connection, properties
 from kcli.errors import Setup, Usage
+from kcli.names import confluent_scripts
 from kcli.pipeline.client_settings import ProducerSettings
 from kcli.plan import console as plan
 from kcli.report import Report
+
+if TYPE_CHECKING:
+    from kcli.serialization.encoder import Encoder
 
 CLIENT_ID = "console-producer"
 LINE_READERS = ("org.apache.kafka.tools.LineMessageReader", "LineMessageReader")
@@ -25,9 +30,12 @@ EXAMPLES = """
     seq 1 1000 | kcli console-producer --topic numbers
     kcli console-producer --topic orders --reader-property parse.key=true --reader-property key.separator=: < orders.txt
     kcli console-producer --topic orders --compression-codec zstd --request-required-acks 1
+    kcli console-producer --topic orders --schema orders-value < orders.jsonl   # Avro, Protobuf or JSON Schema
+    kcli console-producer --topic copy --input json < printed.jsonl
     kcli console-producer --topic events --reader-property parse.headers=true   # h1:v1,h2:v2<TAB>value
     kcli console-producer --topic orders --command-property transactional.id=load < orders.txt   # all or nothing
 """
+ENCODING_OPTIONS = ("schema", "key_format", "key_schema", "key_type", "value_format", "value_schema", "value_type")
 # option: (producer setting, Kafka's default for this tool)
 SETTINGS = {
     "batch_size": ("batch.size", 16384),
@@ -56,6 +64,8 @@ def check_options(given: Given) -> None:
     for old, new in DEPRECATED.items():
         if given.has(new) and given.has(old) and new != "batch-size":
             raise Usage(f"Options --{new} and --{old} cannot be specified together.")
+    if given.has("ignore-partitions") and given.values("input")[-1:] != ["json"]:
+        raise Usage("--ignore-partitions goes with --input json")
     is_data = given.values("output")[-1:] not in ([], ["text"])  # then notices go to standard error
     for old, new in DEPRECATED.items():
         if given.has(old):
@@ -113,9 +123,21 @@ def check_options(given: Given) -> None:
     "Default: text.",
 )
 @click.option("--ignore-partitions", is_flag=True, help="With --input json: choose the partitions anew.")
+@click.option(
+    "--schema",
+    metavar="SCHEMA",
+    help="Values are typed as JSON, and encoded with this schema of the registry: SUBJECT, SUBJECT@VERSION, an id, or "
+    "'topic' for TOPIC-value.",
+)
+@format_options.declare(
+    automatic="bytes, as they are typed",
+    key_schema="As --schema or --value-schema, for keys. A line then begins with its key and a tab.",
+)
 @click.option("--skip-message-on-error", is_flag=True, help="Leave out invalid lines, and continue.")
 @click.option("--reader-config", metavar="FILE", help="A file of such properties.")
-@click.option("--line-reader", metavar="CLASS", default=LINE_READERS[0], help=f"Only {LINE_READERS[0]}.")
+@click.option(
+    "--line-reader", metavar="CLASS", default=LINE_READERS[0], help=f"{LINE_READERS[0]}, or one of Confluent's."
+)
 @click.option(
     "--command-property",
     multiple=True,
@@ -132,8 +154,8 @@ def command(
     topic: str, sync: bool, line_reader: str, reader_config: str | None, reader_property: tuple[str, ...], **given: Any
 ) -> Report:
     """Write lines of standard input to a topic."""
-    if line_reader not in LINE_READERS:
-        raise Setup(line_reader, f"The only line reader is {LINE_READERS[0]}.")
+    if line_reader not in (*LINE_READERS, *confluent_scripts.READERS):
+        raise Setup(line_reader, f"Choose from {', '.join((LINE_READERS[0], *confluent_scripts.READERS))}.")
     connection = options.connect_to(
         given["bootstrap_server"],
         given["command_config"] or given["producer_config"],
@@ -143,21 +165,53 @@ def command(
     settings = ProducerSettings.of(connection.settings, transactions=True)
     texts = (properties.load(reader_config) if reader_config else {}) | {"topic": topic}
     texts |= properties.parse_pairs((*reader_property, *given["old_property"]))
-    for complaint in plan.property_warnings("reader", texts, plan.PROPERTIES):
-        click.echo(complaint, err=True)
-    lines: plan.LineParser = plan.RecordParser(texts)
-    if given["input"] == "json":
-        from kcli.plan.json_records import JsonRecordParser
-
-        lines = JsonRecordParser(keeps_partitions=not given["ignore_partitions"])
+    encoders = _encoders(given, line_reader, texts, format_options.take_registry_settings(connection, texts))
     sender = LineSender(
         texts["topic"],
-        lines,
+        _parser(given, texts, encoders),
         sync,
         skips_invalid=given["skip_message_on_error"],
         reports_json=click.get_current_context().params["output"] == "json",
     )
     return sender.run(connection, settings)
+
+
+def _encoders(
+    given: Mapping[str, Any], line_reader: str, texts: Mapping[str, str], connection: Connection
+) -> "Mapping[str, Encoder]":
+    """The encoders of keys and values; warns of properties without effect. Raises Failure."""
+    if line_reader in confluent_scripts.READERS:
+        from kcli.commands.console_producer import confluent_reader
+        from kcli.registry import discovery
+
+        _warn_of_properties(texts, (*plan.PROPERTIES, *confluent_reader.PROPERTIES, *confluent_reader.UNSUPPORTED))
+        registry = discovery.require_registry(format_options.with_confluents_default(connection))
+        return confluent_reader.ConfluentReader(confluent_scripts.READERS[line_reader], texts, registry).encoders()
+    _warn_of_properties(texts, plan.PROPERTIES)
+    if all(given[option] is None for option in ENCODING_OPTIONS):
+        return {}
+    from kcli.commands.console_producer import encoding  # most runs send bytes
+
+    return encoding.encoders_of(given, texts["topic"], connection)
+
+
+def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> None:
+    for complaint in plan.property_warnings("reader", texts, known):
+        click.echo(complaint, err=True)
+
+
+def _parser(given: Mapping[str, Any], texts: Mapping[str, str], encoders: "Mapping[str, Encoder]") -> plan.LineParser:
+    parser: plan.LineParser = plan.RecordParser({"parse.key": str("key" in encoders), **texts})
+    if given["input"] == "json":
+        from kcli.plan.json_records import JsonRecordParser
+
+        as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
+        parser = JsonRecordParser(keeps_partitions=not given["ignore_partitions"], encoded=as_json)
+    if not encoders:
+        return parser
+    from kcli.commands.console_producer.encoding import EncodingParser
+
+    return EncodingParser(parser, encoders)
 
 
 def _settings(settings: Mapping[str, str], given: Mapping[str, Any]) -> dict[str, str]:

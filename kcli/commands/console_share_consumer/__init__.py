@@ -13,6 +13,7 @@ from kcli.command_line.options import Given
 from kcli.commands.console_share_consumer import reader
 from kcli.common.consoles import formatter_options
 from kcli.common.consoles import options as shared
+from kcli.connection import Connection
 from kcli.errors import Usage
 from kcli.pipeline.shares.acquired_records import ACCEPT, REJECT, RELEASE
 from kcli.pipeline.shares.share_settings import ShareSettings
@@ -76,16 +77,16 @@ def command(**given: Any) -> int:
     pairs = (*given["command_property"], *given["consumer_property"])
     group = shared.group_id(given["group"], config, pairs, "consumer-config") or GROUP
     connection = options.connect_to(given["bootstrap_server"], config, pairs)
-    settings = {"client.id": CLIENT_ID} | dict(connection.settings)
-    return reader.run(_task(given, ShareSettings.of(settings, group)), connection._replace(settings=settings))
+    connection = connection._replace(settings={"client.id": CLIENT_ID, **connection.settings})
+    return reader.run(_task(given, connection, group), connection)
 
 
-def _task(given: Mapping[str, Any], settings: ShareSettings) -> reader.ShareTask:
+def _task(given: Mapping[str, Any], connection: Connection, group: str) -> reader.ShareTask:
     max_records, timeout_ms = shared.limits(given)
     return reader.ShareTask(
         given["topic"],
-        settings,
-        formatter_options.create_formatter(given),
+        ShareSettings.of(connection.settings, group),
+        formatter_options.create_formatter(given, connection),
         REJECT if given["reject"] else RELEASE if given["release"] else ACCEPT,
         max_records,
         timeout_ms,

@@ -108,6 +108,8 @@ class ShareGroupReader(ConsoleReader):
             self._warn(failure)
             code = FAILED
         self._network.notice(render.summary(self.printer.count))
+        for line in self._task.formatter.problems():
+            self._network.notice(line)
         return code
 
     def _on_acknowledged(self, key: Key, ranges: Sequence[Acknowledgement], error: int) -> None:

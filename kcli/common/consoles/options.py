@@ -6,6 +6,7 @@ from typing import Any
 import click
 
 from kcli.command_line.options import INT, LONG, Decorator, Given, setting_names, together
+from kcli.common.consoles import format_options
 from kcli.connection import properties
 from kcli.errors import Usage
 from kcli.render import console as render
@@ -41,8 +42,8 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
             "--output",
             type=click.Choice(["text", "json"]),
             default="text",
-            help="text: by the formatter; json: one object per line (what is not UTF-8 is in NAME_base64). "
-            "Default: text.",
+            help="text: by the formatter; json: one object per line (what is not UTF-8 is in NAME_base64, what has a "
+            "schema also in NAME_decoded). Default: text.",
         ),
         click.option(
             "--formatter-property",
@@ -64,6 +65,10 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
         ),
         click.option("--key-deserializer", metavar="CLASS", help="As key.deserializer."),
         click.option("--value-deserializer", metavar="CLASS", help="As value.deserializer."),
+        format_options.declare(
+            automatic="the schema that a record names, if a registry is known; else bytes",
+            key_schema="As --value-schema, for keys.",
+        ),
     )
 
 

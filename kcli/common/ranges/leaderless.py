@@ -21,32 +21,33 @@ class LeaderlessPartitions:
         self._previous: set[Key] = set()
         self._reported: set[Key] = set()
 
-    def _current(self) -> list[Key]:
+    def current(self) -> list[Key]:
+        """The partitions that have no leader now."""
         leader = self._network.topology.leader
         return sorted({*self._fetcher.leaderless(), *(key for key in self._pending() if leader(*key) is None)})
 
     def raise_if_unread(self) -> None:
         """Call this when the run is about to end. Raises Failure: partitions could not be read to their ends."""
-        if keys := self._current():
+        if keys := self.current():
             verb = "has no leader: it was" if len(keys) == 1 else "have no leader: they were"
             command = ("topics", "--describe", "--unavailable-partitions")
-            raise Failure(f"{_names(keys)} {verb} not read to the end.", "See more with:", command=command)
+            raise Failure(f"{partition_names(keys)} {verb} not read to the end.", "See more with:", command=command)
         if keys := sorted(self._pending()):
-            raise Failure(f"{_names(keys)} could not be read: their start offsets were not reported in time.")
+            raise Failure(f"{partition_names(keys)} could not be read: their start offsets were not reported in time.")
 
     def check(self) -> float:
         """Warn of partitions without a leader in two checks; return when to check again, in ms."""
         now_ms = self._network.now_ms()
         if now_ms >= self._next_check_ms:
             self._next_check_ms = now_ms + CHECK_INTERVAL_MS
-            current = set(self._current())
+            current = set(self.current())
             if new := sorted(self._previous & current - self._reported):
                 verb = "has" if len(new) == 1 else "have"
-                self._network.notice(f"{_names(new)} {verb} no leader; waiting for one")
+                self._network.notice(f"{partition_names(new)} {verb} no leader; waiting for one")
             self._reported = self._reported & current | set(new)
             self._previous = current
         return self._next_check_ms - now_ms
 
 
-def _names(keys: list[Key]) -> str:
+def partition_names(keys: list[Key]) -> str:
     return few_of([f"{topic}-{partition}" for topic, partition in keys])

@@ -9,7 +9,8 @@ from uuid import UUID
 import fastavro
 import pytest
 
-from kcli.serialization import InvalidValue, Notation, Undecodable, json_values
+from kcli.model import exact_json
+from kcli.serialization import InvalidValue, Notation, Undecodable
 from kcli.serialization.avro_codec import AvroCodec
 from kcli_schemas import InvalidSchema
 
@@ -104,7 +105,7 @@ def test_confluents_notation_is_avros_json_encoding():
 )
 def test_other_spellings_are_accepted(schema, typed, value):
     codec = codec_of(schema)
-    assert codec.decode(codec.encode(json_values.loads(typed))) == value
+    assert codec.decode(codec.encode(exact_json.loads(typed))) == value
 
 
 def test_defaults_are_in_avros_notation():

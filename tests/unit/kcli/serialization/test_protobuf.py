@@ -97,7 +97,12 @@ def test_values_in_both_directions(name, text, value):
 
 def test_confluents_notation_is_protobufs_json_mapping():
     data = written("Order", "order_id: 5")
-    assert codec_of("Order", Notation.CONFLUENT).decode(data) == {"orderId": "5"}
+    assert codec_of("Order", Notation.CONFLUENT).decode(data) == {
+        "orderId": "5",
+        "items": {},
+        "state": "NEW",
+        "gifts": [],
+    }
     assert codec_of("Order").encode({"orderId": 5}) == data
 
 

@@ -1,0 +1,67 @@
+"""The options of the console tools that name the formats of keys and values, and the registry of their schemas."""
+
+import os
+from collections.abc import Mapping
+from typing import Any
+
+import click
+
+from kcli.command_line.options import Decorator, together
+from kcli.connection import Connection, registry_settings
+from kcli.errors import Usage
+from kcli.serialization import KEY, VALUE, formats
+from kcli.serialization.formats import Format
+
+CONFLUENTS_DEFAULT_URL = "http://localhost:8081"
+
+
+def declare(*, automatic: str, key_schema: str) -> Decorator:
+    """automatic: what happens without a format; key_schema: the help of that option"""
+    names, others = click.Choice(formats.NAMES), ", ".join(formats.NAMES[1:])
+    return together(
+        click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),
+        click.option(
+            "--value-schema",
+            metavar="FILE",
+            help="The schema of the values, if no registry has it: .avsc, .proto, .json.",
+        ),
+        click.option("--value-type", metavar="MESSAGE", help="The Protobuf message of the values. Default: the first."),
+        click.option("--key-format", type=names, metavar="FORMAT", help="As --value-format, for keys."),
+        click.option("--key-schema", metavar="SCHEMA", help=key_schema),
+        click.option("--key-type", metavar="MESSAGE", help="As --value-type, for keys."),
+    )
+
+
+def chosen_format(part: str, given: Mapping[str, Any]) -> Format:
+    """The format that the options name for keys or values. Raises Usage."""
+    name, file, message_type = (given[f"{part}_{option}"] for option in ("format", "schema", "type"))
+    if file is not None and name in (None, formats.AUTOMATIC):
+        name = formats.BY_FILE_ENDING.get(os.path.splitext(file)[1].lower())
+        if name is None:
+            raise Usage(f"The name {file} does not say what kind of schema it is", f"Add --{part}-format.")
+    if file is not None and name not in formats.SCHEMA_TYPES:
+        raise Usage(f"The format {name} has no schema", f"--{part}-schema is for avro, protobuf and json.")
+    if message_type is not None and (name != "protobuf" or file is None):
+        raise Usage(f"--{part}-type names a message of a .proto file", f"Add --{part}-schema FILE.proto.")
+    return Format(name or formats.AUTOMATIC, file, message_type)
+
+
+def take_registry_settings(connection: Connection, properties: dict[str, str]) -> Connection:
+    """Move the registry's settings from the properties of a formatter or reader, where Confluent's tools have them."""
+    moved = {}
+    for name in list(properties):
+        setting = name.removeprefix(f"{KEY}.deserializer.").removeprefix(f"{VALUE}.deserializer.")
+        if setting.startswith(registry_settings.LOGIN):
+            moved[setting] = properties.pop(name).strip()
+    return connection._replace(settings=registry_settings.override(connection.settings, moved))
+
+
+def with_confluents_default(connection: Connection) -> Connection:
+    """The same with the address that Confluent's scripts use, if the cluster has no known registry."""
+    from kcli.registry import discovery
+
+    if registry_settings.URL in connection.settings:
+        return connection
+    registry = discovery.find_registry(connection)
+    default = {registry_settings.URL: CONFLUENTS_DEFAULT_URL if registry is None else registry.url}
+    return connection._replace(settings={**connection.settings, **default})
