@@ -159,7 +159,7 @@ def max_encoded_size(key: bytes | None, value: bytes | None, headers: Headers) -
         size += 1 if field is None else len(NUMBERS[len(field)]) + len(field)
     size += len(NUMBERS[len(headers)])
     for name, content in headers:
-        encoded_name = name.encode()
+        encoded_name = name.encode("utf-8", "surrogateescape")
         size += (
             len(NUMBERS[len(encoded_name)])
             + len(encoded_name)

@@ -10,7 +10,7 @@ import jsonschema
 import pytest
 
 from kcli import KAFKA_VERSION, cli
-from kcli.names import kafka_scripts
+from kcli.names import confluent_scripts, kafka_scripts
 from tests.support.world import run
 
 ROOT = Path(__file__).parents[4]
@@ -34,16 +34,16 @@ def test_scripts_run_kcli(tmp_path: Path) -> None:
     result = called("'my env/bin/kcli' tools install 'their bin' && 'their bin/kafka-topics.sh' --version", tmp_path)
     place = tmp_path / "their bin"
     assert result.stdout.splitlines() == [
-        f"43 commands are in {place}: connect-distributed.sh to trogdor.sh.",
+        f"49 commands are in {place}: connect-distributed.sh to trogdor.sh.",
         KAFKA_VERSION,
     ]
     assert result.stderr == f"{place} is not on your PATH. Put it in front: export PATH='{place}':\"$PATH\"\n"
-    assert sorted(os.listdir(place)) == list(kafka_scripts.FILES)
+    assert sorted(os.listdir(place)) == sorted((*kafka_scripts.FILES, *confluent_scripts.FILES))
 
 
 def test_advice_about_path_comes_after_the_result(tmp_path: Path) -> None:
     first, second = called("'my env/bin/kcli' tools install new 2>&1", tmp_path).stdout.splitlines()
-    assert first.startswith("43 commands are in ")
+    assert first.startswith("49 commands are in ")
     assert second.startswith(f"{tmp_path}/new is not on your PATH. ")
 
 
@@ -70,7 +70,7 @@ def test_existing_files_are_kept_or_renamed(tmp_path: Path) -> None:
     assert (place / "kafka-topics.sh.before-kcli").read_text() == "theirs"
     run(["tools", "install", "bin", "--no-suffix"], None, tmp_path)
     out, err, code = run(["tools", "uninstall", "bin"], None, tmp_path)
-    assert (out.splitlines()[0], err, code) == (f"86 commands of kcli were removed from {place}.", "", 0)
+    assert (out.splitlines()[0], err, code) == (f"92 commands of kcli were removed from {place}.", "", 0)
     assert [(path.name, path.read_text()) for path in place.iterdir()] == [("kafka-topics.sh", "theirs")]
 
 

@@ -13,7 +13,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from kcli.errors import Failure
 from kcli.pipeline import decoding, encoding
-from kcli.pipeline.decoding import Corrupt, FetchedBatch
+from kcli.pipeline.decoding import Corrupt, FetchedBatch, has_leading_zero
 from kcli.pipeline.encoding import Batch, MarkedRecords, OpenBatch
 from kcli_protocol.records import body
 from kcli_protocol.records.batch import APPEND_TIME, HEADER_SIZE, SNAPPY, Header, Record
@@ -329,3 +329,15 @@ def test_neighbours_of_one_mark_are_told_together() -> None:
         MarkedRecords(a, 5, 2),
     ]
     assert list(encoding.merge_marks([])) == []
+
+
+SHORT_FIELDS = st.sampled_from([None, b"", b"ab", b"ab", b"ab", b"a\0", b"\0b"])
+
+
+@given(st.lists(st.tuples(st.sampled_from([None] * 9 + [b"k", b"\0"]), SHORT_FIELDS), min_size=1, max_size=12))
+def test_a_leading_zero_is_found_in_any_key_or_value(rows: list[tuple[bytes | None, bytes | None]]) -> None:
+    batch = OpenBatch(0)
+    for key, value in rows:
+        batch.add(key, value, (), 0)
+    expected = any(field and field[0] == 0 for row in rows for field in row)
+    assert has_leading_zero(bytes(batch.close(0).pieces()[1])) == expected

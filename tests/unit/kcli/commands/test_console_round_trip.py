@@ -1,0 +1,46 @@
+"""`console-consumer --output json | console-producer --input json` copies any records exactly."""
+
+import pytest
+from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import strategies as st
+
+from kcli.pipeline.decoding import FetchedBatch, split_batches
+from kcli.pipeline.encoding import OpenBatch
+from kcli_protocol.records.batch import CODECS
+
+# Some are texts with line ends, marks or JSON; some begin like records with a schema, and one is decoded.
+TRICKY = [b"", b"null", b"\r\n", b"\xef\xbb\xbf", b'{"a": 1.10}', b"\0\0\0\0\1\xff", "\u2028\x85".encode()]
+FIELD = st.none() | st.sampled_from(TRICKY) | st.binary(max_size=30) | st.text(max_size=10).map(str.encode)
+HEADER = st.tuples(st.sampled_from(["a", "a", "", "ü", "\udcff"]), FIELD)
+TIMESTAMP = st.sampled_from([-1, 0]) | st.integers(0, 1 << 62)
+RECORD = st.tuples(FIELD, FIELD, st.lists(HEADER, max_size=4).map(tuple), TIMESTAMP)
+PARTITIONS = st.lists(st.lists(RECORD, min_size=25, max_size=40), min_size=2, max_size=2)
+
+
+def stored(cluster, topic, partition):
+    """The records of a partition without their offsets, and the codecs of its batches."""
+    data = memoryview(cluster.logs[topic, partition].read(0))
+    batches = [FetchedBatch(topic, partition, head, batch, 0) for head, batch in split_batches(data)]
+    records = [(r.key, r.value, tuple(r.headers), r.timestamp) for batch in batches for r in batch.records()]
+    return records, {CODECS[batch.head.codec] for batch in batches}
+
+
+@pytest.mark.parametrize("codec", CODECS)
+@settings(
+    max_examples=2, derandomize=True, deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck)
+)
+@given(partitions=PARTITIONS)
+def test_records_are_copied_exactly(kcli, codec, partitions):
+    for topic in ("source", "copy"):
+        kcli.cluster.add_topic(topic, len(partitions))
+    for partition, records in enumerate(partitions):
+        batch = OpenBatch(records[0][-1])
+        for record in records:
+            batch.add(*record)
+        kcli.cluster.logs["source", partition].append(b"".join(batch.close(CODECS.index(codec)).pieces()))
+    printed, _, _ = kcli(
+        "console-consumer --topic source --from-beginning --until latest --output json --value-format json"
+    )
+    assert kcli(f"console-producer --topic copy --input json --compression-codec {codec}", printed) == (b"", "", 0)
+    for partition, records in enumerate(partitions):
+        assert stored(kcli.cluster, "copy", partition) == (records, {codec})
