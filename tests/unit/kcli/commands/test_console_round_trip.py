@@ -31,16 +31,18 @@ def stored(cluster, topic, partition):
 )
 @given(partitions=PARTITIONS)
 def test_records_are_copied_exactly(kcli, codec, partitions):
-    for topic in ("source", "copy"):
+    source, copy = (f"{name}-{len(kcli.cluster.ids)}" for name in ("source", "copy"))  # new ones for each example
+    for topic in (source, copy):
         kcli.cluster.add_topic(topic, len(partitions))
     for partition, records in enumerate(partitions):
         batch = OpenBatch(records[0][-1])
         for record in records:
             batch.add(*record)
-        kcli.cluster.logs["source", partition].append(b"".join(batch.close(CODECS.index(codec)).pieces()))
-    printed, _, _ = kcli(
-        "console-consumer --topic source --from-beginning --until latest --output json --value-format json"
+        kcli.cluster.logs[source, partition].append(b"".join(batch.close(CODECS.index(codec)).pieces()))
+    printed, notices, code = kcli(
+        f"console-consumer --topic {source} --from-beginning --until latest --output json --value-format json"
     )
-    assert kcli(f"console-producer --topic copy --input json --compression-codec {codec}", printed) == (b"", "", 0)
+    assert code == 0, notices
+    assert kcli(f"console-producer --topic {copy} --input json --compression-codec {codec}", printed) == (b"", "", 0)
     for partition, records in enumerate(partitions):
-        assert stored(kcli.cluster, "copy", partition) == (records, {codec})
+        assert stored(kcli.cluster, copy, partition) == (records, {codec})

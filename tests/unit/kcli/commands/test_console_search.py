@@ -33,7 +33,8 @@ def test_a_partition_without_a_leader_is_named(kcli):
     out, err, code = kcli("console-consumer --topic two --from-beginning --until latest --key ann --timeout-ms 100")
     assert (out, code) == (b"a\n", 1)
     assert err.splitlines()[-1] == (
-        f"Searched 1 record of 2 partitions, {SECOND}: 1 record matches. Skipped for lack of a leader: two-{leaderless}."
+        f"Searched 1 record of 2 partitions, {SECOND}: 1 record matches. "
+        f"Skipped for lack of a leader: two-{leaderless}."
     )
 
 
