@@ -1,0 +1,267 @@
+"""kcli cluster up --from, kcli cluster pull: a clone answers as its source does, and never mixes records."""
+
+import json
+import shutil
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+import click
+import jsonschema
+import pytest
+
+from kcli import cli
+from kcli.cluster import guard, membership, node_settings
+from kcli.cluster import nodes as local
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.offline import pending_snapshot
+from kcli.commands.cluster import clone
+from kcli.commands.cluster.clone.plan import Origin, Request
+from kcli.model import ConfigResource, NewTopic
+from kcli.model.groups import CommittedOffset
+from kcli.model.offsets import EARLIEST
+from tests.support import clones
+from tests.support.broker import ROOT, Broker
+from tests.support.clients import produce
+from tests.support.clones import RandomTopics, admin_of, ends
+
+SCHEMA = json.loads((ROOT / "schemas" / "output" / "cluster.schema.json").read_text())
+
+
+class Result(NamedTuple):
+    code: int
+    out: str
+    err: str
+
+    @property
+    def data(self) -> dict:
+        data = json.loads(self.out)
+        jsonschema.validate(data, SCHEMA)
+        return data
+
+    @property
+    def logs(self) -> dict[tuple[str, int], tuple[int, int]]:
+        rows = self.data["clone"]["partitions"]
+        return {(row["topic"], row["partition"]): (row["startOffset"], row["endOffset"]) for row in rows}
+
+
+Kcli = Callable[..., Result]
+
+
+@pytest.fixture(scope="module")
+def source(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Broker]:
+    few_partitions = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
+    with Broker(tmp_path_factory.mktemp("source"), clones.QUICK_CLEANER | few_partitions) as broker:
+        yield broker
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
+    cluster = LocalCluster(str(tmp_path / "clone"))
+    guard.kill_nodes_at_exit(cluster.path)
+    yield cluster
+    local.kill_nodes(cluster.folders())
+
+
+@pytest.fixture
+def kcli(cluster: LocalCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Kcli:
+    """Runs kcli cluster ... on the folder of the clone."""
+    monkeypatch.setenv("XDG_CONFIG_HOME", f"{cluster.path}-config")
+
+    def run(*words: object) -> Result:
+        capsys.readouterr()
+        code = cli.run(["cluster", *map(str, words), "--dir", cluster.path])
+        return Result(code, *capsys.readouterr())
+
+    return run
+
+
+@pytest.fixture
+def topic(source: Broker, request: pytest.FixtureRequest) -> str:
+    """A topic of the source with one partition and ten records."""
+    with admin_of(source.bootstrap) as admin:
+        admin.create_topics([NewTopic(request.node.name, 1)])
+    write(source.bootstrap, request.node.name, 10)
+    return request.node.name
+
+
+def write(bootstrap: str, topic: str, count: int, partition: int = 0, size: int = 10) -> None:
+    settings = {"enable.idempotence": True, "batch.num.messages": 5, "retry.backoff.ms": 10}
+    produce(bootstrap, topic, [bytes(size)] * count, partition=partition, config=settings)
+
+
+def stopped_clone(cluster: LocalCluster, source: Broker, *topics: str) -> None:
+    """As kcli cluster up --from, without the time that the start of a node takes."""
+    nodes = node_settings.plan_nodes(1, None, node_settings.NodeAddresses(port=0), local.port_allocator("localhost"))
+    with cluster.locked(), click.Context(clone.pull):
+        membership.create_cluster(cluster, nodes, {})
+        clone.fill(cluster, Request(Origin(bootstrap=source.bootstrap), topics))
+
+
+@pytest.mark.parametrize(("seed", "isolation_level"), [(1, "read_committed"), (2, "read_uncommitted")])
+def test_a_clone_of_random_topics_answers_as_the_source_does(
+    kcli: Kcli, source: Broker, seed: int, isolation_level: str
+) -> None:
+    """`python -m tests.chaos.cloning` tries more seeds, with several brokers and with kills."""
+    topics = RandomTopics(source.bootstrap, seed)
+    topics.write(rounds=2)
+    topics.delete_some()
+    since, until = sorted([topics.random_time(), topics.random_time()])
+    bounds = ["--since", since, "--until", until] if seed % 2 else []
+    with admin_of(source.bootstrap) as admin:
+        latest = ends(admin, topics.keys)
+        first_ends = {key: latest[key] if at < 0 else at for key, at in ends(admin, topics.keys, until).items()}
+        first_ends = first_ends if bounds else latest
+        starts = ends(admin, topics.keys, since if bounds else EARLIEST)
+        starts = {key: first_ends[key] if at < 0 else min(at, first_ends[key]) for key, at in starts.items()}
+
+    options = [*topics.options, *bounds, "--isolation-level", isolation_level, "--port", 0, "--output", "json"]
+    bootstrap = kcli("up", "--from-bootstrap-server", source.bootstrap, *options).data["bootstrapServers"]
+    clones.assert_same(topics, bootstrap, starts, first_ends, isolation_level)
+
+    topics.write(rounds=1)
+    assert kcli("pull").out.endswith("The cluster is up again.\n")
+    with admin_of(source.bootstrap) as admin:
+        assert clones.assert_same(topics, bootstrap, starts, ends(admin, topics.keys), isolation_level) > 50
+
+
+def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Broker, topic: str) -> None:
+    with admin_of(source.bootstrap) as admin:
+        admin.alter_group_offsets("billing", {(topic, 0): CommittedOffset(2)})
+    up = kcli("up", "--from", source.bootstrap, "--group", "billing", "--last", 4, "--port", 0, "--output", "json")
+    assert up.logs == {(topic, 0): (6, 10)}
+    assert f"Group billing stands before the first copied record: {topic}-0 at 2 (the first is 6)." in up.err
+    bootstrap = up.data["bootstrapServers"]
+    write(bootstrap, topic, 3)
+    write(source.bootstrap, topic, 5)
+    with admin_of(bootstrap) as admin:
+        *copied, own = clones.stored_records(admin, (topic, 0))
+        settings = admin.describe_configs([ConfigResource("topic", topic)], ["retention.ms"])
+    assert own.head.producer_id > 10**15 > copied[0].head.producer_id
+    assert [setting.value for (setting,) in settings.values()] == ["-1"]
+    kcli("down")
+
+    refused = kcli("pull")
+    assert refused.code == 1
+    assert f"Not copied: {topic}-0 from offset 10 on: records were written to the clone" in refused.err
+    discarded = kcli("pull", "--discard-local", "--output", "json")
+    assert discarded.data["clone"]["partitions"][0]["copiedRecords"] == 5
+    assert discarded.logs == {(topic, 0): (6, 15)}
+
+
+def test_a_pull_gets_new_partitions_and_reports_deleted_records(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
+) -> None:
+    stopped_clone(cluster, source, topic)
+    write(source.bootstrap, topic, 10)
+    with admin_of(source.bootstrap) as admin:
+        admin.delete_records({(topic, 0): 13})
+        admin.create_partitions({topic: 2})
+    write(source.bootstrap, topic, 4, partition=1)
+
+    result = kcli("pull", "--output", "json")
+
+    assert result.logs == {(topic, 0): (0, 20), (topic, 1): (0, 4)}
+    assert result.data["clone"]["deletedAtSource"] == [
+        {"topic": topic, "partition": 0, "startOffset": 10, "endOffset": 13}
+    ]
+    assert f"The records of {topic}-0 from offset 10 to 12 were deleted before they could be read." in result.err
+    assert kcli("pull").out == (
+        f"Copied 0 records, 0 bytes from {source.bootstrap}.\n"
+        f"  {topic}-0  offsets 0 to 19\n"
+        f"  {topic}-1  offsets 0 to 3\n"
+        f"The cluster is down. To start it: kcli cluster up --dir {cluster.path}\n"
+    )
+
+
+def test_a_topic_that_was_deleted_at_the_source_does_not_hold_back_the_others(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
+) -> None:
+    with admin_of(source.bootstrap) as admin:
+        admin.create_topics([NewTopic("again", 1), NewTopic("gone", 1)])
+        stopped_clone(cluster, source, topic, "again", "gone")
+        admin.delete_topics(["again", "gone"])
+        admin.create_topics([NewTopic("again", 1)])
+    write(source.bootstrap, topic, 1)
+
+    result = kcli("pull", "--output", "json")
+
+    assert (result.code, result.logs) == (1, {(topic, 0): (0, 11)})
+    assert "Not copied: again: it was deleted and created again at the source." in result.err
+    assert "Not copied: gone: it does not exist at the source any more" in result.err
+
+
+def test_max_size_limits_each_pull_and_leaves_no_gap(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
+) -> None:
+    stopped_clone(cluster, source, topic)
+    write(source.bootstrap, topic, 100, size=1000)
+    pulls = [kcli("pull", "--max-size", "40kB", "--output", "json").data["clone"]["partitions"][0] for _ in range(3)]
+    assert all(20_000 < pull["copiedBytes"] <= 40_000 for pull in pulls)
+    assert (sum(pull["copiedRecords"] for pull in pulls), pulls[-1]["endOffset"]) == (100, 110)
+
+
+def test_a_source_that_has_lost_records_is_noticed(kcli: Kcli, cluster: LocalCluster, tmp_path: Path) -> None:
+    """As after an unclean election: the offsets of one topic are used again, those of the other not yet."""
+    with Broker(tmp_path / "source") as source:
+        with admin_of(source.bootstrap) as admin:
+            admin.create_topics([NewTopic("rewritten", 1), NewTopic("shorter", 1)])
+        for name in ("rewritten", "shorter"):
+            write(source.bootstrap, name, 10)
+        stopped_clone(cluster, source, "rewritten", "shorter")
+        source.kill()
+        for segment in source.data.glob("[rs]*-0/*.log"):
+            segment.write_bytes(b"")
+        source.start()
+        write(source.bootstrap, "rewritten", 20)
+        result = kcli("pull")
+    assert result.code == 1
+    assert "Not copied: rewritten-0, shorter-0: the source has lost records that the clone has." in result.err
+
+
+def test_a_snapshot_that_reached_only_some_nodes_is_installed_before_any_starts(tmp_path: Path) -> None:
+    cluster = LocalCluster(str(tmp_path))
+    nodes = node_settings.plan_nodes(2, None, node_settings.NodeAddresses(port=0), local.port_allocator("localhost"))
+    membership.create_cluster(cluster, nodes, {})
+    name = f"{7:020}-{2:010}.checkpoint"
+    (tmp_path / "pending-snapshot").mkdir()
+    (tmp_path / "pending-snapshot" / name).write_bytes(b"metadata")
+    shutil.copy(tmp_path / "pending-snapshot" / name, tmp_path / "node-0" / "data" / "__cluster_metadata-0")
+
+    pending_snapshot.install(cluster)
+
+    assert [(path.name, path.read_bytes()) for path in tmp_path.rglob("*.checkpoint")] == [(name, b"metadata")] * 2
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ([], "Nothing is chosen to be cloned."),
+        (["--topic", "no-such-topic"], "Topic no-such-topic does not exist"),
+        (["--group", "nobody"], "Group nobody has no committed offsets at the source."),
+        (["--topic", "__consumer_offsets"], "__consumer_offsets is internal to each cluster."),
+        (["--topic", "t", "--max-size", "much"], "--max-size much is not a number of bytes"),
+    ],
+)
+def test_a_mistake_leaves_no_folder(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, options: list[str], message: str
+) -> None:
+    result = kcli("up", "--from-bootstrap-server", source.bootstrap, "--port", 0, *options)
+    assert (result.code, result.err.splitlines()[0]) == (1, message)
+    assert not Path(cluster.path).exists()
+
+
+def test_the_folder_has_no_secrets_of_the_source_and_wipe_removes_it(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str, tmp_path: Path
+) -> None:
+    stopped_clone(cluster, source, topic)
+    (tmp_path / "prod.properties").write_text(f"bootstrap.servers={source.bootstrap}\nssl.key.password=hunter2\n")
+    assert kcli("pull", "--from-config", tmp_path / "prod.properties").code == 0
+    state = Path(cluster.path, "clone.json")
+    assert json.loads(state.read_text())["source"]["commandConfig"] == str(tmp_path / "prod.properties")
+    assert not any(b"hunter2" in path.read_bytes() for path in Path(cluster.path).rglob("*") if path.is_file())
+
+    state.write_text('{"version": 2}')
+    assert kcli("pull").err == f"{state} has version 2: a newer kcli has written it.\nUse that one.\n"
+    assert kcli("wipe", "--yes").code == 0
+    assert not Path(cluster.path).exists()

@@ -1,0 +1,73 @@
+"""The decisions of a clone."""
+
+import pytest
+
+from kcli.commands.cluster.clone import plan
+from kcli.commands.cluster.clone.plan import ClonedPartition, ClonedTopic, Conflict
+from kcli.common.ranges.offset_range import OffsetRange
+from kcli.model import ZERO_ID, Partition, Setting, Topic
+
+LOCAL = 1_000_000
+CLONED = ClonedTopic("id", "id", LOCAL, (ClonedPartition(5, 20), ClonedPartition(5, None)))
+
+
+def topic(topic_id: str = "id", epochs: tuple[int, ...] = (3, 4)) -> Topic:
+    return Topic("t", topic_id, tuple(Partition(at, 0, (0,), (0,), leader_epoch=e) for at, e in enumerate(epochs)))
+
+
+@pytest.mark.parametrize(("epoch", "local"), [(-1, LOCAL), (17, LOCAL), (999_990, 2 * LOCAL), (LOCAL + 3, 2 * LOCAL)])
+def test_local_epochs_begin_far_above_those_of_the_source(epoch: int, local: int) -> None:
+    assert plan.first_local_epoch(topic(epochs=(epoch,))) == local
+
+
+@pytest.mark.parametrize(
+    ("partition", "leader_epoch", "epochs", "end", "offset"),
+    [
+        (0, LOCAL + 2, [(3, 5), (4, 12)], 20, None),
+        (0, LOCAL + 2, [(3, 5), (LOCAL + 1, 20)], 23, 20),
+        (0, LOCAL + 2, [], 23, 20),  # written here, and deleted again
+        (1, LOCAL + 2, [(3, 5)], 900, None),  # copied by a run that was killed
+        (1, LOCAL + 2, [(3, 5), (LOCAL + 1, 900)], 901, 900),
+        (2, 0, [(0, 0)], 4, 0),  # a partition that was added here
+        (2, 0, [], 0, None),
+    ],
+)
+def test_local_records_are_recognized(partition, leader_epoch, epochs, end, offset) -> None:
+    assert plan.first_local_offset(CLONED, partition, leader_epoch, epochs, end) == offset
+
+
+@pytest.mark.parametrize(
+    ("local_id", "source", "conflict"),
+    [
+        ("id", topic(), None),
+        ("id", topic(ZERO_ID), None),
+        ("other", topic(), Conflict.OTHER_LOCAL_TOPIC),
+        ("id", None, Conflict.MISSING_AT_SOURCE),
+        ("id", topic("other"), Conflict.RECREATED_AT_SOURCE),
+        ("id", topic(ZERO_ID, epochs=(0,)), Conflict.RECREATED_AT_SOURCE),
+        ("id", topic(epochs=(0, LOCAL)), Conflict.SOURCE_EPOCH_TOO_HIGH),
+    ],
+)
+def test_only_the_same_topic_is_continued(local_id: str, source: Topic | None, conflict: Conflict | None) -> None:
+    assert plan.topic_conflict(CLONED, local_id, source) == conflict
+
+
+def test_a_clone_keeps_what_a_topic_accepts_and_neither_deletes_nor_compacts() -> None:
+    source = [
+        Setting("cleanup.policy", "compact,delete", "DYNAMIC_TOPIC_CONFIG"),
+        Setting("max.message.bytes", "8000000", "STATIC_BROKER_CONFIG"),
+        Setting("compression.type", "producer", "DEFAULT_CONFIG"),
+        Setting("min.insync.replicas", "2", "DYNAMIC_TOPIC_CONFIG"),
+        Setting("retention.ms", "1000", "DYNAMIC_TOPIC_CONFIG"),
+    ]
+    expected = {"cleanup.policy": "compact,delete", "max.message.bytes": "8000000"}
+    assert plan.local_settings(source) == expected | plan.NO_RETENTION | plan.NO_COMPACTION
+
+
+def test_a_size_limit_keeps_the_newest_offsets_of_new_partitions_and_the_next_of_others() -> None:
+    ranges = [OffsetRange("new", 0, 0, 1000), OffsetRange("old", 0, 500, 700), OffsetRange("old", 1, 9, 9)]
+    assert plan.fit_ranges(ranges, 0.1, [("new", 0)]) == [
+        OffsetRange("new", 0, 905, 1000),
+        OffsetRange("old", 0, 500, 519),
+        OffsetRange("old", 1, 9, 9),
+    ]
