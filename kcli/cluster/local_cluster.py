@@ -11,11 +11,12 @@ from kcli.cluster.atomic_files import reading, write_atomically
 from kcli.cluster.node_folder import PREFIX, NodeFolder
 from kcli.cluster.security_settings import ADMIN, USER
 from kcli.errors import Failure, Setup
+from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli_protocol.properties import format_properties
 
 LOCK, PARTITION, REMOVED = ".lock", "partition", "removed"
 CERTIFICATE, USERS = "ca.pem", "users"  # of a secured cluster: its authority, and who has a client.properties here
-CLONE_STATE, CLONE_SCHEMAS, PENDING_SNAPSHOT = "clone.json", "clone-schemas", "pending-snapshot"  # of a clone
+CLONE_STATE, PENDING_SNAPSHOT = "clone.json", "pending-snapshot"  # of a clone
 
 
 class LocalCluster:

@@ -10,6 +10,7 @@ import stat
 from kcli.errors import Setup
 
 NAME = "kcli-kafka"
+CLONE_SCHEMAS = "clone-schemas"  # in the folder of a local cluster
 
 
 def config_folder() -> str:

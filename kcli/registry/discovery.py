@@ -1,12 +1,18 @@
-"""Finds the schema registry of a cluster: the one in the client's settings, or the one that a local cluster runs."""
+"""Finds the schema registry of a cluster: the one in the client's settings, or the one that a local cluster runs.
+
+For reading, a folder may stand in for it: a file:// URL in the settings, or the schemas of a local clone.
+"""
 
 import ipaddress
-from typing import TYPE_CHECKING
+import os
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from kcli import client
 from kcli.connection import Connection
 from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, Refused, Setup
+from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli.model import ConfigResource
 from kcli.registry import SchemaSource
 
@@ -14,6 +20,7 @@ if TYPE_CHECKING:
     from kcli.registry.client import RegistryClient
 
 LISTENER = "schema.registry.listener"  # a setting of kcli's brokers
+LOG_DIRS, FOLDER_URL = "log.dirs", "file://"
 LOOKUP_TIMEOUT_MS = 3_000
 ALL_ADDRESSES = ("", "0.0.0.0", "[::]")
 HOW_TO_NAME_ONE = f"Name one: kcli context set NAME --schema-registry URL, or --command-property {URL}=URL."
@@ -21,18 +28,30 @@ HOW_TO_NAME_ONE = f"Name one: kcli context set NAME --schema-registry URL, or --
 
 def schema_source(connection: Connection) -> SchemaSource | None:
     """Where the schemas of this cluster's records are; None: nowhere. Raises Setup: a setting is invalid."""
-    return find_registry(connection)
+    url = connection.settings.get(URL)
+    if url is None:
+        brokers = _local_brokers(connection)
+        url = next((FOLDER_URL + folder for broker in brokers if (folder := _folder_of_clone(broker))), None)
+        if url is None:
+            return _local_registry(brokers)
+    if not url.startswith(FOLDER_URL):
+        return find_registry(connection)
+    from kcli.registry.folder import SchemaFolder
+
+    return SchemaFolder.existing(url.removeprefix(FOLDER_URL))
 
 
 def find_registry(connection: Connection) -> "RegistryClient | None":
     """None: the cluster has no known registry. Raises Setup: a setting is invalid."""
-    if URL in connection.settings:
-        settings = connection.settings if connection.settings[URL] else None  # an empty address turns it off
-    else:
-        urls = _local_urls(connection)
-        settings = {URL: ",".join(urls)} if urls else None  # without the login, which was meant for another registry
-    if settings is None:
-        return None
+    url = connection.settings.get(URL)
+    if url is None:
+        return _local_registry(_local_brokers(connection))
+    if url.startswith(FOLDER_URL):
+        raise Setup(f"{url} is a folder: it only serves to decode and encode records", HOW_TO_NAME_ONE)
+    return _client(connection.settings) if url else None  # an empty address turns it off
+
+
+def _client(settings: Mapping[str, str]) -> "RegistryClient":
     from kcli.registry.client import RegistryClient  # HTTP is slow to import
 
     return RegistryClient(settings)
@@ -46,27 +65,41 @@ def require_registry(connection: Connection) -> "RegistryClient":
     return registry
 
 
-def _local_urls(connection: Connection) -> list[str]:
-    """The registries that the brokers of a cluster on this machine run. Other clusters are not asked.
+class _LocalBroker(NamedTuple):
+    host: str
+    settings: Mapping[str, str]
 
-    Nor are secured ones: their registry needs a login, and is named in their client settings.
-    """
-    is_secured = connection.settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
-    if is_secured or not all(_is_loopback(host) for host, _ in connection.bootstrap):
+
+def _local_brokers(connection: Connection) -> list[_LocalBroker]:
+    """The brokers of a cluster on this machine, with the settings that lead to schemas. Others are not asked."""
+    if not all(_is_loopback(host) for host, _ in connection.bootstrap):
         return []
+    # The registry of a secured cluster needs a login, and is named in its client settings.
+    is_secured = connection.settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
     try:
         with client.connect(connection) as admin, admin.within(LOOKUP_TIMEOUT_MS):
             hosts = {ConfigResource("broker", str(node.id)): node.host for node in admin.describe_cluster().brokers}
-            answers = admin.describe_configs([*hosts], [LISTENER])
+            answers = admin.describe_configs([*hosts], [LOG_DIRS] if is_secured else [LISTENER, LOG_DIRS])
     except Failure:  # the command's own requests report a cluster that does not answer
         return []
     return [
-        _url(setting.value, hosts[broker])
+        _LocalBroker(hosts[broker], {setting.name: setting.value for setting in settings if setting.value})
         for broker, settings in answers.items()
         if not isinstance(settings, Refused)
-        for setting in settings
-        if setting.name == LISTENER and setting.value
     ]
+
+
+def _local_registry(brokers: Sequence[_LocalBroker]) -> "RegistryClient | None":
+    """It gets no login: one in the client's settings was meant for another registry."""
+    urls = [_url(broker.settings[LISTENER], broker.host) for broker in brokers if LISTENER in broker.settings]
+    return _client({URL: ",".join(urls)}) if urls else None
+
+
+def _folder_of_clone(broker: _LocalBroker) -> str | None:
+    """The schemas beside the folder of a node, DIR/node-0/data. They have the ids that the cloned records name."""
+    data = broker.settings.get(LOG_DIRS, "").partition(",")[0]
+    folder = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)
+    return folder if os.path.isabs(folder) and os.path.isdir(folder) else None
 
 
 def _url(listener: str, broker_host: str) -> str:

@@ -148,7 +148,9 @@ def up(
         admin_properties=admin_properties,
         registry_urls=[*node_settings.registry_urls(nodes).values()],
     )
-    return clone.report(cluster, cloned, text) if cloned else cluster_folder.report(cluster, text)
+    if cloned:  # the commands that follow would otherwise go to the source, unnoticed
+        return clone.report(cluster, cloned, text + cluster_folder.other_target(bootstrap))
+    return cluster_folder.report(cluster, text)
 
 
 def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:

@@ -25,6 +25,7 @@ PULL_EXAMPLES = "kcli cluster pull\nkcli cluster pull --dir /backup/orders --lim
 _source_options = options.together(
     click.option(
         "--from",
+        "--from-context",
         "from_context",
         metavar="CONTEXT",
         shell_complete=contexts.complete_name,

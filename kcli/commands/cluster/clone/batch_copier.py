@@ -6,11 +6,12 @@ its marker would otherwise have an open transaction, and consumers with read_com
 """
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from itertools import groupby
 from operator import attrgetter
 
 from kcli.cluster.offline.stopped_cluster import StoppedCluster
+from kcli.commands.cluster.clone.schema_copier import SchemaCopier
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.reader import RangeReader
@@ -26,12 +27,13 @@ _partition_of = attrgetter("topic", "partition")
 class BatchCopier:
     """records, bytes: copied so far, by partition. is_full: it has stopped at `max_bytes`."""
 
-    def __init__(self, local: StoppedCluster, *, committed: bool, max_bytes: int | None) -> None:
-        self._local, self._committed, self._max_bytes = local, committed, max_bytes
+    def __init__(
+        self, local: StoppedCluster, schemas: SchemaCopier | None, *, committed: bool, max_bytes: int | None
+    ) -> None:
+        self._local, self._schemas, self._committed, self._max_bytes = local, schemas, committed, max_bytes
         self.records, self.bytes = Counter[Key](), Counter[Key]()
         self._total_bytes = 0
         self.is_full = False
-        self.on_batches: Callable[[Sequence[FetchedBatch]], None] = lambda batches: None
 
     def copy(self, reader: RangeReader, ranges: Sequence[OffsetRange], bar: ReadProgressBar) -> None:
         """Copy until the ranges end. A signal takes effect between two writes. Raises Failure, Stopped."""
@@ -64,7 +66,8 @@ class BatchCopier:
         return batches
 
     def _append(self, batches: Sequence[FetchedBatch]) -> None:
-        self.on_batches(batches)
+        if self._schemas is not None:
+            self._schemas.copy_schemas_of(batches)
         for key, of_partition in groupby(batches, _partition_of):
             pieces, records = [], 0
             for batch in of_partition:

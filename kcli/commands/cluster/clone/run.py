@@ -8,6 +8,7 @@ import os
 import shutil
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
+from typing import NamedTuple
 
 import click
 
@@ -21,15 +22,23 @@ from kcli.commands.cluster.clone import plan, render, source_cluster, state
 from kcli.commands.cluster.clone.batch_copier import BatchCopier
 from kcli.commands.cluster.clone.comparison import Comparison
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, CopiedPartition, Origin, Outcome, Request
+from kcli.commands.cluster.clone.schema_copier import SchemaCopier, schema_copier
 from kcli.commands.cluster.clone.source_cluster import GroupOffsets
 from kcli.common.ranges import options as range_options
 from kcli.common.ranges.offset_range import Key, OffsetRange, describe_size, total
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.source import RangeSource
-from kcli.connection import Connection, target
-from kcli.errors import Failure, few_of
+from kcli.connection import Connection, properties, target
+from kcli.errors import NO_BROKER, Failure, Setup, Unreachable, few_of
 from kcli.pipeline.stop_signals import stop_on_signals
 from kcli.render.units import count_of, format_size
+
+
+class _Source(NamedTuple):
+    name: str
+    admin: Admin
+    ranges: RangeSource
+    schemas: SchemaCopier | None
 
 
 def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
@@ -39,17 +48,20 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
         stack.enter_context(stop_on_signals())
         bar = stack.enter_context(ReadProgressBar())
         admin = stack.enter_context(connecting.open_admin(connection))
-        clone = _check_source(cluster, clone, admin.cluster_id())
+        clone = _check_source(cluster, clone, admin)
         committed = clone.isolation_level == plan.READ_COMMITTED
-        source = stack.enter_context(RangeSource(connection, committed=committed, notice=bar.notice))
-        selection = source_cluster.select(admin, source, clone, request)
+        ranges = stack.enter_context(RangeSource(connection, committed=committed, notice=bar.notice))
+        selection = source_cluster.select(admin, ranges, clone, request)
+        schemas = schema_copier(cluster, connection, bar.notice) if clone.has_schemas else None
+        if schemas is not None:
+            schemas.fetch_subjects(selection.topics)
         if running := [folder for folder in cluster.folders() if folder.is_alive]:
             bar.notice("The local cluster stops while its files are written.")
             nodes.stop_nodes(running)
         local = stack.enter_context(open_stopped_cluster(cluster))
-        run = _Run(cluster, local, request, admin, source, bar)
+        source = _Source(clone.origin.context or connection.named, admin, ranges, schemas)
         comparison = Comparison(local, clone, selection, bar.notice)
-        return run.execute(clone, comparison, selection.groups, clone.origin.context or connection.named)
+        return _Run(cluster, local, source, request, bar).execute(clone, comparison, selection.groups)
 
 
 def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clone, Connection]:
@@ -59,6 +71,10 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     if origin is None:
         advice = f"To make one: kcli cluster up --from CONTEXT --topic NAME{nodes.dir_option(cluster)}"
         raise Failure(f"The cluster in {cluster.path} is no clone.", advice)
+    if origin.context is None and origin.bootstrap is None and not _has_address(origin.config):
+        if clone is None:
+            raise Setup(f"{origin.config} has no {target.BOOTSTRAP}", "Add --from-bootstrap-server HOST:PORT.")
+        origin = clone.origin._replace(config=origin.config)  # only the login is new
     if clone is None and not request.topics and not request.groups:
         raise Failure("Nothing is chosen to be cloned.", "Add --topic NAME, or --group NAME for the topics of a group.")
     clone = clone or Clone(origin, None, request.isolation_level or plan.READ_COMMITTED)
@@ -72,6 +88,10 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     return clone._replace(origin=_lasting(origin), groups=groups, has_schemas=has_schemas), connection
 
 
+def _has_address(config: str | None) -> bool:
+    return config is not None and target.BOOTSTRAP in properties.load(config)
+
+
 def _lasting(origin: Origin) -> Origin:
     """The same source for later runs, in any folder and whatever the current context is then."""
     config = origin.config and os.path.abspath(origin.config)
@@ -80,7 +100,14 @@ def _lasting(origin: Origin) -> Origin:
     return Origin(values.get("--context"), values.get("--bootstrap-server"), config)
 
 
-def _check_source(cluster: LocalCluster, clone: Clone, cluster_id: str | None) -> Clone:
+def _check_source(cluster: LocalCluster, clone: Clone, admin: Admin) -> Clone:
+    """The clone with the id of its source."""
+    try:
+        cluster_id = admin.cluster_id()
+    except Unreachable as failure:
+        if failure.advice == NO_BROKER:  # it would suggest a local cluster
+            failure.advice = "Check the address of the source, and that this machine can reach it."
+        raise
     if cluster_id == cluster.folders()[0].cluster_id:
         raise Failure("The source is this cluster itself.", "Give the clone a folder of its own: --dir DIR --port 0")
     if clone.cluster_id not in (None, cluster_id):
@@ -93,24 +120,17 @@ def _check_source(cluster: LocalCluster, clone: Clone, cluster_id: str | None) -
 
 class _Run:
     def __init__(
-        self,
-        cluster: LocalCluster,
-        local: StoppedCluster,
-        request: Request,
-        admin: Admin,
-        source: RangeSource,
-        bar: ReadProgressBar,
+        self, cluster: LocalCluster, local: StoppedCluster, source: _Source, request: Request, bar: ReadProgressBar
     ) -> None:
-        self._cluster, self._local, self._request = cluster, local, request
-        self._admin, self._source, self._bar = admin, source, bar
+        self._cluster, self._local, self._source, self._request, self._bar = cluster, local, source, request, bar
         self._dir_option = nodes.dir_option(cluster)
 
-    def execute(self, clone: Clone, comparison: Comparison, groups: GroupOffsets, source_name: str) -> Outcome:
-        ranges = comparison.ranges(self._admin, self._source, self._request)
+    def execute(self, clone: Clone, comparison: Comparison, groups: GroupOffsets) -> Outcome:
+        ranges = comparison.ranges(self._source.admin, self._source.ranges, self._request)
         failures = render.conflicts(comparison.conflicts, self._dir_option)
         if failures and not ranges:
             raise Failure("\n".join(failures))
-        ranges = self._confirm(ranges, comparison, source_name)
+        ranges = self._confirm(ranges, comparison)
         keys = {part.key for part in ranges}
         groups = {group: {key: offsets[key] for key in offsets.keys() & keys} for group, offsets in groups.items()}
         groups = {group: offsets for group, offsets in groups.items() if offsets}
@@ -124,11 +144,12 @@ class _Run:
         self._warn(logs, groups)
         partitions = [CopiedPartition(log, copier.records[key], copier.bytes[key]) for key, log in logs.items()]
         counts = {group: len(offsets) for group, offsets in groups.items()}
-        return Outcome(source_name, partitions, deleted, counts, None, failures)
+        schema_count = self._source.schemas.folder.count if self._source.schemas else None
+        return Outcome(self._source.name, partitions, deleted, counts, schema_count, failures)
 
-    def _confirm(self, ranges: list[OffsetRange], comparison: Comparison, source_name: str) -> list[OffsetRange]:
+    def _confirm(self, ranges: list[OffsetRange], comparison: Comparison) -> list[OffsetRange]:
         """Say how much will be read, and ask if it is much. Returns the ranges within --max-size."""
-        request, estimate = self._request, total(self._source.estimate(ranges).values())
+        request, estimate = self._request, total(self._source.ranges.estimate(ranges).values())
         if request.max_bytes is not None and estimate.bytes > request.max_bytes:
             new_topics = {topic.name for topic in comparison.new if request.bounds.since_ms is None}
             newest = [part.key for part in ranges if part.topic in new_topics]
@@ -136,7 +157,7 @@ class _Run:
                 f"--max-size leaves out the {'oldest' if newest else 'newest'} of {describe_size(estimate)}."
             )
             ranges = plan.fit_ranges(ranges, request.max_bytes / estimate.bytes, newest)
-            estimate = total(self._source.estimate(ranges).values())
+            estimate = total(self._source.ranges.estimate(ranges).values())
         free_bytes = shutil.disk_usage(self._cluster.folders()[0].log_dirs[0]).free
         if estimate.bytes > free_bytes:
             raise Failure(
@@ -145,7 +166,7 @@ class _Run:
                 "Choose less with --since, --last or --max-size, or another disk with --dir.",
             )
         size, partitions = describe_size(estimate), count_of(len(ranges), "partition")
-        self._bar.notice(f"To read from {source_name}: {size}, in {partitions}.")
+        self._bar.notice(f"To read from {self._source.name}: {size}, in {partitions}.")
         range_options.confirm_size(estimate, yes=request.yes)
         return ranges
 
@@ -155,7 +176,7 @@ class _Run:
         """Write everything that has to be there before the first record. Returns the clone as it was saved."""
         local = self._local
         absent = {topic.name: topic for topic in comparison.new if local.topic(topic.name) is None}
-        settings = source_cluster.local_settings(self._admin, list(absent), self._bar.notice)
+        settings = source_cluster.local_settings(self._source.admin, list(absent), self._bar.notice)
         local.create_topics(
             [
                 TopicDefinition(name, clone.topics[name].id, len(topic.partitions), settings[name])
@@ -179,12 +200,14 @@ class _Run:
             starts[part.key] = ClonedPartition(known[part.partition].start if known[part.partition :] else part.start)
         clone = plan.with_partitions(clone, starts)
         state.save(self._cluster, clone)
+        if self._source.schemas is not None:
+            self._source.schemas.folder.save()
         return clone
 
     def _copy(self, ranges: Sequence[OffsetRange], *, committed: bool) -> tuple[BatchCopier, list[OffsetRange]]:
         """Returns the copier with its counts, and what the source has deleted meanwhile."""
-        copier = BatchCopier(self._local, committed=committed, max_bytes=self._request.max_bytes)
-        reader = self._source.read(ranges, rate=self._request.rate, markers=not committed)
+        copier = BatchCopier(self._local, self._source.schemas, committed=committed, max_bytes=self._request.max_bytes)
+        reader = self._source.ranges.read(ranges, rate=self._request.rate, markers=not committed)
         try:
             copier.copy(reader, ranges, self._bar)
         except (Failure, KeyboardInterrupt):
@@ -200,7 +223,7 @@ class _Run:
 
     def _warn(self, logs: Mapping[Key, OffsetRange], groups: GroupOffsets) -> None:
         """Print what consumers of the clone will miss."""
-        lines = self._source.open_transactions(list(logs)) if self._request.bounds.until_ms is None else []
+        lines = self._source.ranges.open_transactions(list(logs)) if self._request.bounds.until_ms is None else []
         unfinished = [
             render.from_offset(key, offset) for key in logs if (offset := self._local.open_transaction(key)) is not None
         ]

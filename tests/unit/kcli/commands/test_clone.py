@@ -17,13 +17,20 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.offline import pending_snapshot
 from kcli.commands.cluster import clone
 from kcli.commands.cluster.clone.plan import Origin, Request
+from kcli.connection import Connection
+from kcli.connection.properties import parse_addresses
 from kcli.model import ConfigResource, NewTopic
 from kcli.model.groups import CommittedOffset
 from kcli.model.offsets import EARLIEST
+from kcli.registry import Reference
+from kcli.registry.folder import SchemaFolder
+from kcli.serialization.decoder import record_decoder
+from kcli.serialization.framing import prefix
 from tests.support import clones
 from tests.support.broker import ROOT, Broker
 from tests.support.clients import produce
 from tests.support.clones import RandomTopics, admin_of, ends
+from tests.support.memory_schemas import MemorySchemas
 
 SCHEMA = json.loads((ROOT / "schemas" / "output" / "cluster.schema.json").read_text())
 
@@ -217,6 +224,35 @@ def test_a_source_that_has_lost_records_is_noticed(kcli: Kcli, cluster: LocalClu
         result = kcli("pull")
     assert result.code == 1
     assert "Not copied: rewritten-0, shorter-0: the source has lost records that the clone has." in result.err
+
+
+def test_a_clone_with_schemas_decodes_its_records_without_the_source(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, tmp_path: Path
+) -> None:
+    """One schema is found by its subject, one by the id in a record, and one by a reference; one is not needed."""
+    schemas, registry = MemorySchemas(), SchemaFolder(str(tmp_path / "registry"))
+    schemas.add("payments-value", '"string"')
+    schemas.add("money", {"type": "record", "name": "Money", "fields": [{"name": "cents", "type": "int"}]})
+    refund = {"type": "record", "name": "Refund", "fields": [{"name": "amount", "type": "Money"}]}
+    schemas.add("Refund", refund, references=[Reference("Money", "money", 1)])
+    schemas.add("other-value", '"long"')
+    for version in schemas.versions:
+        registry.add(version)
+    registry.save()
+    config = tmp_path / "prod.properties"
+    config.write_text(f"bootstrap.servers={source.bootstrap}\nschema.registry.url=file://{registry.path}\n")
+    with admin_of(source.bootstrap) as admin:
+        admin.create_topics([NewTopic("payments", 1)])
+    produce(source.bootstrap, "payments", [prefix(3) + b"\x0e", prefix(99)])
+
+    up = kcli("up", "--from-config", config, "--topic", "payments", "--schemas", "--port", 0, "--output", "json")
+    shutil.rmtree(registry.path)
+
+    assert up.data["clone"]["schemas"] == 3
+    assert "A value in payments seems to name schema 99, which the registry does not have." in up.err
+    decoder = record_decoder(Connection(parse_addresses(up.data["bootstrapServers"]), {}))
+    assert decoder.value(prefix(3) + b"\x0e").value == {"amount": {"cents": 7}}
+    assert SchemaFolder.existing(f"{cluster.path}/clone-schemas").version("payments-value") == schemas.versions[0]
 
 
 def test_a_snapshot_that_reached_only_some_nodes_is_installed_before_any_starts(tmp_path: Path) -> None:

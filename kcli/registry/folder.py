@@ -1,0 +1,91 @@
+"""Schemas in a folder instead of a registry: schema.registry.url=file:///PATH.
+
+The folder has one file, schemas.json (schemas/schema-folder.schema.json). `kcli cluster up --schemas` writes it.
+"""
+
+import json
+import os
+from typing import Self
+from urllib.parse import unquote
+
+from kcli.errors import Failure, Setup
+from kcli.files import atomic_writes, documents
+from kcli.registry import LATEST, NOT_FOUND, RegistryRefused, Schema, SchemaVersion
+
+FILE, VERSION = "schemas.json", 1
+SUBJECT_NOT_FOUND, VERSION_NOT_FOUND, SCHEMA_NOT_FOUND = 40401, 40402, 40403
+SchemaId = int | str  # a number, or a GUID
+
+
+class SchemaFolder:
+    """A SchemaSource. The folder need not exist before `save`. Raises Setup: its file cannot be read.
+
+    schemas   by their ids and by their GUIDs
+    versions  by subject and version
+    """
+
+    def __init__(self, path: str) -> None:
+        self.path, self._file = path, os.path.join(path, FILE)
+        self.schemas: dict[SchemaId, Schema] = {}
+        self.versions: dict[tuple[str, int], SchemaVersion] = {}
+        if os.path.exists(self._file):
+            content = documents.load(self._file, "schema-folder")
+            self.schemas = {row["id"]: Schema.from_json(row) for row in content["withoutSubject"]}
+            for row in content["versions"]:
+                self.add(SchemaVersion(row["subject"], row["version"], row["id"], Schema.from_json(row), row["guid"]))
+
+    @classmethod
+    def existing(cls, path: str) -> Self:
+        """The folder at the path of a URL, with or without escapes. Raises Setup: there is none."""
+        for candidate in (path, unquote(path)):
+            if os.path.exists(os.path.join(candidate, FILE)):
+                return cls(candidate)
+        raise Setup(f"{path} is no folder with a {FILE}", "kcli cluster up --schemas writes one: DIR/clone-schemas.")
+
+    def schema_by_id(self, schema_id: int) -> Schema:
+        return self._schema(schema_id)
+
+    def schema_by_guid(self, guid: str) -> Schema:
+        return self._schema(guid)
+
+    def _schema(self, schema_id: SchemaId) -> Schema:
+        if schema_id not in self.schemas:
+            raise RegistryRefused(NOT_FOUND, SCHEMA_NOT_FOUND, f"{self.path} has no schema {schema_id}.")
+        return self.schemas[schema_id]
+
+    def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
+        of_subject = {str(number): row for (name, number), row in sorted(self.versions.items()) if name == subject}
+        if not of_subject:
+            raise RegistryRefused(NOT_FOUND, SUBJECT_NOT_FOUND, f"{self.path} has no subject {subject}.")
+        number = next(reversed(of_subject)) if str(version) in (LATEST, "-1") else str(version)
+        if number not in of_subject:
+            raise RegistryRefused(NOT_FOUND, VERSION_NOT_FOUND, f"{self.path} has no version {version} of {subject}.")
+        return of_subject[number]
+
+    @property
+    def count(self) -> int:
+        """The number of different schemas."""
+        return len(set(self.schemas.values()))
+
+    def add(self, version: SchemaVersion) -> None:
+        self.versions[version.subject, version.version] = version
+        self.schemas |= {name: version.schema for name in (version.id, version.guid) if name is not None}
+
+    def save(self) -> None:
+        """Raises Failure."""
+        with_subject = {name for row in self.versions.values() for name in (row.id, row.guid)}
+        content = {
+            "version": VERSION,
+            "versions": [
+                {"subject": row.subject, "version": row.version, "id": row.id, "guid": row.guid} | row.schema.to_json()
+                for _, row in sorted(self.versions.items())
+            ],
+            "withoutSubject": [
+                {"id": name} | schema.to_json() for name, schema in self.schemas.items() if name not in with_subject
+            ],
+        }
+        try:
+            os.makedirs(self.path, mode=0o700, exist_ok=True)
+            atomic_writes.replace_file(self._file, json.dumps(content, indent=2) + "\n")
+        except OSError as error:
+            raise Failure(f"Cannot write {self._file}: {error.strerror}.") from error
