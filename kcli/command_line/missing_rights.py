@@ -70,6 +70,7 @@ PURPOSES = dict.fromkeys(("console-producer", "producer-perf-test", "verifiable-
     ),
     "READ",
 )
+TOPIC_PURPOSES = {"cluster": "READ"}  # commands that read topics, and only describe groups
 
 
 class MissingRight(NamedTuple):
@@ -85,6 +86,7 @@ class MissingRights:
 
     def __init__(self, command: str) -> None:
         self._purpose = PURPOSES.get(command, "DESCRIBE")
+        self._topic_purpose = TOPIC_PURPOSES.get(command, self._purpose)
         self._topic_names: dict[object, str] = {}  # by topic id
         self._requested_topics: dict[str, None] = {}
         self._missing_topics: set[str] = set()  # requested topics that may be described, and do not exist
@@ -111,8 +113,9 @@ class MissingRights:
             else:
                 yield MissingRight(OPERATIONS.get((kind, api_key), "CLUSTER_ACTION"), kind, acls.CLUSTER)
             return
-        is_lookup = api_key in (METADATA, FIND_COORDINATOR) and self._purpose in acls.OPERATIONS[kind]
-        operation = self._purpose if is_lookup else OPERATIONS.get((kind, api_key), "DESCRIBE")
+        purpose = self._topic_purpose if kind == "TOPIC" else self._purpose
+        is_lookup = api_key in (METADATA, FIND_COORDINATOR) and purpose in acls.OPERATIONS[kind]
+        operation = purpose if is_lookup else OPERATIONS.get((kind, api_key), "DESCRIBE")
         for name in self._resource_names(kind, messages):
             if api_key != METADATA or name not in self._missing_topics:
                 yield MissingRight(operation, kind, name)

@@ -16,6 +16,7 @@ from confluent_kafka import KafkaException
 
 from tests.conformance import (
     checks,
+    cloning,
     failover,
     franz_go,
     groups,
@@ -77,6 +78,8 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("moving in: our server on Kafka's folder", moving.move(KafkaBroker, Broker)),
     ("moving out: Kafka on our folder", moving.move(Broker, KafkaBroker)),
     ("moving share groups there and back, twice", moving.move_shares),
+    ("a clone of Kafka over TLS and SCRAM, and Kafka on the clone", cloning.clone_of(KafkaBroker)),
+    ("a clone of our broker over TLS and SCRAM, and Kafka on the clone", cloning.clone_of(Broker)),
     ("kafka-python's own tests, on both brokers", kafka_python.as_client_of("4.3.1")),
     ("kafka-python's own tests, as a client of 2.1", kafka_python.as_client_of("2.1.0")),
     ("Java's clients, on both brokers", programs.walk("java")),

@@ -53,6 +53,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r"^  brokers  localhost:23000,localhost:23001,localhost:23002$",
         ],
         "docs/hosts.md": [],
+        "docs/clone.md": [r"^  orders-0  offsets 900 to 999, 100 new$", r"^order 950$", r"offsets 900 to 1000, 1 new$"],
     },
     "one broker": {
         "docs/copy.md": [r"^Source: 1000 records, checksum (\w{8})\nTarget: 1000 records, checksum \1$"],

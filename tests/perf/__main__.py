@@ -12,6 +12,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from tests.perf import (
+    cloning,
     cluster,
     compaction,
     copying,
@@ -49,6 +50,7 @@ SECTIONS: dict[str, Section] = {
     "cores": cores.cores,
     "stalls": stalls.stalls,
     "compaction": compaction.compaction,
+    "clone": cloning.cloning,
     "cluster-start": cluster.starting,
     "cluster-gaps": cluster.gaps,
     "cluster-librdkafka": cluster.librdkafka,

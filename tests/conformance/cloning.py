@@ -1,0 +1,115 @@
+"""Clones over TLS and SCRAM, from Apache Kafka and from our broker; and Apache Kafka on the folder of a clone."""
+
+import json
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+
+from kcli.cluster import nodes as local
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.model.offsets import EARLIEST
+from tests.conformance.checks import Bench, say
+from tests.support import clones
+from tests.support.broker import kcli
+from tests.support.clients import produce
+from tests.support.clones import RandomTopics, admin_of, ends
+from tests.support.kafka import KafkaBroker
+from tests.support.nodes import Node
+from tests.support.secured import ACCOUNTS, Secured
+from tests.support.waiting import until
+
+MECHANISM, WAIT_S = "SCRAM-SHA-512", 120
+AUTHORIZER = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",  # the plain listener, which writes the topics
+}
+
+
+def run(*words: str, code: int = 0) -> tuple[str, str]:
+    result = kcli(*words, seconds=WAIT_S)
+    assert result.returncode == code, f"kcli {' '.join(words)}: exit {result.returncode}\n{result.stderr.decode()}"
+    return result.stdout.decode(), result.stderr.decode()
+
+
+def clone_of(kind: type[Node]) -> Callable[[Bench], str]:
+    """A user who may only read clones and pulls. Then Apache Kafka starts on the files, in place of our node."""
+
+    def check(bench: Bench) -> str:
+        folder = bench.folder / f"cloning-{kind.__name__}"
+        source, cluster = (
+            kind(folder / "source", clones.QUICK_CLEANER | AUTHORIZER),
+            LocalCluster(str(folder / "clone")),
+        )
+        secured = Secured(folder)
+        source.properties |= secured.properties(source)
+        bench.stack.callback(lambda: local.kill_nodes(cluster.folders()))
+        with source:
+            topics = RandomTopics(source.bootstrap, seed=7)
+            topics.write()
+            topics.delete_some()
+            login = secured.written("ann.properties", secured.kcli("SASL_SSL", "ann", MECHANISM))
+            up = ["cluster", "up", "--from-bootstrap-server", secured.bootstrap("SASL_SSL"), "--from-config", login]
+            up += [*topics.options, "--dir", cluster.path, "--port", "0", "--output", "json"]
+            _allow_reading(source, topics, up)
+            bootstrap = json.loads(run(*up)[0])["bootstrapServers"]
+            starts = _compare(topics, bootstrap)
+            source.restart()  # a new leader epoch
+            until(lambda: _has_leaders(source), WAIT_S, "leaders")
+            topics.write()
+            run("cluster", "down", "--dir", cluster.path)
+            run("cluster", "pull", "--dir", cluster.path)
+            return _start_kafka_on(cluster, folder / "kafka", topics, starts)
+
+    return check
+
+
+def _allow_reading(source: Node, topics: RandomTopics, up: list[str]) -> None:
+    """Create the user, and give it the rights that --explain names."""
+    at = ("--bootstrap-server", source.bootstrap)
+    credential = f"{MECHANISM}=[password={ACCOUNTS['ann']}]"
+    run("configs", *at, "--alter", "--entity-type", "users", "--entity-name", "ann", "--add-config", credential)
+    allow = ("acls", *at, "--add", "--allow-principal", "User:ann")
+    assert f"--operation Describe --group {topics.group}" in run(*up, "--explain", code=1)[1]
+    run(*allow, "--operation", "Describe", "--group", topics.group)
+    assert f"--operation Read --topic {topics.names['plain']}" in run(*up, "--explain", code=1)[1]
+    run(*allow, "--operation", "Read", "--operation", "DescribeConfigs", "--topic", "*")
+
+
+def _has_leaders(node: Node) -> bool:
+    with admin_of(node.bootstrap) as admin:
+        partitions = [partition for topic in admin.describe_topics() for partition in topic.partitions]
+        return bool(partitions) and all(partition.leader is not None for partition in partitions)
+
+
+def _compare(topics: RandomTopics, bootstrap: str, starts: dict | None = None) -> dict:
+    with admin_of(topics.bootstrap) as admin:
+        starts, latest = starts or ends(admin, topics.keys, EARLIEST), ends(admin, topics.keys)
+    clones.assert_same(topics, bootstrap, starts, latest, "read_committed")
+    return starts
+
+
+def _start_kafka_on(cluster: LocalCluster, folder: Path, topics: RandomTopics, starts: dict) -> str:
+    """It has the same records; Java's consumer continues where the group stood; a producer can write."""
+    kafka, name = KafkaBroker(folder), topics.names["transactions"]
+    shutil.copytree(cluster.folder(0).data, kafka.data)
+    try:
+        kafka.start()
+        until(lambda: _has_leaders(kafka), WAIT_S, "leaders")
+        _compare(topics, kafka.bootstrap, starts)
+        with admin_of(kafka.bootstrap) as admin:
+            committed = admin.list_group_offsets([topics.group])[topics.group]
+        produce(kafka.bootstrap, name, [b"local"], config={"enable.idempotence": True})
+        records = clones.consumed(kafka.bootstrap, [key for key in topics.keys if key[0] == name], "read_committed")
+        unread = {
+            f"Partition:{key[1]}\tOffset:{offset}"
+            for key, rows in records.items()
+            for offset, *_ in rows
+            if offset >= committed[key].offset
+        }
+        shown = [f"--formatter-property=print.{text}" for text in ("partition=true", "offset=true", "value=false")]
+        reading = ("--topic", name, "--group", topics.group, "--max-messages", str(len(unread)), "--timeout-ms=60000")
+        lines = say("console-consumer", *reading, *shown, node=kafka).splitlines()
+        assert {line for line in lines if line.startswith("Partition:")} == unread, f"{lines} instead of {unread}"
+    finally:
+        kafka.stop()
+    return f"Java's consumer read the {len(unread)} records that its group had left"
