@@ -63,8 +63,8 @@ class DeferredStop:
 
 
 @contextmanager
-def stop_on_signals() -> Iterator[None]:
-    """Raise Stopped for SIGHUP, SIGINT and SIGTERM in this block.
+def stop_on_signals(on_stop: Callable[[int], None] = lambda number: None) -> Iterator[None]:
+    """Raise Stopped for SIGHUP, SIGINT and SIGTERM in this block. `on_stop` gets the signal before that.
 
     A closing terminal sends SIGHUP twice, through its shell and through the system. The second one must not interrupt
     the clean-up that the first one has started.
@@ -76,6 +76,7 @@ def stop_on_signals() -> Iterator[None]:
         if is_stopped and number == signal.SIGHUP:
             return
         is_stopped = True
+        on_stop(number)
         if not DeferredStop.defer(number):
             raise Stopped(number)
 

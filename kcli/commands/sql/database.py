@@ -12,6 +12,7 @@ from kcli.commands.sql.plan import CLUSTER_SCHEMA
 from kcli.commands.sql.statements import literal
 from kcli.errors import Failure, Setup
 from kcli.names.libraries import missing_libraries
+from kcli.pipeline.stop_signals import Stopped, stop_on_signals
 
 MIN_MAJOR_VERSION = 2
 DEFAULT_MEMORY_BYTES = 1_000_000_000
@@ -55,18 +56,26 @@ def open_database(memory_bytes: int | None, *, read_only: bool) -> Iterator[Data
 
 
 @contextmanager
-def errors_as_failures() -> Iterator[None]:
+def running_statement(database: Database) -> Iterator[None]:
+    """In this block, DuckDB's errors are raised as Failure, and a signal ends its query and raises Stopped."""
+    signals: list[int] = []
+
+    def interrupt(number: int) -> None:
+        signals.append(number)
+        database.interrupt()  # an exception alone would leave its threads running
+
     try:
-        yield
-    except duckdb.OutOfMemoryException as error:
-        advice = "Allow more with --memory; for temporary files, set TMPDIR to a folder with space."
-        raise Failure(str(error).partition("\n")[0], advice) from error
+        with stop_on_signals(interrupt):
+            yield
     except (duckdb.Error, RuntimeError) as error:
-        if isinstance(error.__cause__, KeyboardInterrupt):  # DuckDB wraps what a signal handler raises
-            raise error.__cause__ from None
-        if not isinstance(error, duckdb.Error):
-            raise
-        raise Failure(re.sub(r"\n+", "\n", str(error)).rstrip()) from error
+        if signals:  # DuckDB replaces the exception of the signal's handler by one of its own
+            raise Stopped(signals[0]) from None
+        if isinstance(error, duckdb.OutOfMemoryException):
+            advice = "Allow more with --memory; for temporary files, set TMPDIR to a folder with space."
+            raise Failure(str(error).partition("\n")[0], advice) from error
+        if isinstance(error, duckdb.Error):
+            raise Failure(re.sub(r"\n+", "\n", str(error)).rstrip()) from error
+        raise
 
 
 def set_clock(database: Database, now_ms: int) -> None:

@@ -1,6 +1,7 @@
 """Prints the result of a statement page by page, so that it may be larger than the memory."""
 
 from collections.abc import Iterator
+from itertools import islice
 
 import click
 import duckdb
@@ -40,9 +41,7 @@ def run_and_print(database: Database, statement: str, output: str) -> None:
 
 def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, ...]]]:
     """The rows of a result whose columns are texts: at least one page, which may be empty."""
-    is_empty = True
-    for batch in result.to_arrow_reader(PAGE_ROWS):
-        is_empty = False
-        yield list(zip(*(column.to_pylist() for column in batch.columns), strict=True))
-    if is_empty:
-        yield []
+    rows = result.iter_rows()
+    yield list(islice(rows, PAGE_ROWS))
+    while page := list(islice(rows, PAGE_ROWS)):
+        yield page

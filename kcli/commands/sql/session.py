@@ -46,7 +46,7 @@ class Session:
 
     def run(self, typed: str, *, read_only: bool = False) -> bool:
         """Run one statement; returns whether the cluster has reported all that it needs. Raises Failure."""
-        with database.errors_as_failures(), ExitStack() as cleanup:
+        with database.running_statement(self._database), ExitStack() as cleanup:
             topics = self.refresh_tables()
             if [word.lower() for word in statements.words(typed)] == SHOW_TABLES:
                 typed = f"SELECT unnest([{', '.join(map(statements.literal, self.table_names))}]) AS name"

@@ -2,6 +2,8 @@
 
 import io
 import json
+import os
+import subprocess
 import sys
 
 import pytest
@@ -173,3 +175,17 @@ def test_without_its_libraries_it_says_how_to_install_them(sql, monkeypatch):
     _, err, code = sql("SELECT 1")
     assert code == 1
     assert err.endswith(" install duckdb pyarrow sqlglot\n")
+
+
+def test_a_signal_ends_a_running_query_and_leaves_no_files(node, tmp_path):
+    script = "SELECT 'started' AS state; SELECT max(hash(range)) FROM range(1000000000000)"
+    command = [sys.executable, "-m", "kcli", "sql", script, "--output", "json", "--bootstrap-server", node.bootstrap]
+    streams = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with subprocess.Popen(command, env={**os.environ, "TMPDIR": str(tmp_path)}, **streams) as process:
+        try:
+            assert process.stdout.readline() == b'{"state":"started"}\n'
+            process.terminate()
+            assert (process.communicate(timeout=60), process.returncode) == ((b"", b""), 143)
+        finally:
+            process.kill()
+    assert not list(tmp_path.iterdir())
