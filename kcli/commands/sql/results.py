@@ -1,7 +1,6 @@
 """Prints the result of a statement page by page, so that it may be larger than the memory."""
 
 from collections.abc import Iterator
-from itertools import islice
 
 import click
 import duckdb
@@ -41,7 +40,15 @@ def run_and_print(database: Database, statement: str, output: str) -> None:
 
 def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, ...]]]:
     """The rows of a result whose columns are texts: at least one page, which may be empty."""
-    rows = result.iter_rows()
-    yield list(islice(rows, PAGE_ROWS))
-    while page := list(islice(rows, PAGE_ROWS)):
-        yield page
+    batches, is_first = result.to_arrow_reader(PAGE_ROWS), True  # DuckDB's other ways compute all rows at once
+    while True:
+        try:
+            batch = next(batches, None)
+        except OSError as error:  # Arrow passes on an error of the query in this form
+            raise duckdb.Error(str(error)) from error
+        if batch is None:
+            break
+        yield list(zip(*(column.to_pylist() for column in batch.columns), strict=True))
+        is_first = False
+    if is_first:
+        yield []

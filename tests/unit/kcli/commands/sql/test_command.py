@@ -189,3 +189,8 @@ def test_a_signal_ends_a_running_query_and_leaves_no_files(node, tmp_path):
         finally:
             process.kill()
     assert not list(tmp_path.iterdir())
+
+
+def test_an_error_in_the_middle_of_a_result_is_a_message(sql):
+    _, err, code = sql("SELECT if(range < 200000, '1', 'x')::INTEGER FROM range(300000)", "--output", "json")
+    assert (err.splitlines()[0], code) == ("Conversion Error: Could not convert string 'x' to INT32", 1)
