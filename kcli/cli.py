@@ -22,6 +22,7 @@ SECTIONS = {
         "console-producer": "Write lines of standard input to a topic.",
         "copy": "Copy records to another topic or cluster.",
         "sql": "Query topics and the cluster with SQL.",
+        "schemas": "List, show, compare, check, register schemas.",
         "get-offsets": "Show first, last or timed offsets of partitions.",
         "delete-records": "Delete the records before an offset.",
     },

@@ -45,7 +45,8 @@ class _Argparse4jCommand(jopt_simple.KafkaCommand):
             raise
 
     def _take_value(self, option: click.Option, token: str, rest: list[str], given: Given) -> str:
-        if not option.is_flag and "=" not in token and not rest:
+        needs_value = not option.is_flag and not isinstance(option, jopt_simple.OptionalValue)
+        if needs_value and "=" not in token and not rest:
             raise Usage(f"argument {_spelled(option)}: expected one argument")
         if not option.multiple:
             given.forget(jopt_simple.long_name(option))

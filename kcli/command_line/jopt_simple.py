@@ -162,7 +162,9 @@ class KafkaCommand(click.Command):
         for param in self.params:
             if param.type is click.STRING and param.metavar in _PATH_TYPES:
                 param.type = _PATH_TYPES[param.metavar]
-        self.params += [_version_option(version), _debug_option()]
+        if all(param.name != "version" for param in self.params):  # in kcli schemas it names that of a subject
+            self.params.append(_version_option(version))
+        self.params.append(_debug_option())
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if ctx.resilient_parsing:  # for a shell's completion: the line is not finished

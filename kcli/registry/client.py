@@ -21,7 +21,7 @@ MAX_RESPONSE_BYTES = 64 << 20
 MAX_MESSAGE_CHARACTERS = 2_000
 BUSY = frozenset({429, 502, 503, 504})  # after these, a request is repeated
 RETRY_PAUSES_S = (0.2, 1.0)
-SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND = 40401, 40403
+SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND, CONFIG_NOT_FOUND = 40401, 40403, 40408
 _LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client's properties, and the rights of that user."
 Value = TypeVar("Value")
 
@@ -57,6 +57,10 @@ class RegistryClient:
         """The subjects that have this schema, each with the version."""
         path = f"/schemas/ids/{schema_id}/versions"
         return self._read(lambda rows: [(str(row["subject"]), int(row["version"])) for row in rows], "GET", path)
+
+    def referring_ids(self, subject: str, version: int) -> list[int]:
+        """The ids of the schemas that have this version among their references."""
+        return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions/{version}/referencedby")
 
     def register(self, subject: str, schema: Schema, *, normalize: bool = False) -> int:
         """Add a version, unless the subject has this schema already. Returns the id of the schema."""
@@ -98,6 +102,14 @@ class RegistryClient:
     def set_compatibility(self, level: str, subject: str | None = None) -> None:
         self.request("PUT", _setting_path("config", subject), {"compatibility": level})
 
+    def reset_compatibility(self, subject: str) -> None:
+        """Let the registry's default apply to a subject. Its other settings there are removed, too."""
+        try:
+            self.request("DELETE", _setting_path("config", subject))
+        except RegistryRefused as refusal:
+            if refusal.code not in (SUBJECT_NOT_FOUND, CONFIG_NOT_FOUND):
+                raise
+
     def mode(self, subject: str | None = None) -> str:
         """The mode that applies to a subject, such as READWRITE; None: the registry's default."""
         return self._setting("mode", "mode", subject)
@@ -131,7 +143,8 @@ class RegistryClient:
 
     def _setting(self, kind: str, field: str, subject: str | None) -> str:
         try:
-            return self._read(lambda fields: str(fields[field]), "GET", _setting_path(kind, subject))
+            path = _setting_path(kind, subject)
+            return self._read(lambda fields: str(fields[field]), "GET", path, defaultToGlobal=subject is not None)
         except RegistryRefused as refusal:
             if subject is None or refusal.status != NOT_FOUND:
                 raise

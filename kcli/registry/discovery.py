@@ -58,10 +58,15 @@ def _client(settings: Mapping[str, str]) -> "RegistryClient":
 
 
 def require_registry(connection: Connection) -> "RegistryClient":
-    """Raises Setup: the cluster has no known registry."""
+    """Raises Setup: the cluster has no known registry; Unreachable: it is a local one, and down."""
     registry = find_registry(connection)
     if registry is None:
-        raise Setup(f"No schema registry is known for the cluster at {connection.named}", HOW_TO_NAME_ONE)
+        advice = HOW_TO_NAME_ONE
+        if URL not in connection.settings and _is_local(connection):
+            with client.connect(connection) as admin:
+                admin.describe_cluster()  # raises if the cluster is down, which is the real problem then
+            advice += " A local cluster serves one after: kcli cluster down; kcli cluster up --schema-registry"
+        raise Setup(f"No schema registry is known for the cluster at {connection.named}", advice)
     return registry
 
 
@@ -72,7 +77,7 @@ class _LocalBroker(NamedTuple):
 
 def _local_brokers(connection: Connection) -> list[_LocalBroker]:
     """The brokers of a cluster on this machine, with the settings that lead to schemas. Others are not asked."""
-    if not all(_is_loopback(host) for host, _ in connection.bootstrap):
+    if not _is_local(connection):
         return []
     # The registry of a secured cluster needs a login, and is named in its client settings.
     is_secured = connection.settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
@@ -107,6 +112,10 @@ def _url(listener: str, broker_host: str) -> str:
     if host in ALL_ADDRESSES:
         host = f"[{broker_host}]" if ":" in broker_host else broker_host
     return f"http://{host}:{port}"
+
+
+def _is_local(connection: Connection) -> bool:
+    return all(_is_loopback(host) for host, _ in connection.bootstrap)
 
 
 def _is_loopback(host: str) -> bool:

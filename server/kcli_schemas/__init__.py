@@ -1,4 +1,4 @@
-"""Protobuf schemas as registries keep them, for both programs: `.proto` text to descriptors, and back."""
+"""Schemas as registries keep them, for both programs: the text of Avro; `.proto` text to descriptors, and back."""
 
 MAX_SCHEMA_BYTES = 16 << 20
 

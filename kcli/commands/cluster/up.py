@@ -77,8 +77,8 @@ USUAL_PORT = -1  # --schema-registry without a value
     "--schema-registry",
     "registry_port",
     type=options.INT,
-    is_flag=False,
-    flag_value=str(USUAL_PORT),
+    cls=options.OptionalValue,
+    bare=str(USUAL_PORT),
     metavar="[PORT]",
     help="Serve a schema registry: the first broker at PORT, the second at PORT+1 ... Default: "
     f"{node_settings.DEFAULT_REGISTRY_PORT}; 0: any free ports. An existing cluster must be down for it.",

@@ -9,8 +9,8 @@ from avro.compatibility import ReaderWriterCompatibilityChecker, SchemaCompatibi
 from avro.schema import ArraySchema, EnumSchema, FixedSchema, MapSchema, RecordSchema, Schema, UnionSchema
 
 from kcli_schemas import InvalidSchema
+from kcli_schemas.avro_text import Layout, rewritten
 from kcli_server.schema_registry.formats import Incompatibility, Source, Style
-from kcli_server.schema_registry.formats.avro_text import Layout, rewritten
 
 _LAYOUTS = {
     Style.NORMALIZED: Layout(sorts=True),
@@ -27,7 +27,7 @@ def write(source: Source, style: Style) -> str:
     if style is Style.NORMALIZED:
         _check_defaults(schema, set())
     try:
-        value = rewritten(source, _LAYOUTS.get(style, Layout()))
+        value = rewritten(source.text, dict(source.imports).values(), _LAYOUTS.get(style, Layout()))
         return json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode().decode()
     except ValueError as error:  # a number beyond a double, or half a surrogate pair
         raise InvalidSchema(str(error)) from error
@@ -35,7 +35,7 @@ def write(source: Source, style: Style) -> str:
 
 def _parse(source: Source) -> Schema:
     try:
-        bare = rewritten(source, Layout(inlines_imports=True, is_bare=True))
+        bare = rewritten(source.text, dict(source.imports).values(), Layout(inlines_imports=True, is_bare=True))
         return avro.schema.make_avsc_object(bare, validate_enum_symbols=False, validate_names=False)
     except avro.errors.AvroException as error:
         raise InvalidSchema(str(error)) from error

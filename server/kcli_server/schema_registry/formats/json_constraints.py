@@ -13,8 +13,8 @@ from referencing import Registry, Specification
 from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7, DRAFT201909, DRAFT202012, specification_with
 
-from kcli_schemas import InvalidSchema
-from kcli_server.schema_registry.formats import Source, json_text
+from kcli_schemas import InvalidSchema, json_text
+from kcli_server.schema_registry.formats import Source
 
 if TYPE_CHECKING:
     from referencing._core import Resolver

@@ -4,8 +4,8 @@ import orjson
 from jsonschema.exceptions import best_match
 from jsonschema.validators import Draft7Validator, validator_for
 
-from kcli_schemas import InvalidSchema
-from kcli_server.schema_registry.formats import Incompatibility, Source, Style, json_text
+from kcli_schemas import InvalidSchema, json_text
+from kcli_server.schema_registry.formats import Incompatibility, Source, Style
 from kcli_server.schema_registry.formats.json_comparison import Comparison
 from kcli_server.schema_registry.formats.json_constraints import load
 

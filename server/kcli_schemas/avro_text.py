@@ -1,11 +1,10 @@
 """Checks an Avro schema, and writes it as Avro's Java library does: equal schemas get equal texts, ids and GUIDs."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from kcli_schemas import InvalidSchema
-from kcli_server.schema_registry.formats import Source, json_text
+from kcli_schemas import InvalidSchema, json_text
 
 PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
 _CONTENT_BY_TYPE = {"record": "fields", "error": "fields", "enum": "symbols", "fixed": "size"}  # of named types
@@ -30,14 +29,14 @@ class Layout(NamedTuple):
     is_bare: bool = False
 
 
-def rewritten(source: Source, layout: Layout) -> object:
-    """The schema as a JSON value. Raises InvalidSchema."""
+def rewritten(text: str, imports: Iterable[str], layout: Layout) -> object:
+    """The schema as a JSON value. imports: their texts; each comes after those that it needs. Raises InvalidSchema."""
     imported_types: dict[str, Attributes] = {}
-    for _, text in source.imports:
+    for imported_text in imports:
         importer = _Writer(Layout(), imported_types)
-        importer.write(_parse(text), "")
+        importer.write(_parse(imported_text), "")
         imported_types = imported_types | importer.defined_types
-    return _Writer(layout, imported_types).write(_parse(source.text), "")
+    return _Writer(layout, imported_types).write(_parse(text), "")
 
 
 def _parse(text: str) -> object:

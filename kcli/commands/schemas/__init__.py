@@ -1,0 +1,26 @@
+"""kcli schemas: the subjects of a schema registry: Confluent's, Karapace, Apicurio, or that of a local cluster."""
+
+import click
+
+from kcli.command_line import options
+from kcli.commands.schemas import change, read
+
+EXAMPLES = """
+    kcli schemas list
+    kcli schemas show orders-value
+    kcli schemas diff orders-value --version 3
+    kcli schemas check orders-value order.avsc
+    kcli schemas register orders-value order.avsc
+    kcli schemas compatibility orders-value --set FULL
+    kcli schemas delete orders-value --version 1
+"""
+SUBCOMMANDS = [read.list_, read.show, read.diff, read.check, change.register, change.compatibility, change.delete]
+
+
+@click.group(cls=options.ToolGroup, commands=SUBCOMMANDS, examples=EXAMPLES)
+def command() -> None:
+    """List, show, compare, check, register and delete the schemas of a registry.
+
+    The registry is that of --schema-registry, of schema.registry.url in the client's properties, of the context, or
+    the one that a local cluster serves.
+    """

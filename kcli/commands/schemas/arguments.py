@@ -1,0 +1,159 @@
+"""What the subcommands of kcli schemas share: their registry, subjects and versions, and a schema from a file."""
+
+import functools
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import NamedTuple
+
+import click
+
+from kcli.command_line import options
+from kcli.commands.schemas import plan
+from kcli.connection import Connection
+from kcli.connection.registry_settings import URL
+from kcli.errors import Failure, Setup, Usage
+from kcli.names import spelling
+from kcli.registry import LATEST, Reference, RegistryRefused, Schema, SchemaVersion
+from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
+from kcli.registry.discovery import require_registry
+from kcli_schemas import InvalidSchema, read_schema_file
+
+VERSION_NOT_FOUND = 40402
+
+
+class SchemaFile(NamedTuple):
+    """type: None: it follows from the file. references: as they were typed"""
+
+    path: str
+    type: str | None
+    references: Sequence[str]
+
+
+def registry(body: Callable[..., object]) -> options.Body:
+    """Add --schema-registry and the options of a cluster; the body gets a RegistryClient as `registry`."""
+
+    @functools.wraps(body)
+    def with_client(connection: Connection, **given: object) -> object:
+        return body(registry=require_registry(connection), **given)
+
+    with_connection = options.connection(opened=False)(with_client)
+
+    @functools.wraps(with_connection)
+    def with_address(schema_registry: str | None, command_property: Sequence[str], **given: object) -> object:
+        if schema_registry is not None and not schema_registry.strip():
+            raise Usage("--schema-registry names no registry", "Is it a variable that is not set?")
+        address = [] if schema_registry is None else [f"{URL}={schema_registry}"]
+        return with_connection(command_property=[*command_property, *address], **given)
+
+    help_text = f"The registry. Default: {URL} of the properties, the context's, a local cluster's."
+    return click.option("--schema-registry", metavar="URL", help=help_text)(with_address)
+
+
+def subject(*, required: bool = True) -> options.Decorator:
+    return click.argument("subject", required=required, callback=_check_subject)
+
+
+def _check_subject(ctx: click.Context, param: click.Parameter, name: str | None) -> str | None:
+    if name is not None and (not name.strip() or name in (".", "..")):
+        raise Usage(f"'{name}' is not the name of a subject", "Is it a variable that is not set?")
+    if name is not None and not spelling.is_text(name):
+        raise Usage(f"The subject {spelling.escaped(name)} is not UTF-8")
+    return name
+
+
+def version(option: str, help_text: str) -> options.Decorator:
+    """The body gets a number, LATEST, or None."""
+    return click.option(
+        option, metavar="N", help=help_text, callback=lambda ctx, param, text: plan.parse_version(option, text)
+    )
+
+
+def schema_file(*, required: bool = True) -> options.Decorator:
+    """Add FILE, --type and --reference; the body gets a SchemaFile as `file`, or None if it is not required."""
+
+    def decorate(body: Callable[..., object]) -> options.Body:
+        @functools.wraps(body)
+        def with_file(file: str | None, schema_type: str | None, reference: Sequence[str], **given: object) -> object:
+            if file is None and (schema_type or reference):
+                raise Usage("--type and --reference go with a FILE")
+            return body(file=None if file is None else SchemaFile(file, schema_type, reference), **given)
+
+        return options.together(
+            click.argument("file", required=required, type=click.Path(allow_dash=True, readable=False)),
+            click.option(
+                "--type",
+                "schema_type",
+                type=click.Choice(plan.TYPES, case_sensitive=False),
+                help="The format of FILE. Default: by its name and content.",
+            ),
+            click.option(
+                "--reference",
+                metavar="NAME=SUBJECT[@N]",
+                multiple=True,
+                help="A schema that FILE uses under NAME: an Avro type, an import, a $ref; repeatable. "
+                "Default: those of the subject's latest version that FILE names.",
+            ),
+        )(with_file)
+
+    return decorate
+
+
+def load(registry: RegistryClient, file: SchemaFile, latest: SchemaVersion | None) -> Schema:
+    """latest: of the subject that the schema is for. Raises Failure."""
+    try:
+        text = read_schema_file("/dev/stdin" if file.path == "-" else file.path)
+    except InvalidSchema as error:
+        raise Setup(f"{file.path}: {error}") from error
+    if not text.strip():
+        raise Setup(f"{file.path} is empty")
+    schema_type = file.type or plan.guess_type(file.path, text, latest and latest.schema.type)
+    typed = [_reference(registry, *plan.parse_reference(reference)) for reference in file.references]
+    inherited = plan.used_references(latest.schema, text) if latest and latest.schema.type == schema_type else []
+    return Schema(schema_type, text, (*{reference.name: reference for reference in (*inherited, *typed)}.values(),))
+
+
+def _reference(registry: RegistryClient, name: str, subject: str, version: int | str) -> Reference:
+    with explaining(registry, subject):
+        return Reference(name, subject, registry.version(subject, version).version)
+
+
+def latest_version(registry: RegistryClient, subject: str) -> SchemaVersion | None:
+    """None: the subject does not exist, or was deleted."""
+    try:
+        return registry.version(subject, LATEST)
+    except RegistryRefused as refusal:
+        if refusal.code in (SUBJECT_NOT_FOUND, VERSION_NOT_FOUND):
+            return None
+        raise
+
+
+def active_versions(registry: RegistryClient, subject: str) -> list[int]:
+    """Those that are not deleted."""
+    try:
+        return registry.versions(subject)
+    except RegistryRefused as refusal:
+        if refusal.code == SUBJECT_NOT_FOUND:
+            return []
+        raise
+
+
+@contextmanager
+def explaining(registry: RegistryClient, subject: str) -> Iterator[None]:
+    """Raises Failure with what exists, if a request fails because the subject or its version does not."""
+    try:
+        yield
+    except RegistryRefused as refusal:
+        if refusal.code == VERSION_NOT_FOUND:
+            numbers = plan.number_ranges(registry.versions(subject, deleted=True))
+            raise Setup(f"{subject}: {refusal.message}", f"With the deleted ones, it has {numbers}.") from refusal
+        if refusal.code == SUBJECT_NOT_FOUND:
+            raise unknown_subject(registry, subject) from refusal
+        raise
+
+
+def unknown_subject(registry: RegistryClient, subject: str) -> Failure:
+    subjects = registry.subjects(deleted=True)
+    if subject in subjects:
+        return Setup(f"The subject {subject} was deleted", "See:", command=("schemas", "list", "--deleted"))
+    message, suggestion = f"There is no subject {subject} at {registry.url}", plan.did_you_mean(subject, subjects)
+    return Setup(message, suggestion or "See:", command=() if suggestion else ("schemas", "list"))

@@ -1,0 +1,126 @@
+"""kcli schemas register, compatibility, delete: the subcommands that change a registry."""
+
+import click
+
+from kcli.command_line import options
+from kcli.commands.schemas import arguments, plan, render
+from kcli.commands.schemas.arguments import SchemaFile, explaining
+from kcli.common.confirmation import require_confirmation
+from kcli.errors import Setup, Usage, few_of
+from kcli.registry import NOT_FOUND, RegistryRefused
+from kcli.registry.client import RegistryClient
+from kcli.report import Report
+
+CONFLICT, INVALID_SCHEMA = 409, 42201
+
+
+@click.command(
+    cls=options.Tool,
+    examples="kcli schemas register orders-value order.avsc\n"
+    "kcli schemas register orders-value order.proto --reference customer.proto=customer",
+)
+@arguments.subject()
+@arguments.schema_file()
+@click.option("--normalize", is_flag=True, help="Let the registry sort what has no order, such as properties.")
+@arguments.registry
+@options.output
+def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize: bool) -> Report:
+    """Add FILE as the next version of SUBJECT, unless it has this schema already."""
+    latest = arguments.latest_version(registry, subject)
+    schema = arguments.load(registry, file, latest)
+    try:
+        schema_id = registry.register(subject, schema, normalize=normalize)
+    except RegistryRefused as refusal:
+        if refusal.code == INVALID_SCHEMA:
+            raise Setup(f"{file.path}: {refusal.message}") from refusal
+        if refusal.status != CONFLICT:
+            raise
+        messages = registry.incompatibilities(subject, schema) or [refusal.message]
+        message = render.refusal(file.path, subject, registry.compatibility(subject), messages)
+        raise Setup(
+            message, "Nothing was registered. See:", command=("schemas", "diff", subject, file.path)
+        ) from refusal
+    version = max((number for name, number in registry.subjects_of_id(schema_id) if name == subject), default=None)
+    is_new = latest is None or version is None or version > latest.version
+    place = f"{subject}{f' version {version}' if version else ''}, id {schema_id}"
+    text = f"Registered {file.path} as {place}.\n" if is_new else f"{file.path} is registered already: {place}.\n"
+    return Report(text, {"subject": subject, "version": version, "id": schema_id, "type": schema.type, "new": is_new})
+
+
+@click.command(
+    cls=options.Tool,
+    examples="kcli schemas compatibility\nkcli schemas compatibility orders-value --set FULL_TRANSITIVE\n"
+    "kcli schemas compatibility orders-value --reset",
+)
+@arguments.subject(required=False)
+@click.option("--set", "level", type=click.Choice(plan.LEVELS, case_sensitive=False), help="The new level.")
+@click.option("--reset", is_flag=True, help="Let SUBJECT follow the registry's level again.")
+@arguments.registry
+@options.output
+def compatibility(registry: RegistryClient, subject: str | None, level: str | None, reset: bool) -> Report:
+    """Show or set the compatibility level of SUBJECT; without one, the default of the registry.
+
+    BACKWARD: a new schema can read the records of the latest version. FORWARD: the latest version can read those of
+    the new schema. FULL: both. TRANSITIVE: this holds for all versions.
+    """
+    if reset and (level is not None or subject is None):
+        raise Usage("--reset goes with a SUBJECT, and without --set")
+    advice = None
+    if subject is not None and arguments.latest_version(registry, subject) is None:  # a level may be set in advance
+        suggestion = plan.did_you_mean(subject, registry.subjects())
+        advice = " ".join(filter(None, (f"{subject} has no versions.", suggestion)))
+    former = current = registry.compatibility(subject)
+    if level is not None:
+        registry.set_compatibility(current := level, subject)
+    elif reset and subject is not None:
+        registry.reset_compatibility(subject)
+        current = registry.compatibility(subject)
+    text = f"{subject or 'The default'}: {current}, before: {former}\n" if level or reset else f"{current}\n"
+    data = {"subject": subject, "compatibility": current} | ({"former": former} if level or reset else {})
+    return Report(text, data, advice=advice)
+
+
+@click.command(
+    cls=options.Tool,
+    examples="kcli schemas delete orders-value --version 1\nkcli schemas delete orders-value --permanent --yes",
+)
+@arguments.subject()
+@arguments.version("--version", "Only this version. Default: the whole subject.")
+@click.option("--permanent", is_flag=True, help="Remove it for good: records that have its id cannot be decoded then.")
+@click.option("--yes", is_flag=True, help="Without asking.")
+@arguments.registry
+@options.output
+def delete(registry: RegistryClient, subject: str, version: int | str | None, permanent: bool, yes: bool) -> Report:
+    """Delete a subject or one of its versions. It asks first; a script has to say --yes."""
+    with explaining(registry, subject):
+        existing = registry.versions(subject, deleted=True)
+    deletion = plan.deletion(
+        subject, arguments.active_versions(registry, subject), existing, version, permanent=permanent
+    )
+    _refuse_if_referenced(registry, subject, deletion, is_whole=version is None)
+    require_confirmation(
+        render.consequences(subject, registry.url, deletion, permanent=permanent), "Delete it?", yes=yes
+    )
+    deleted = set[int]()
+    for is_permanent in [False] * bool(deletion.active) + [True] * permanent:  # registries demand this order
+        if version is None:
+            deleted.update(registry.delete_subject(subject, permanent=is_permanent))
+        else:
+            deleted.add(registry.delete_version(subject, deletion.versions[0], permanent=is_permanent))
+    versions = sorted(deleted.union(deletion.versions))
+    text = f"Deleted {plan.number_ranges(versions)} of {subject}{' permanently' if permanent else ''}.\n"
+    return Report(text, {"subject": subject, "versions": versions, "permanent": permanent})
+
+
+def _refuse_if_referenced(registry: RegistryClient, subject: str, deletion: plan.Deletion, *, is_whole: bool) -> None:
+    """The registry would refuse, too, but not say who refers to it. Raises Setup."""
+    for number in deletion.active:
+        try:
+            ids = registry.referring_ids(subject, number)
+        except RegistryRefused as refusal:
+            if refusal.status == NOT_FOUND:  # this registry does not tell
+                return
+            raise
+        users = [user for schema_id in ids for user in registry.subjects_of_id(schema_id)]
+        if names := [f"{name} version {version}" for name, version in users if not (is_whole and name == subject)]:
+            raise Setup(f"Version {number} of {subject} is a reference of {few_of(names)}", "Delete those first.")

@@ -1,0 +1,183 @@
+"""kcli schemas list, show, diff, check: the subcommands that change nothing."""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+import click
+
+from kcli.command_line import options
+from kcli.commands.schemas import arguments, plan, render
+from kcli.commands.schemas.arguments import SchemaFile, explaining
+from kcli.errors import Setup, Usage
+from kcli.registry import AVRO, LATEST, PROTOBUF, RegistryRefused, Schema
+from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
+from kcli.registry.references import referenced_schemas
+from kcli.report import Report
+from kcli_schemas import InvalidSchema, avro_text, json_text
+
+REQUESTS_AT_ONCE = 8
+
+
+@click.command("list", cls=options.Tool, examples="kcli schemas list\nkcli schemas list orders --deleted")
+@click.argument("pattern", required=False)
+@click.option("--deleted", is_flag=True, help="Also list subjects that were deleted, but not permanently.")
+@arguments.registry
+@options.output
+def list_(registry: RegistryClient, pattern: str | None, deleted: bool) -> Report:
+    """List the subjects, each with its latest version.
+
+    PATTERN is a part of their names, or a whole name with * and ?.
+    """
+    active = set(registry.subjects())
+    subjects = plan.matching(registry.subjects(deleted=True) if deleted else active, pattern)
+
+    def row_of(subject: str) -> render.SubjectRow:
+        if subject not in active:
+            return render.SubjectRow(subject, is_deleted=True)
+        try:
+            return render.SubjectRow(subject, False, registry.version(subject), registry.compatibility(subject))
+        except RegistryRefused as refusal:
+            return render.SubjectRow(subject, failure=refusal.message)
+
+    pool = ThreadPoolExecutor(REQUESTS_AT_ONCE)
+    try:
+        rows = list(pool.map(row_of, subjects))
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
+    return render.subjects(rows, f"{registry.url} has no subjects{f' that match {pattern}' if pattern else ''}.")
+
+
+@click.command(
+    cls=options.Tool,
+    examples="kcli schemas show orders-value\nkcli schemas show orders-value --version 2 > order.avsc\n"
+    "kcli schemas show --id 17",
+)
+@arguments.subject(required=False)
+@arguments.version("--version", "The version of SUBJECT; it may be deleted. Default: the latest.")
+@click.option("--id", "schema_id", metavar="ID", help="Instead of SUBJECT: the id or the GUID that a record names.")
+@arguments.registry
+@options.output
+def show(registry: RegistryClient, subject: str | None, version: int | str | None, schema_id: str | None) -> Report:
+    """Print a schema. Its version, id and references are on standard error."""
+    with_heading = click.get_current_context().params["output"] == "text"
+    if schema_id and subject is None and version is None:
+        if not (schema_id.isascii() and schema_id.isdigit()):
+            return render.schema_of_id(schema_id, registry.schema_by_guid(schema_id), None, with_heading=with_heading)
+        number = int(schema_id)
+        schema, users = registry.schema_by_id(number), registry.subjects_of_id(number)
+        return render.schema_of_id(number, schema, users, with_heading=with_heading)
+    if subject is None or schema_id is not None:
+        raise Usage("Name either a SUBJECT, with or without --version, or an --id")
+    with explaining(registry, subject):
+        shown = registry.version(subject, version or LATEST, deleted=isinstance(version, int))
+    versions = arguments.active_versions(registry, subject)
+    return render.version(shown, versions, registry.compatibility(subject), with_heading=with_heading)
+
+
+@click.command(
+    cls=options.Tool,
+    examples="kcli schemas diff orders-value\nkcli schemas diff orders-value --version 1 --to 3\n"
+    "kcli schemas diff orders-value order.avsc",
+)
+@arguments.subject()
+@arguments.schema_file(required=False)
+@arguments.version("--version", "The old version. Default: the one before the new one; with FILE, the latest.")
+@arguments.version("--to", "The new version. Default: the latest.")
+@arguments.registry
+@options.output
+def diff(
+    registry: RegistryClient, subject: str, file: SchemaFile | None, version: int | str | None, to: int | str | None
+) -> Report:
+    """Show what has changed between two versions, or between a version and FILE.
+
+    If --version alone names the latest version, it is compared with the one before.
+    """
+    if file is not None and to is not None:
+        raise Usage("FILE and --to each name the new schema", "Leave one of them out.")
+    with explaining(registry, subject):
+        new = registry.version(subject, to or LATEST, deleted=isinstance(to, int))
+        if file is None and (version is None or (to is None and version in (LATEST, new.version))):
+            version = plan.version_before(subject, registry.versions(subject, deleted=True), new.version)
+        old = (
+            registry.version(subject, version, deleted=True) if isinstance(version, int) else registry.version(subject)
+        )
+    old_side = render.side(f"{subject} version {old.version}", old.version, _comparable(registry, old.schema))
+    if file is None:
+        new_side = render.side(f"{subject} version {new.version}", new.version, _comparable(registry, new.schema))
+    else:
+        try:
+            new_side = render.side(file.path, None, _canonical(registry, arguments.load(registry, file, new)))
+        except InvalidSchema as error:
+            raise Setup(f"{file.path}: {error}") from error
+    return render.diff(subject, old_side, new_side)
+
+
+def _comparable(registry: RegistryClient, schema: Schema) -> Schema:
+    """A schema that kcli cannot read is compared as the registry has it."""
+    with suppress(InvalidSchema):
+        return _canonical(registry, schema)
+    return schema
+
+
+def _canonical(registry: RegistryClient, schema: Schema) -> Schema:
+    """Without differences in layout, comments, and the spelling of names. Raises InvalidSchema."""
+    imports = {name: imported.text for name, imported in referenced_schemas(registry, schema).items()}
+    if schema.type == PROTOBUF:
+        from kcli_schemas import proto_compiler, proto_text  # slow to import
+
+        return schema._replace(text=proto_text.to_text(proto_compiler.compile_schema(schema.text, imports)))
+    try:
+        if schema.type == AVRO:
+            value = avro_text.rewritten(schema.text, imports.values(), avro_text.Layout(sorts=True))
+            return schema._replace(text=json.dumps(value))
+        json_text.parse(schema.text)
+    except RecursionError as error:
+        raise InvalidSchema("it is nested too deeply") from error
+    return schema
+
+
+@click.command(
+    cls=options.Tool,
+    examples="kcli schemas check orders-value order.avsc\nkcli schemas check orders-value order.proto --version 1",
+)
+@arguments.subject()
+@arguments.schema_file()
+@arguments.version(
+    "--version", "Check against this version only. Default: those that the compatibility level requires."
+)
+@arguments.registry
+@options.output
+def check(registry: RegistryClient, subject: str, file: SchemaFile, version: int | str | None) -> Report:
+    """Check whether FILE could be registered. Exit code 1: it is invalid, or not compatible."""
+    latest = arguments.latest_version(registry, subject)
+    schema, level = arguments.load(registry, file, latest), registry.compatibility(subject)
+    if latest is None and version is not None:
+        raise arguments.unknown_subject(registry, subject)
+    with explaining(registry, subject):
+        messages = _incompatibilities(registry, subject, schema, version, is_new=latest is None)
+    data = {
+        "subject": subject,
+        "compatibility": level,
+        "compatible": not messages,
+        "problems": render.problems(messages),
+    }
+    if messages:
+        return Report(f"{render.refusal(file.path, subject, level, messages)}\n", data, failed=True)
+    if latest is None:
+        text = f"{subject} has no versions, so {file.path} would be its first.\n"
+        return Report(text, data, advice=plan.did_you_mean(subject, registry.subjects()))
+    return Report(
+        f"{file.path} is compatible with {subject}{f' version {version}' if version else ''} ({level}).\n", data
+    )
+
+
+def _incompatibilities(
+    registry: RegistryClient, subject: str, schema: Schema, version: int | str | None, *, is_new: bool
+) -> list[str]:
+    try:
+        return registry.incompatibilities(subject, schema, version)
+    except RegistryRefused as refusal:
+        if is_new and refusal.code in (SUBJECT_NOT_FOUND, arguments.VERSION_NOT_FOUND):
+            return []  # some registries check only for subjects that exist
+        raise

@@ -1,0 +1,176 @@
+"""The texts and the JSON data of kcli schemas."""
+
+import difflib
+import re
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import orjson
+
+from kcli.commands.schemas.plan import Deletion, number_ranges
+from kcli.registry import PROTOBUF, Schema, SchemaVersion
+from kcli.report import Report, printable
+from kcli_schemas import InvalidSchema, json_text
+
+WIDTH = 100  # of a schema's lines
+HEADINGS = ("SUBJECT", "TYPE", "VERSION", "ID", "COMPATIBILITY")
+# The parts of a registry's message about compatibility.
+_INCOMPATIBILITY = re.compile(
+    r"""\{errorType:['"](\w+)['"], description:['"](.*?)['"](?:, additionalInfo:.*)?\}""", re.S
+)
+_OLD_VERSION = re.compile(r"\{oldSchemaVersion: (\d+)\}")
+_CONTEXT = ("{oldSchema", "{validateFields", "{compatibility")
+
+
+class SubjectRow(NamedTuple):
+    """latest, compatibility: None: the subject is deleted, or `failure` says why they are unknown"""
+
+    subject: str
+    is_deleted: bool = False
+    latest: SchemaVersion | None = None
+    compatibility: str | None = None
+    failure: str | None = None
+
+
+class Side(NamedTuple):
+    """One of two schemas that are compared. version: None: it is a file"""
+
+    name: str
+    version: int | None
+    lines: list[str]
+
+
+def subjects(rows: Sequence[SubjectRow], advice_if_empty: str) -> Report:
+    import tabulate  # takes 15 ms
+
+    data = [
+        {
+            "subject": row.subject,
+            "deleted": row.is_deleted,
+            "type": row.latest and row.latest.schema.type,
+            "version": row.latest and row.latest.version,
+            "id": row.latest and row.latest.id,
+            "compatibility": row.compatibility,
+        }
+        for row in rows
+    ]
+    table = [
+        [
+            printable(row.subject) + (" (deleted)" if row.is_deleted else ""),
+            *("-" if fields[name] is None else fields[name] for name in ("type", "version", "id", "compatibility")),
+        ]
+        for row, fields in zip(rows, data, strict=True)
+    ]
+    text = f"{tabulate.tabulate(table, HEADINGS, 'plain', disable_numparse=True)}\n" if rows else ""
+    failures = tuple(f"{row.subject}: {row.failure}" for row in rows if row.failure)
+    return Report(text, {"subjects": data}, failures, advice=None if rows else advice_if_empty)
+
+
+def readable(schema: Schema) -> str:
+    """JSON is indented; an object or array that fits stays in one line."""
+    if schema.type != PROTOBUF:
+        try:
+            return f"{indented(json_text.parse(schema.text, orjson.Fragment))}\n"
+        except (InvalidSchema, RecursionError, orjson.JSONEncodeError):
+            return f"{schema.text.rstrip()}\n"  # as the registry or the file has it
+    return f"{schema.text.rstrip()}\n"
+
+
+def indented(value: object, margin: str = "", label: str = "") -> str:
+    """The outermost value and lists of objects are always broken into lines, so that a diff shows single fields."""
+    if not isinstance(value, dict | list) or not value:
+        return f"{margin}{label}{orjson.dumps(value).decode()}"
+    if margin and _is_flat(value) and len(line := f"{margin}{label}{_in_one_line(value)}") <= WIDTH:
+        return line
+    if isinstance(value, list):
+        lines, brackets = [indented(element, f"{margin}  ") for element in value], "[]"
+    else:
+        lines, brackets = [indented(part, f"{margin}  ", f"{_in_one_line(key)}: ") for key, part in value.items()], "{}"
+    return f"{margin}{label}{brackets[0]}\n" + ",\n".join(lines) + f"\n{margin}{brackets[1]}"
+
+
+def _is_flat(value: dict[str, object] | list[object]) -> bool:
+    parts = value.values() if isinstance(value, dict) else value
+    lists_parts = isinstance(value, dict) and not value.keys().isdisjoint(("fields", "properties"))
+    return not lists_parts and not all(isinstance(part, dict) for part in parts)
+
+
+def _in_one_line(value: object) -> str:
+    if isinstance(value, list):
+        return f"[{', '.join(map(_in_one_line, value))}]"
+    if isinstance(value, dict):
+        return f"{{{', '.join(f'{_in_one_line(key)}: {_in_one_line(part)}' for key, part in value.items())}}}"
+    return orjson.dumps(value).decode()
+
+
+def _schema_data(schema: Schema) -> dict[str, object]:
+    references = [reference._asdict() for reference in schema.references]
+    return {"type": schema.type, "references": references, "schema": schema.text}
+
+
+def _reference_lines(schema: Schema) -> list[str]:
+    return [f"reference {name}={subject}@{version}" for name, subject, version in schema.references]
+
+
+def version(shown: SchemaVersion, versions: Sequence[int], compatibility: str, *, with_heading: bool) -> Report:
+    """Only the schema is on standard output, so that it can be saved. versions: those that are not deleted"""
+    data = {"subject": shown.subject, "version": shown.version, "id": shown.id, "guid": shown.guid}
+    facts = {"deleted": shown.version not in versions, "versions": list(versions), "compatibility": compatibility}
+    state = "" if shown.version in versions else " (deleted)"
+    heading = f"{shown.subject} version {shown.version}{state}: {shown.schema.type}, id {shown.id}, {compatibility}"
+    heading += f"; it has {number_ranges(versions)}" if len(versions) > 1 else ""
+    advice = "\n".join([heading, *_reference_lines(shown.schema)]) if with_heading else None
+    return Report(readable(shown.schema), data | facts | _schema_data(shown.schema), advice=advice)
+
+
+def schema_of_id(
+    name: int | str, schema: Schema, users: Sequence[tuple[str, int]] | None, *, with_heading: bool
+) -> Report:
+    """name: the id or the GUID. users: the subjects and versions that have it; None: they are not known"""
+    places = ", ".join(f"{subject} version {number}" for subject, number in users or ())
+    heading = f"Schema {name}: {schema.type}" + (f"; {places}" if places else "")
+    data = {
+        "id" if isinstance(name, int) else "guid": name,
+        "subjects": None if users is None else [{"subject": subject, "version": number} for subject, number in users],
+    }
+    advice = "\n".join([heading, *_reference_lines(schema)]) if with_heading else None
+    return Report(readable(schema), data | _schema_data(schema), advice=advice)
+
+
+def side(name: str, number: int | None, schema: Schema) -> Side:
+    return Side(name, number, [*_reference_lines(schema), *readable(schema).splitlines()])
+
+
+def diff(subject: str, old: Side, new: Side) -> Report:
+    """A comma at the end of a line is no difference: it only tells that another line follows."""
+    old_lines, new_lines = ([line.removesuffix(",") for line in lines] for lines in (old.lines, new.lines))
+    text = "".join(f"{line}\n" for line in difflib.unified_diff(old_lines, new_lines, old.name, new.name, lineterm=""))
+    data = {"subject": subject, "from": old.version, "to": new.version, "equal": not text, "diff": text}
+    return Report(text or f"No difference between {old.name} and {new.name}.\n", data)
+
+
+def problems(messages: Sequence[str]) -> list[str]:
+    """The sentences in a registry's messages, without its quotation of the old schema."""
+    return [
+        f"{match[2].strip()} [{match[1]}]" if (match := _INCOMPATIBILITY.fullmatch(message)) else message
+        for message in messages
+        if not message.startswith(_CONTEXT)
+    ]
+
+
+def refusal(path: str, subject: str, compatibility: str, messages: Sequence[str]) -> str:
+    old_version = next((match[1] for match in map(_OLD_VERSION.fullmatch, messages) if match), None)
+    if any(message.startswith("Invalid schema") for message in messages):
+        return f"{path}: {' '.join(messages)}"
+    heading = f"{path} is not compatible with {subject}{f' version {old_version}' if old_version else ''}"
+    return "\n".join([f"{heading} ({compatibility}):", *(f"  {problem}" for problem in problems(messages))])
+
+
+def consequences(subject: str, url: str, deletion: Deletion, *, permanent: bool) -> list[str]:
+    effect = (
+        "Records that were written with it can never be decoded again, unless another subject has the same schema."
+        if permanent
+        else "Records that were written with it stay readable. Producers can register it again."
+    )
+    how = "permanently deletes" if permanent else "deletes"
+    return [f"This {how} {number_ranges(deletion.versions)} of {subject} at {url}.", effect]
