@@ -82,7 +82,7 @@ class SchemaCache:
             try:
                 return self._fetch(schema_id)
             except InvalidSchema as error:
-                unusable[schema_id] = f"schema {schema_id} is invalid: {error}"
+                unusable[schema_id] = f"schema {schema_id} cannot be used: {error}"
             except Failure as failure:
                 unusable[schema_id] = self._reason(schema_id, failure)
         raise Undecodable(unusable[schema_id])
@@ -90,7 +90,7 @@ class SchemaCache:
     def _reason(self, schema_id: SchemaId, failure: Failure) -> str:
         if isinstance(failure, RegistryRefused) and failure.status != UNAUTHORIZED:
             if failure.status == NOT_FOUND:
-                return f"the schema registry has no schema {schema_id}, or none of its references"
+                return f"the schema registry has no schema {schema_id}"
             return f"schema {schema_id} cannot be fetched: {failure.message}"
         self._outage, self._retry_at_s = failure, self._clock() + RETRY_AFTER_S
         if not self._has_reported_outage:
@@ -103,7 +103,10 @@ class SchemaCache:
         assert source is not None
         is_guid = isinstance(schema_id, str)
         schema = source.schema_by_guid(schema_id) if isinstance(schema_id, str) else source.schema_by_id(schema_id)
-        unframe = self._unframer(source, schema, {"type": schema.type, "guid" if is_guid else "id": schema_id})
+        try:
+            unframe = self._unframer(source, schema, {"type": schema.type, "guid" if is_guid else "id": schema_id})
+        except RegistryRefused as refusal:
+            raise InvalidSchema(f"one of its references cannot be fetched: {refusal.message}") from refusal
         if len(self._schemas) >= MAX_SCHEMAS:
             del self._schemas[next(iter(self._schemas))]
         self._schemas[schema_id] = unframe

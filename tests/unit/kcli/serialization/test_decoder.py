@@ -91,7 +91,7 @@ def test_failures_are_counted_and_each_schema_is_requested_once(schemas):
     assert decoder.value(b"\0\0\0\0\1" + ANN).value == {"name": "ann"}
     assert schemas.requests == 2
     assert decoder.problems() == [
-        "3 values were not decoded: the schema registry has no schema 99, or none of its references.",
+        "3 values were not decoded: the schema registry has no schema 99.",
         "1 value was not decoded: it ends too early for its schema.",
     ]
 

@@ -1,0 +1,196 @@
+"""The console tools and confluent-kafka's serializers read each other's records, with the registry of a real broker."""
+
+import json
+from dataclasses import replace
+from datetime import UTC, date, datetime
+from decimal import Decimal
+from uuid import UUID
+
+import jsonschema
+import pytest
+from confluent_kafka import Producer
+from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
+from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
+from confluent_kafka.serialization import MessageField, SerializationContext
+from google.protobuf import message_factory, text_format
+
+from kcli.testing import Cluster
+from kcli_schemas.proto_compiler import compile_schema
+from tests.support.clients import consume, create_topic
+from tests.support.consoles import SCHEMAS
+
+ALL = "--from-beginning --until latest"
+CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "name", "type": "string"}]}
+ORDER_FIELDS = {
+    "id": "long",
+    "by": ["null", "shop.Customer"],
+    "total": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+    "at": {"type": "long", "logicalType": "timestamp-millis"},
+    "due": {"type": "int", "logicalType": "date"},
+    "token": {"type": "string", "logicalType": "uuid"},
+}
+ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": n, "type": t} for n, t in ORDER_FIELDS.items()]}
+AVRO_ORDER = {
+    "id": 4711,
+    "by": {"name": "Zoë"},
+    "total": Decimal("12.50"),
+    "at": datetime(2026, 1, 31, 12, tzinfo=UTC),
+    "due": date(2026, 2, 1),
+    "token": UUID(int=1),
+}
+PRINTED_ORDER = (
+    '{"id":4711,"by":{"name":"Zoë"},"total":"12.50","at":"2026-01-31T12:00:00.000Z","due":"2026-02-01",'
+    '"token":"00000000-0000-0000-0000-000000000001"}'
+)
+CUSTOMER_PROTO = 'syntax = "proto3"; package shop; message Customer { string full_name = 1; }'
+ORDER_PROTO = """
+syntax = "proto3";
+package shop;
+import "shop/customer.proto";
+import "google/protobuf/timestamp.proto";
+message Cart {}
+message Order {
+  map<string, int32> stock = 1;
+  message Line { Customer by = 1; google.protobuf.Timestamp at = 2; oneof size { int64 count = 3; float kg = 4; } }
+  message Note { string text = 1; }
+}
+"""
+PRINTED_LINE = '{"by":{"full_name":"Ann"},"at":"1970-01-01T00:00:01Z","count":"7"}'
+
+
+class Shop:
+    """A cluster with a registry, and a new topic in it."""
+
+    def __init__(self, cluster, calls, folder, registry):
+        self.bootstrap, self.registry, self._calls, self.folder = cluster.bootstrap, registry, calls, folder
+        self.topic = create_topic(self.bootstrap)
+
+    def kcli(self, line, *more, stdin=""):
+        """Standard output, standard error, exit code. No option names the registry."""
+        arguments = [*line.split(), *more, "--topic", self.topic, "--bootstrap-server", self.bootstrap]
+        result = self._calls.kcli(arguments, stdin.encode(), self.folder)
+        return result.stdout.decode(), result.stderr.decode(), result.returncode
+
+    def context(self, field=MessageField.VALUE, headers=None):
+        return SerializationContext(self.topic, field, [] if headers is None else headers)
+
+    def send(self, *records):
+        """records: key, value and headers"""
+        producer = Producer({"bootstrap.servers": self.bootstrap})
+        for key, value, headers in records:
+            producer.produce(self.topic, value, key, headers=headers)
+        assert producer.flush(60) == 0
+
+    def records(self):
+        return consume(self.bootstrap, self.topic)
+
+
+@pytest.fixture(scope="module")
+def registry_cluster(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("cluster"), schema_registry=True) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def shop(registry_cluster, calls, tmp_path):
+    with SchemaRegistryClient({"url": registry_cluster.schema_registry_url}) as registry:
+        yield Shop(registry_cluster, calls, tmp_path, registry)
+
+
+def order_schema(shop):
+    shop.registry.register_schema("customer", Schema(json.dumps(CUSTOMER), "AVRO"))
+    return Schema(json.dumps(ORDER), "AVRO", [SchemaReference("shop.Customer", "customer", 1)])
+
+
+def line_message():
+    pool = compile_schema(ORDER_PROTO, {"shop/customer.proto": CUSTOMER_PROTO}, "shop/order.proto").pool
+    line_class = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Order.Line"))
+    return text_format.Parse('by { full_name: "Ann" } at { seconds: 1 } count: 7', line_class())
+
+
+def test_avro_in_both_directions(shop):
+    key = AvroSerializer(shop.registry, '"string"')("ann", shop.context(MessageField.KEY))
+    value = AvroSerializer(shop.registry, order_schema(shop))(AVRO_ORDER, shop.context())
+    shop.send((key, value, []), (None, b"plain", []), (None, b"\0\0\0\x77\x77?", []), (key, None, []))
+    out, err, code = shop.kcli(f"console-consumer {ALL}")
+    assert (out, code) == (f"{PRINTED_ORDER}\nplain\n\0\0\0ww?\nnull\n", 0)
+    assert err.splitlines()[1:] == ["1 value was not decoded: the schema registry has no schema 30583."]
+
+    found = shop.kcli(f"console-consumer {ALL} --key ann --grep 4711 --grep 12.50 -f", "%k %S %s")[0]
+    assert found == f'"ann" {len(value)} {PRINTED_ORDER}'
+
+    typed = f'"bob"\t{PRINTED_ORDER}\n"bob"\t{PRINTED_ORDER.replace("12.50", "12.505")}\n'
+    _, err, code = shop.kcli("console-producer --schema topic --key-schema topic", stdin=typed)
+    problem = 'Line 2: value.total: expected at most 2 digits after the point, not "12.505"'
+    assert (err.splitlines()[0], code) == (problem, 1)
+    written = shop.records()[-1]
+    assert AvroDeserializer(shop.registry)(written.key, shop.context(MessageField.KEY)) == "bob"
+    assert AvroDeserializer(shop.registry)(written.value, shop.context()) == AVRO_ORDER
+
+
+def test_protobuf_in_both_directions(shop, registry_cluster):
+    line, in_header = line_message(), shop.context()
+    with_prefix = ProtobufSerializer(type(line), shop.registry)(line, shop.context())
+    serializer = ProtobufSerializer(type(line), shop.registry, {"schema.id.serializer": header_schema_id_serializer})
+    shop.send((None, with_prefix, []))
+    shop.send((None, serializer(line, in_header), in_header.headers))
+    assert shop.kcli(f"console-consumer {ALL}")[0] == f"{PRINTED_LINE}\n" * 2
+
+    assert shop.kcli("console-producer --schema topic --value-type Line", stdin=PRINTED_LINE) == ("", "", 0)
+    written = shop.records()[-1].value
+    assert written == with_prefix
+    with SchemaRegistryClient({"url": registry_cluster.schema_registry_url}) as reader:  # with an empty cache
+        assert ProtobufDeserializer(type(line), {}, reader)(written, shop.context()) == line
+
+
+def test_json_schema_in_both_directions(shop):
+    shop.registry.register_schema("price", Schema('{"type": "number", "minimum": 0}', "JSON"))
+    item = {"title": "Item", "type": "object", "properties": {"price": {"$ref": "price.json"}}}
+    schema = Schema(json.dumps(item), "JSON", [SchemaReference("price.json", "price", 1)])
+    shop.send((None, JSONSerializer(schema, shop.registry)({"name": "Zoë", "price": 2}, shop.context()), []))
+    assert shop.kcli(f"console-consumer {ALL} --grep Zoë")[0] == '{"name":"Zoë","price":2}\n'
+
+    typed = '{"value": {"price": -1}}\n{"value": {"price": 0.5}}\n'
+    _, err, code = shop.kcli("console-producer --schema topic --input json --skip-message-on-error", stdin=typed)
+    assert (err, code) == ("Line 1: value.price: -1 is less than the minimum of 0 (left out)\n", 0)
+    deserializer = JSONDeserializer(None, schema_registry_client=shop.registry)
+    assert deserializer(shop.records()[-1].value, shop.context()) == {"price": 0.5}
+
+
+def test_printed_json_has_decoded_values_and_is_copied_or_encoded_anew(shop):
+    in_header = shop.context()
+    serializer = AvroSerializer(
+        shop.registry, order_schema(shop), conf={"schema.id.serializer": header_schema_id_serializer}
+    )
+    shop.send((b"k", serializer(AVRO_ORDER, in_header), in_header.headers))
+    printed = shop.kcli(f"console-consumer {ALL} --output json")[0]
+    fields = json.loads(printed)
+    jsonschema.validate(fields, json.loads((SCHEMAS / "console-consumer.schema.json").read_text()))
+    assert (fields["key"], fields["value_decoded"]) == ("k", json.loads(PRINTED_ORDER))
+
+    assert shop.kcli("console-producer --input json", stdin=printed)[2] == 0
+    assert shop.kcli("console-producer --input json --schema topic", stdin=printed.replace(":4711,", ":1,"))[2] == 0
+    original, copy, changed = shop.records()
+    assert replace(copy, offset=0) == original
+    assert (AvroDeserializer(shop.registry)(changed.value, shop.context())["id"], list(changed.headers)) == (1, [])
+
+
+def test_confluents_scripts(shop):
+    schema = {"type": "record", "name": "R", "fields": [{"name": "note", "type": ["null", "string"]}]}
+    properties = (
+        f"value.schema={json.dumps(schema)}",
+        "parse.key=true",
+        "key.separator=:",
+        "key.serializer=LongSerializer",
+    )
+    options = [word for pair in properties for word in ("--property", pair)]
+    assert shop.kcli("kafka-avro-console-producer", *options, stdin='7:{"note": {"string": "a"}}\n')[2] == 0
+    registered = shop.registry.get_latest_version(f"{shop.topic}-value")
+    assert AvroDeserializer(shop.registry)(shop.records()[0].value, shop.context()) == {"note": "a"}
+
+    properties = ("print.key=true", "print.schema.ids=true", "key.deserializer=LongDeserializer")
+    options = [word for pair in properties for word in ("--property", pair)]
+    out, _, code = shop.kcli(f"kafka-avro-console-consumer {ALL}", *options)
+    assert (out, code) == (f'7\t{{"note":{{"string":"a"}}}}\t{registered.schema_id}\n', 0)
