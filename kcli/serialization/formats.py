@@ -66,9 +66,9 @@ def registered_codec(source: SchemaSource, schema: Schema, notation: Notation) -
 def protobuf_schema(source: SchemaSource, schema: Schema, notation: Notation) -> "ProtobufSchema":
     """The messages of a registry's Protobuf schema. Raises InvalidSchema, and what the source raises."""
     from kcli.serialization.protobuf_codec import ProtobufSchema
-    from kcli_schemas.proto_compiler import compile_schema
+    from kcli_schemas.proto_compiler import compile_for_records
 
-    return ProtobufSchema(compile_schema(schema.text, _referenced_texts(source, schema)), notation)
+    return ProtobufSchema(compile_for_records(schema.text, _referenced_texts(source, schema)), notation)
 
 
 def _file_codec(name: str, path: str, message_type: str | None, notation: Notation) -> Codec:

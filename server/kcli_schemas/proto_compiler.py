@@ -20,17 +20,14 @@ from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto,
 from google.protobuf.descriptor_pool import DescriptorPool
 from google.protobuf.message import DecodeError
 
-from kcli_schemas import InvalidSchema, read_schema_file
+from kcli_schemas import InvalidSchema, proto_dialect, read_schema_file
 
 DEFAULT_NAME = "default"  # of a schema that no other imports, as in Confluent's registry
 TIMEOUT_S = 60
 CACHED_SCHEMAS = 256
 MAX_PARENT_FOLDERS = 8  # in which the imports of a file are looked for
 _BUILT_IN = "google/protobuf/"  # protoc's own files are used even if a schema has references to copies of them
-# Confluent's registry writes maps as messages with this option, which protoc refuses in a text. It is replaced by
-# another option that no schema needs, and restored in the descriptor.
-_MAP_ENTRY_OPTION = re.compile(r"\boption\s*\(?\s*map_entry\s*\)?\s*=\s*true\b")
-_MAP_ENTRY_MARK = "option no_standard_descriptor_accessor = true"
+_BUILT_IN_FOLDERS = (_BUILT_IN, "google/type/", "confluent/")
 _NOT_AN_ERROR = re.compile(r"warning: |^WARNING: |^[IW]\d{4} ")
 
 
@@ -57,6 +54,24 @@ def compile_schema(text: str, references: Mapping[str, str] = {}, name: str = DE
         name += "_"
     imported = sorted((path, schema) for path, schema in references.items() if not path.startswith(_BUILT_IN))
     return _compile_sources(name, ((name, text), *imported))
+
+
+def compile_for_records(text: str, references: Mapping[str, str]) -> CompiledProto:
+    """As `compile_schema`. If necessary, custom options and missing imports are left out: no record depends on them."""
+
+    def is_available(name: str) -> bool:
+        return name in references or name.startswith(_BUILT_IN_FOLDERS)
+
+    def simplified(schema: str) -> str:
+        return schema if _from_base64("", schema) else proto_dialect.without_custom_options(schema, is_available)
+
+    try:
+        return compile_schema(text, references)
+    except InvalidSchema as error:
+        try:
+            return compile_schema(simplified(text), {name: simplified(schema) for name, schema in references.items()})
+        except InvalidSchema:
+            raise error from None  # it names a place in the original text
 
 
 def compile_file(path: str) -> CompiledProto:
@@ -103,7 +118,8 @@ def _compile(name: str, sources: Mapping[str, str], folders: Sequence[Path]) -> 
     )
     pool = DescriptorPool()
     for file in files:
-        _restore_map_entries(file)
+        for _, message in messages_of(file):
+            proto_dialect.restore_map_entry(message)
         try:
             pool.AddSerializedFile(file.SerializeToString())
         except TypeError as error:  # how the runtime refuses a descriptor
@@ -152,7 +168,7 @@ def _write_source(sources: Path, name: str, text: str) -> None:
     if not path.parts or path.is_absolute() or ".." in path.parts or "\0" in name:
         raise InvalidSchema(f"'{name}' cannot be imported: the name of a file must be a relative path without '..'")
     (sources / path).parent.mkdir(parents=True, exist_ok=True)
-    (sources / path).write_bytes(_MAP_ENTRY_OPTION.sub(_MAP_ENTRY_MARK, text).encode(errors="replace"))
+    (sources / path).write_bytes(proto_dialect.for_protoc(text).encode(errors="replace"))
 
 
 def _built_in_folders() -> list[str]:
@@ -168,14 +184,3 @@ def _first_error(output: str, name: str) -> str:
     if missing := re.fullmatch(r"(.+): File not found\.", error):
         return f"the import {missing[1]} was not found"
     return re.sub(rf"^{re.escape(name)}:(\d+):(\d+):", r"line \1, column \2:", error).removeprefix(f"{name}: ")
-
-
-def _restore_map_entries(file: FileDescriptorProto) -> None:
-    for _, message in messages_of(file):
-        if message.options.no_standard_descriptor_accessor and [f.name for f in message.field] == ["key", "value"]:
-            message.options.ClearField("no_standard_descriptor_accessor")
-            message.options.map_entry = True
-            message.ClearField("oneof_decl")  # those of `optional`, which entries cannot have in proto3
-            for field in message.field:
-                field.ClearField("oneof_index")
-                field.ClearField("proto3_optional")

@@ -3,7 +3,7 @@
 import pytest
 
 from kcli_schemas import InvalidSchema
-from kcli_schemas.proto_compiler import compile_file, compile_schema, to_base64
+from kcli_schemas.proto_compiler import compile_file, compile_for_records, compile_schema, to_base64
 from kcli_schemas.proto_text import to_text
 
 ORDER = """\
@@ -92,6 +92,28 @@ def test_an_error_names_its_place(text, references, problem):
     with pytest.raises(InvalidSchema) as error:
         compile_schema(text, references)
     assert str(error.value).startswith(problem)
+
+
+def test_confluents_names_are_found_in_a_package_of_the_same_name():
+    text = """syntax = "proto3"; package io.confluent.example;
+    import "confluent/meta.proto"; import "confluent/type/decimal.proto";
+    message A { confluent.type.Decimal price = 1 [(confluent.field_meta) = { doc: "in euros" }]; }"""
+    assert '.confluent.type.Decimal price = 1 [(confluent.field_meta) = { doc: "in' in to_text(compile_schema(text))
+
+
+def test_records_can_be_read_without_the_files_that_define_options():
+    text = """syntax = "proto2"; import "validate/validate.proto"; option (shop.owners) = ["a", "b"]; // it's [
+    message A {
+      option (validate.rule) = { in: [1, 2] note: ";}" };
+      optional double option = 1 [(validate.rules).double.gt = -1, default = -1e-3, (other) = { a: 1, b: 2 }];
+      map<string, int32> b = 2 [(validate.rules).map = { min_pairs: 1 }];
+    }"""
+    assert to_text(compile_for_records(text, {})).splitlines()[2:] == [
+        "message A {",
+        "  optional double option = 1 [default = -0.001];",
+        "  map<string, int32> b = 2;",
+        "}",
+    ]
 
 
 def test_imports_of_a_file_are_found_above_its_folder(tmp_path):
