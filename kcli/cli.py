@@ -23,6 +23,7 @@ SECTIONS = {
         "copy": "Copy records to another topic or cluster.",
         "sql": "Query topics and the cluster with SQL.",
         "schemas": "List, show, compare, check, register schemas.",
+        "dead-letters": "Show why records have failed; send them back.",
         "get-offsets": "Show first, last or timed offsets of partitions.",
         "delete-records": "Delete the records before an offset.",
     },

@@ -139,6 +139,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=120, help="No copy begins after this time.")
     parser.add_argument("--seed", type=int, default=Random().randrange(1 << 16))
     given = parser.parse_args()
+    sys.stdout.write(f"Seed {given.seed}\n")
     with tempfile.TemporaryDirectory(prefix="kcli-copying-") as folder, Cluster(Path(folder)) as cluster:
         campaign, deadline = Campaign(cluster, Path(folder), Random(given.seed)), monotonic() + given.seconds
         copies = 0
@@ -148,7 +149,7 @@ def main() -> int:
             copies += 1
             sys.stdout.write(f"Copy {copies} is exact: {name}\n")
     faults = ", ".join(f"{count} times {fault}" for fault, count in campaign.faults.most_common())
-    sys.stdout.write(f"Seed {given.seed}: {faults}; {campaign.interrupted_writes} runs ended during a write.\n")
+    sys.stdout.write(f"{faults}; {campaign.interrupted_writes} runs ended during a write.\n")
     return 0
 
 

@@ -17,6 +17,7 @@ from confluent_kafka import KafkaException
 from tests.conformance import (
     checks,
     cloning,
+    dead_letters,
     failover,
     franz_go,
     groups,
@@ -86,6 +87,7 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("a Kafka Streams application in a streams group, on both brokers", streams.count_words("streams")),
     ("a Kafka Streams application in a classic group, on both brokers", streams.count_words("classic")),
     ("a Kafka Streams application that moves in, and out again", streams.move),
+    ("kcli dead-letters on the letters of Connect, Streams, Spring and share groups", dead_letters.of_frameworks),
     ("franz-go, on both brokers", programs.walk("franz_go")),
     ("franz-go's own tests, on both brokers", franz_go.own_tests),
     ("sarama, on both brokers", programs.walk("sarama")),

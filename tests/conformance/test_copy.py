@@ -55,7 +55,7 @@ def test_a_copy_is_exact_and_a_second_run_copies_only_new_records(broker, copy) 
     assert contents(broker, f"copy-{source}", 1) == contents(broker, source, 1)
 
 
-def test_a_copy_continues_inside_a_batch_that_the_target_took_in_part(broker, copy, kcli) -> None:
+def test_a_copy_continues_at_the_record_that_the_target_refused(broker, copy, kcli) -> None:
     source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, max_message_bytes="1000")
     produce(broker.bootstrap, source, [*VALUES[:70], bytes(2000), *VALUES[70:]], config={"linger.ms": 500})
     failed = copy(f"{source} --to-topic {target}", exit_code=1)

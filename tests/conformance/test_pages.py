@@ -56,6 +56,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         "docs/clone.md": [r"^  orders-0  offsets 900 to 999, 100 new$", r"^order 950$", r"offsets 900 to 1000, 1 new$"],
     },
     "one broker": {
+        "docs/dead-letters.md": [r"^2 from invoices: TimeoutException$", r"^Left out 2 letters replayed before"],
         "docs/copy.md": [r"^Source: 1000 records, checksum (\w{8})\nTarget: 1000 records, checksum \1$"],
         "docs/looking-into-logs.md": [
             r"^timestamp: \d+ offset: 999$",

@@ -18,6 +18,7 @@ ROOT = Path(__file__).parent.parent.parent
 VERSION = "4.4.0"
 LOG4J = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.4"  # prints the tools' log lines as Kafka's distribution does
 STREAMS = f"org.apache.kafka:kafka-streams:{VERSION}"  # brings RocksDB, which is large: only applications need it
+SPRING = "org.springframework.kafka:spring-kafka:3.3.8"
 TOOLS = {
     "acls": "org.apache.kafka.tools.AclCommand",
     "broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
@@ -97,6 +98,16 @@ def streams_libs() -> Path:
     if not (folder / "complete").exists():
         _fetch(folder / "libs", STREAMS)
         (folder / "complete").write_text(STREAMS)
+    return folder / "libs"
+
+
+@functools.cache
+def spring_libs() -> Path:
+    """The folder of the jars of Spring for Apache Kafka, fetched at the first call. Raises Unavailable."""
+    folder = cache() / "spring-kafka"
+    if not (folder / "complete").exists():
+        _fetch(folder / "libs", SPRING)
+        (folder / "complete").write_text(SPRING)
     return folder / "libs"
 
 

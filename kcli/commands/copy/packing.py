@@ -1,12 +1,13 @@
 """Turns the batches of sources into those for target partitions. Pure: the same batches always give the same result.
 
 A batch keeps its bytes if it can. It is encoded anew, with the same compression, if a range or a filter cuts it, if
-compaction has left gaps in it, if its header overrides the timestamps of its records, or if they go to several
-partitions.
+compaction has left gaps in it, if its header overrides the timestamps of its records, if they go to several
+partitions, or if it is too large for the target.
 """
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
 
 from kcli.commands.copy.plan import Route
 from kcli.common.ranges.offset_range import Key
@@ -18,6 +19,7 @@ from kcli_protocol.records.batch import APPEND_TIME, DELETE_HORIZON, HEADER_SIZE
 
 # A request carries one batch of a partition. Uncompressed ones below both limits are joined, which costs less.
 FEW_RECORDS, FEW_BYTES = 8, 1 << 13
+FILL = 0.8  # of the target's limit, for the parts of a batch that is too large
 
 
 def pack(
@@ -36,7 +38,11 @@ def pack(
             continue
         for record in batch.records() if selected is None else selected:
             targets[route.target, _partition(route, batch.partition, record.key)].add_record(record, head.codec)
-    return {key: batch_list.close() for key, batch_list in targets.items()}
+    limits = {route.target: route.max_batch_bytes for route in routes.values()}
+    return {
+        key: [part for batch in batch_list.close() for part in _split(batch, limits[key[0]])]
+        for key, batch_list in targets.items()
+    }
 
 
 def without_first(batches: Sequence[Batch], count: int) -> list[Batch]:
@@ -45,16 +51,30 @@ def without_first(batches: Sequence[Batch], count: int) -> list[Batch]:
         if count == 0:
             return list(batches[index:])
         if count < batch.count:
-            rest = BatchList()
-            for record in own_records(batch)[count:]:
-                rest.add_record(record, batch.codec)
-            return [*rest.close(), *batches[index + 1 :]]
+            return [*_encode(own_records(batch)[count:], batch.codec), *batches[index + 1 :]]
         count -= batch.count
     return []
 
 
 def record_count(batches: Iterable[Batch]) -> int:
     return sum(batch.count for batch in batches)
+
+
+def _encode(records: Iterable[Record], codec: int) -> list[Batch]:
+    batches = BatchList()
+    for record in records:
+        batches.add_record(record, codec)
+    return batches.close()
+
+
+def _split(batch: Batch, limit: int | None) -> list[Batch]:
+    """The producer would split it, too, but only after a refusal, and not if the response to an attempt was lost."""
+    if limit is None or batch.size <= limit or batch.count == 1:
+        return [batch]
+    records = own_records(batch)
+    count = max(int(batch.count * FILL * limit / batch.size), 1)
+    parts = (_encode(records[first : first + count], batch.codec) for first in range(0, batch.count, count))
+    return [piece for part in chain.from_iterable(parts) for piece in _split(part, limit)]
 
 
 def _selected_records(batch: FetchedBatch, record_filter: RecordFilter) -> list[Record]:

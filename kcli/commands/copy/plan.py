@@ -21,10 +21,13 @@ NOT_COPIED = (
 
 
 class Route(NamedTuple):
+    """`max_batch_bytes` is the target's max.message.bytes; None if that is unknown."""
+
     source: str
     target: str
     source_partitions: int
     target_partitions: int
+    max_batch_bytes: int | None = None
 
     @property
     def by_key(self) -> bool:
@@ -88,6 +91,11 @@ def needed_overrides(source: Sequence[Setting], target: Mapping[str, str | None]
     needed = {setting.name: setting.value for setting in source if setting.name in KEPT_DEFAULTS and setting.value}
     needed[TIMESTAMP_TYPE] = "CreateTime"
     return {name: value for name, value in needed.items() if target.get(name, value) != value}
+
+
+def max_batch_bytes(settings: Mapping[str, str | None]) -> int | None:
+    text = settings.get("max.message.bytes")
+    return int(text) if text else None
 
 
 def retention_ms(settings: Mapping[str, str | None]) -> int | None:

@@ -127,14 +127,12 @@ class CopyRun:
         new_topics = [creation.topic for creation in creations.values()]
         counts = {topic.name: topic.partitions or 0 for topic in new_topics}
         counts |= {name: len(topic.partitions) for name, topic in self._targets.topics.items()}
-        routes = {
-            name: Route(name, target, len(self._sources.topics[name].partitions), counts[target])
-            for name, target in request.names.items()
-        }
-        warnings = [warning for creation in creations.values() for warning in creation.warnings]
-        for route in routes.values():
-            existing = {setting.name: setting.value for setting in self._targets.settings.get(route.target, ())}
-            settings = creations[route.target].settings if route.target in creations else existing
+        routes, warnings = {}, [warning for creation in creations.values() for warning in creation.warnings]
+        for name, target in request.names.items():
+            existing = {setting.name: setting.value for setting in self._targets.settings.get(target, ())}
+            settings = creations[target].settings if target in creations else existing
+            partitions = len(self._sources.topics[name].partitions)
+            route = routes[name] = Route(name, target, partitions, counts[target], plan.max_batch_bytes(settings))
             warnings += topics.target_warnings(source, _of(route, ranges), route, settings, options.now_ms())
         if not request.follow and request.bounds.until_ms is None:
             warnings += source.open_transactions(self._keys)

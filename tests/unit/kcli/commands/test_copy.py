@@ -59,6 +59,12 @@ def test_tiny_uncompressed_batches_are_joined() -> None:
     assert own_records(result) == RECORDS
 
 
+def test_a_batch_that_is_too_large_for_the_target_is_split() -> None:
+    parts = pack([fetched(build(RECORDS))], {"a": Route("a", "b", 1, 1, max_batch_bytes=150)}, RecordFilter())["b", 0]
+    assert max(part.size for part in parts) <= 150
+    assert contents([record for part in parts for record in own_records(part)]) == contents(RECORDS)
+
+
 def test_the_order_in_which_partitions_arrive_does_not_change_the_batches() -> None:
     """An interrupted round is packed again, and has to give the same batches."""
     batches = [fetched(build(RECORDS[partition::2]), partition=partition) for partition in (0, 1)]

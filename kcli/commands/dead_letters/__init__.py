@@ -1,0 +1,132 @@
+"""kcli dead-letters: show why the records of a dead letter topic have failed, and send them back.
+
+Kafka has no such tool. Nothing is ever deleted from the topic.
+"""
+
+from contextlib import ExitStack
+from typing import Any
+
+import click
+
+from kcli.command_line import options
+from kcli.command_line.options import Given
+from kcli.commands.dead_letters import plan, render
+from kcli.commands.dead_letters.headers import HeaderReader
+from kcli.commands.dead_letters.letters import LetterTopic, Selection
+from kcli.commands.dead_letters.replay import Replay, ReplayRules
+from kcli.common.ranges import options as range_options
+from kcli.common.ranges.progress import ReadProgressBar
+from kcli.common.ranges.source import RangeSource
+from kcli.connection import Connection
+from kcli.errors import Usage
+from kcli.report import Report
+from kcli.serialization.decoder import Decoded, RecordDecoder, record_decoder
+from kcli_protocol.records.batch import Record
+
+EXAMPLES = """
+    kcli dead-letters orders.DLT
+    kcli dead-letters orders.DLT --since -1d --reason timeout
+    kcli dead-letters failed --origin-header source-topic --reason-header error
+    kcli dead-letters replay orders.DLT --dry-run
+"""
+REPLAY_EXAMPLES = """
+    kcli dead-letters replay orders.DLT --reason TimeoutException --dry-run
+    kcli dead-letters replay orders.DLT --origin orders --max 1
+"""
+DEFAULTS = {"client.id": "kcli-dead-letters", "max.partition.fetch.bytes": str(1 << 18)}
+MAX_ATTEMPTS = 3
+
+_selecting = options.together(
+    click.argument("topics", metavar="TOPIC", nargs=-1, shell_complete=options.topic_names),
+    click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The same as TOPIC."),
+    click.option(
+        "--reason",
+        metavar="TEXT",
+        multiple=True,
+        help="Only letters with this text in their exception, message or stage, in any case; repeatable.",
+    ),
+    click.option("--origin", metavar="TOPIC", multiple=True, help="Only letters from this topic; repeatable."),
+    range_options.since,
+    range_options.until,
+    click.option("--origin-header", metavar="NAME", help="The header that names the origin topic, if kcli knows none."),
+    click.option("--reason-header", metavar="NAME", help="The header that names the exception, if kcli knows none."),
+    click.option("--yes", is_flag=True, help="Do not ask."),
+)
+
+
+def check_options(given: Given) -> None:
+    for name in ("reason", "origin", "origin-header", "reason-header"):
+        if "" in given.values(name):  # from a variable that is not set: this must not choose all letters
+            raise Usage(f"The value of --{name} is empty")
+
+
+@click.command(cls=options.Tool, check=check_options, examples=REPLAY_EXAMPLES)
+@_selecting
+@click.option("--max", "max_records", type=click.IntRange(1), metavar="N", help="Replay at most so many letters.")
+@click.option(
+    "--max-attempts",
+    type=click.IntRange(1),
+    default=MAX_ATTEMPTS,
+    metavar="N",
+    help=f"Leave records that have failed after so many replays. Default: {MAX_ATTEMPTS}.",
+)
+@click.option("--again", is_flag=True, help="Also send the letters that were replayed from this machine before.")
+@click.option("--dry-run", is_flag=True, help="Show what would be sent, and send nothing.")
+@options.connection(opened=False, defaults=DEFAULTS)
+@options.output
+def replay(connection: Connection, **given: Any) -> Report:
+    """Send dead letters back to the topics and partitions that they came from.
+
+    Each letter is sent once: a second run leaves out what this machine has replayed. Nothing is deleted.
+    """
+    selection, rules = _selection(given), ReplayRules(given["max_records"], given["max_attempts"], given["again"])
+    with ExitStack() as stack:
+        run = Replay(connection, selection, rules, stack, yes=given["yes"])
+        return run.dry_run() if given["dry_run"] else run.run()
+
+
+@click.command(cls=options.ToolWithSubcommands, check=check_options, examples=EXAMPLES, subcommands={"replay": replay})
+@_selecting
+@options.connection(opened=False, defaults=DEFAULTS)
+@options.output
+def command(connection: Connection, **given: Any) -> Report:
+    """Group the records of a dead letter topic by origin, exception and stage.
+
+    The headers of Kafka Connect, Kafka Streams, share groups and Spring are known.
+    """
+    selection = _selection(given)
+    with ReadProgressBar() as bar, RangeSource(connection, committed=True, notice=bar.notice) as source:
+        letters = LetterTopic(source, selection, bar, yes=given["yes"])
+        journal = letters.journal(connection)
+        journal.load()
+        groups = plan.group_letters(
+            (letter, journal.is_replayed(letter.partition, letter.record.offset)) for letter in letters
+        )
+    decoder = record_decoder(connection)
+    examples = [_example(group.example.record, decoder) for group in groups]
+    is_filtered = any(given[name] for name in ("reason", "origin", "since", "until"))
+    text = render.summary_text(selection.topic, groups, examples, is_filtered=is_filtered)
+    has_unknown = any(group.example.cause.origin is None for group in groups)
+    advice = "\n".join([*decoder.problems(), *([render.UNKNOWN_HEADERS] if has_unknown else [])])
+    return Report(text, render.summary_data(selection.topic, groups, examples), advice=advice or None)
+
+
+def _selection(given: dict[str, Any]) -> Selection:
+    topics = [*given["topics"], *([] if given["topic"] is None else [given["topic"]])]
+    if len(topics) != 1:
+        advice = "replay has to come first: kcli dead-letters replay TOPIC" if "replay" in topics else None
+        raise Usage("Name one dead letter topic", advice)
+    return Selection(
+        topics[0],
+        range_options.parse_bounds(given["since"], given["until"]),
+        plan.LetterFilter(given["reason"], given["origin"]),
+        HeaderReader(given["origin_header"], given["reason_header"]),
+    )
+
+
+def _example(record: Record, decoder: RecordDecoder) -> render.Example:
+    def text(data: bytes | None, decoded: Decoded | None) -> str | None:
+        return None if data is None else (decoded.text if decoded else data).decode("utf-8", "backslashreplace")
+
+    key, value = decoder.key(record.key, record.headers), decoder.value(record.value, record.headers)
+    return render.Example(text(record.key, key), text(record.value, value))

@@ -1,0 +1,58 @@
+"""Which letters of a topic were replayed from this machine (schemas/journal-dead-letters.schema.json)."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.commands.dead_letters.plan import OffsetSet
+from kcli.common.ranges.offset_range import Key
+from kcli.common.resumable.run_journal import RunJournal
+from kcli.common.resumable.target_writer import WriteStart
+
+Position = tuple[int, int]  # partition and offset of a letter
+
+
+class PendingWrite(NamedTuple):
+    """The letters that are being sent to a partition of their origin, in order."""
+
+    start: WriteStart
+    letters: Sequence[Position]
+
+
+class ReplayJournal:
+    """`pending` is empty unless a write is in progress or was interrupted. Methods raise Failure."""
+
+    def __init__(self, cluster_id: str | None, topic: str, topic_id: str) -> None:
+        self.file = RunJournal("dead-letters", {"cluster": cluster_id, "topic": topic, "topicId": topic_id})
+        self._replayed = defaultdict[int, OffsetSet](OffsetSet)
+        self.pending: Mapping[Key, PendingWrite] = {}
+
+    def load(self) -> None:
+        document = self.file.load()
+        if document is None:
+            return
+        self._replayed |= {row["partition"]: OffsetSet(row["bounds"]) for row in document["replayed"]}
+        self.pending = {
+            (row["topic"], row["partition"]): PendingWrite(WriteStart(*row["start"]), row["letters"])
+            for row in document["pending"]
+        }
+
+    def save(self) -> None:
+        replayed = [{"partition": index, "bounds": offsets.bounds} for index, offsets in self._replayed.items()]
+        pending = [
+            {"topic": topic, "partition": partition, "start": write.start, "letters": write.letters}
+            for (topic, partition), write in self.pending.items()
+        ]
+        self.file.save({"replayed": replayed, "pending": pending})
+
+    def is_replayed(self, partition: int, offset: int) -> bool:
+        return offset in self._replayed[partition]
+
+    def end_write(self, arrived: Iterable[Position]) -> None:
+        """These letters of the pending write are in their origins; the others are not."""
+        offsets = defaultdict[int, list[int]](list)
+        for partition, offset in arrived:
+            offsets[partition].append(offset)
+        for partition, new_offsets in offsets.items():
+            self._replayed[partition].add(new_offsets)
+        self.pending = {}

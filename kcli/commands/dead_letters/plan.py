@@ -1,0 +1,125 @@
+"""The decisions of `kcli dead-letters`: which letters are chosen, how they are grouped, and what is sent back."""
+
+from bisect import bisect_right
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from kcli.commands.dead_letters.headers import Cause
+from kcli.errors import Failure
+from kcli.pipeline.partitioner import partition_for_key
+from kcli_protocol.records.batch import Record
+
+MAX_GROUPS, MAX_CONSUMERS = 10_000, 20
+CLOCK_SKEW_MS = 3_600_000  # brokers accept timestamps that are this far ahead
+
+
+class Letter(NamedTuple):
+    """A record in a partition of the dead letter topic."""
+
+    partition: int
+    record: Record
+    cause: Cause
+
+
+class LetterFilter(NamedTuple):
+    """A letter needs one of `reasons` in its exception, message or stage, and one of `origins`. Empty: any."""
+
+    reasons: Sequence[str] = ()
+    origins: Sequence[str] = ()
+
+    def selects(self, cause: Cause) -> bool:
+        if self.origins and cause.origin not in self.origins:
+            return False
+        texts = [text.casefold() for text in (cause.exception, cause.message, cause.stage) if text]
+        return not self.reasons or any(reason.casefold() in text for reason in self.reasons for text in texts)
+
+
+class LetterGroup:
+    """The letters with one origin, exception and stage. `example` is the newest one."""
+
+    def __init__(self, example: Letter) -> None:
+        self.example = example
+        self.count = self.replayed = 0
+        self.oldest_ms: int | None = None
+        self.consumers: set[str] = set()
+
+    @property
+    def newest_ms(self) -> int | None:
+        return self.example.record.timestamp if self.example.record.timestamp >= 0 else None
+
+    def add(self, letter: Letter, *, is_replayed: bool) -> None:
+        timestamp = letter.record.timestamp
+        self.count += 1
+        self.replayed += is_replayed
+        if timestamp >= self.example.record.timestamp:
+            self.example = letter
+        if timestamp >= 0 and (self.oldest_ms is None or timestamp < self.oldest_ms):
+            self.oldest_ms = timestamp
+        if letter.cause.consumer and len(self.consumers) < MAX_CONSUMERS:
+            self.consumers.add(letter.cause.consumer)
+
+
+def group_letters(letters: Iterable[tuple[Letter, bool]]) -> list[LetterGroup]:
+    """The groups of letters, each with whether it was replayed; the largest first. Raises Failure."""
+    groups: dict[tuple[str, str, str], LetterGroup] = {}
+    for letter, is_replayed in letters:
+        key = letter.cause.origin or "", letter.cause.exception or "", letter.cause.stage or ""
+        if key not in groups:
+            if len(groups) == MAX_GROUPS:
+                message = f"The letters have more than {MAX_GROUPS} different origins and reasons."
+                raise Failure(message, "Choose some of them with --since, --origin or --reason.")
+            groups[key] = LetterGroup(letter)
+        groups[key].add(letter, is_replayed=is_replayed)
+    return [groups[key] for key in sorted(groups, key=lambda key: (-groups[key].count, key))]
+
+
+class OffsetSet:
+    """`bounds` are the start and end offsets of its runs of consecutive offsets, in order."""
+
+    def __init__(self, bounds: Iterable[int] = ()) -> None:
+        self.bounds = list(bounds)
+
+    def __contains__(self, offset: int) -> bool:
+        return bisect_right(self.bounds, offset) % 2 == 1
+
+    def add(self, offsets: Iterable[int]) -> None:
+        """A bound that two runs share is none."""
+        bounds = set(self.bounds)
+        for offset in {offset for offset in offsets if offset not in self}:
+            bounds ^= {offset, offset + 1}
+        self.bounds = sorted(bounds)
+
+
+def needs_original(letter: Letter) -> bool:
+    """Whether the letter may lack the value or the headers of its record."""
+    return letter.record.value is None or (letter.cause.format is not None and not letter.cause.format.keeps_headers)
+
+
+def record_to_replay(letter: Record, original: Record | None) -> Record | None:
+    """The original if it is the letter's record, else the letter if it has a value.
+
+    The offset refers to another record if the origin was deleted and created again. A letter without a value is never
+    sent as it is: it would delete its key in a compacted topic.
+    """
+    if original is not None:
+        is_same = letter.key in (None, original.key) and letter.value in (None, original.value)
+        is_newer = letter.value is None and original.timestamp > letter.timestamp + CLOCK_SKEW_MS
+        if is_same and not is_newer:
+            return original
+    return letter if letter.value is not None else None
+
+
+def replay_partition(letter: Letter, key: bytes | None, partitions: int) -> int:
+    """The partition that the record came from; if that is unknown, the one for its key."""
+    if letter.cause.partition is not None and letter.cause.partition < partitions:
+        return letter.cause.partition
+    return letter.partition % partitions if key is None else partition_for_key(key, partitions)
+
+
+def offset_runs(offsets: Iterable[int], max_gap: int) -> list[tuple[int, int]]:
+    """Ranges (start, end) that contain all offsets, and no gap of more than `max_gap`."""
+    runs: list[tuple[int, int]] = []
+    for offset in sorted(offsets):
+        start = runs.pop()[0] if runs and offset - runs[-1][1] <= max_gap else offset
+        runs.append((start, offset + 1))
+    return runs

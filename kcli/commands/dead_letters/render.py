@@ -1,0 +1,179 @@
+"""The texts of `kcli dead-letters`, and its data for --output json."""
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kcli.commands.dead_letters.plan import LetterGroup
+from kcli.errors import few_of
+from kcli.render.timestamps import format_utc
+from kcli.render.units import count_of
+from kcli.report import Report, printable
+
+MAX_SHOWN_GROUPS, MAX_SHOWN_CHARACTERS = 20, 200  # in the text
+MAX_LISTED = 1_000  # letters that are left for one reason
+UNKNOWN_HEADERS = "No known header names the origin of some letters. If yours do: --origin-header NAME."
+CONTINUE = "The same command sends the others, and none of these again."
+
+
+class Example(NamedTuple):
+    """The key and value of a group's example as text: decoded if they have a schema."""
+
+    key: str | None
+    value: str | None
+
+
+class Reason(NamedTuple):
+    """Why letters are left. `code` is for scripts."""
+
+    code: str
+    text: str
+    is_failure: bool = True
+
+
+NO_ORIGIN = Reason("no-origin", "no header names the origin. If yours do: --origin-header NAME")
+OWN_ORIGIN = Reason("bad-origin", "the origin is the dead letter topic itself")
+
+
+def bad_origin(problem: str) -> Reason:
+    return Reason("bad-origin", printable(problem))
+
+
+def no_original(origin: str, *, is_readable: bool) -> Reason:
+    problem = "no longer has the record, or the headers do not say which it is" if is_readable else "may not be read"
+    return Reason("no-original", f"there is no value, and {origin} {problem}")
+
+
+def too_many_attempts(limit: int) -> Reason:
+    return Reason("max-attempts", f"replayed {count_of(limit, 'time')} or more already (--max-attempts)", False)
+
+
+class ReplayResult:
+    """What a replay has done so far.
+
+    sent         acknowledged records by origin; in a dry run those that would be sent
+    unconfirmed  records that were sent and not acknowledged
+    has_more     whether --max has ended the replay
+    """
+
+    def __init__(self, topic: str, *, dry_run: bool) -> None:
+        self.topic, self.dry_run = topic, dry_run
+        self.sent = Counter[str]()
+        self.left = Counter[Reason]()
+        self.left_positions: dict[Reason, list[tuple[int, int]]] = {}
+        self.replayed_before = self.unconfirmed = 0
+        self.has_more = False
+
+    def leave(self, position: tuple[int, int], reason: Reason) -> None:
+        self.left[reason] += 1
+        if self.left[reason] <= MAX_LISTED:
+            self.left_positions.setdefault(reason, []).append(position)
+
+
+def summary_text(topic: str, groups: Sequence[LetterGroup], examples: Sequence[Example], *, is_filtered: bool) -> str:
+    count = sum(group.count for group in groups)
+    heading = f"{topic} has {count_of(count, 'matching dead letter' if is_filtered else 'dead letter')}.\n"
+    blocks = [_group_text(*pair) for pair in zip(groups[:MAX_SHOWN_GROUPS], examples, strict=False)]
+    if hidden := groups[MAX_SHOWN_GROUPS:]:
+        letters = count_of(sum(group.count for group in hidden), "letter")
+        blocks.append(f"{letters} in {len(hidden)} more groups: --output json shows all.\n")
+    return "\n".join([heading, *blocks])
+
+
+def _group_text(group: LetterGroup, example: Example) -> str:
+    letter, cause = group.example, group.example.cause
+    position = f"partition {letter.partition}, offset {letter.record.offset}"
+    if cause.partition is not None and cause.offset is not None:
+        position += f"; from {cause.origin}-{cause.partition}, offset {cause.offset}"
+    rows = {
+        "stage": cause.stage,
+        "failed in": cause.format and ": ".join(filter(None, (cause.format.name, few_of(sorted(group.consumers))))),
+        "oldest": None if group.oldest_ms is None else format_utc(group.oldest_ms, "seconds"),
+        "newest": None if group.newest_ms is None else format_utc(group.newest_ms, "seconds"),
+        "replayed": f"{group.replayed}, from this machine" if group.replayed else None,
+        "example": position,
+        "  message": cause.message,
+        "  key": example.key,
+        "  value": example.value,
+    }
+    origin, exception = cause.origin or "an unknown origin", cause.exception or "unknown reason"
+    lines = [f"{group.count} from {_shortened(origin)}: {_shortened(exception)}"]
+    lines += [f"  {name:<11}{_shortened(text)}" for name, text in rows.items() if text is not None]
+    return "".join(f"{line}\n" for line in lines)
+
+
+def _shortened(text: str) -> str:
+    """On one line, whatever it contains."""
+    return printable(text[:MAX_SHOWN_CHARACTERS]) + ("..." if len(text) > MAX_SHOWN_CHARACTERS else "")
+
+
+def summary_data(topic: str, groups: Sequence[LetterGroup], examples: Sequence[Example]) -> dict[str, object]:
+    rows = [_group_data(*pair) for pair in zip(groups, examples, strict=True)]
+    return {"topic": topic, "count": sum(group.count for group in groups), "groups": rows}
+
+
+def _group_data(group: LetterGroup, example: Example) -> dict[str, object]:
+    letter, cause = group.example, group.example.cause
+    return {
+        "origin": cause.origin,
+        "exception": cause.exception,
+        "stage": cause.stage,
+        "format": cause.format and cause.format.name,
+        "consumers": sorted(group.consumers),
+        "count": group.count,
+        "replayed": group.replayed,
+        "oldestMs": group.oldest_ms,
+        "newestMs": group.newest_ms,
+        "example": {
+            "partition": letter.partition,
+            "offset": letter.record.offset,
+            "originPartition": cause.partition,
+            "originOffset": cause.offset,
+            "message": cause.message,
+            "key": example.key,
+            "value": example.value,
+        },
+    }
+
+
+def replay_lines(result: ReplayResult) -> list[str]:
+    verb = "Would replay" if result.dry_run else "Replayed"
+    lines = [f"{verb} {count_of(count, 'record')} to {origin}." for origin, count in sorted(result.sent.items())]
+    lines = lines or [f"{verb} no records."]
+    if result.unconfirmed:
+        lines.append(f"Up to {result.unconfirmed} more may have arrived.")
+    if result.replayed_before:
+        lines.append(f"Left out {count_of(result.replayed_before, 'letter')} replayed before; --again sends them, too.")
+    lines += [_left_line(result, reason) for reason in result.left if not reason.is_failure]
+    return [*lines, "--max has ended the replay; more letters are waiting."] if result.has_more else lines
+
+
+def _left_line(result: ReplayResult, reason: Reason) -> str:
+    positions = [f"{partition}/{offset}" for partition, offset in result.left_positions[reason][:10]]
+    more = ", ..." if result.left[reason] > len(positions) else ""
+    count = count_of(result.left[reason], "letter")
+    return f"Left {count} (partition/offset {', '.join(positions)}{more}): {reason.text}."
+
+
+def replay_report(result: ReplayResult, *, error: str | None = None, exit_code: int = 0) -> Report:
+    failures = [_left_line(result, reason) for reason in result.left if reason.is_failure] + ([error] if error else [])
+    data = {
+        "topic": result.topic,
+        "dryRun": result.dry_run,
+        "replayed": [{"origin": origin, "count": count} for origin, count in sorted(result.sent.items())],
+        "unconfirmed": result.unconfirmed,
+        "replayedBefore": result.replayed_before,
+        "more": result.has_more,
+        "left": [
+            {
+                "reason": reason.code,
+                "message": reason.text,
+                "count": count,
+                "letters": [{"partition": index, "offset": offset} for index, offset in result.left_positions[reason]],
+            }
+            for reason, count in result.left.items()
+        ],
+        "failed": failures,
+    }
+    text = "".join(f"{line}\n" for line in replay_lines(result))
+    return Report(text, data, tuple(failures), exit_code=exit_code, advice=CONTINUE if error or exit_code else None)

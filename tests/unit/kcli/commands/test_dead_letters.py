@@ -1,0 +1,120 @@
+"""The decisions of kcli dead-letters. Letters of the real frameworks: tests/conformance/dead_letters.py."""
+
+import random
+import struct
+
+import pytest
+
+from kcli.commands.dead_letters import plan, render
+from kcli.commands.dead_letters.headers import Cause, HeaderReader
+from kcli.commands.dead_letters.plan import Letter, LetterFilter, OffsetSet
+from kcli_protocol.records.batch import Record
+
+CONNECT = (
+    ("__connect.errors.topic", b"orders"),
+    ("__connect.errors.partition", b"2"),
+    ("__connect.errors.offset", b"4711"),
+    ("__connect.errors.connector.name", b"sink"),
+    ("__connect.errors.stage", b"TASK_PUT"),
+    ("__connect.errors.exception.class.name", b"x.TimeoutException"),
+    ("__connect.errors.exception.message", b"too\nlate"),
+)
+
+
+def spring(topic: bytes, partition: int, offset: int) -> tuple:
+    return (
+        ("kafka_dlt-original-topic", topic),
+        ("kafka_dlt-original-partition", struct.pack(">i", partition)),
+        ("kafka_dlt-original-offset", struct.pack(">q", offset)),
+        ("kafka_dlt-exception-fqcn", b"ListenerExecutionFailedException"),
+        ("kafka_dlt-exception-cause-fqcn", b"Cause of " + topic),
+    )
+
+
+def letter(offset: int, timestamp: int, headers: tuple) -> Letter:
+    return Letter(0, Record(offset, timestamp, b"k", b"v", headers), HeaderReader().cause(headers))
+
+
+def test_connect_writes_numbers_as_text() -> None:
+    assert HeaderReader().cause(CONNECT)[1:] == (
+        "orders",
+        2,
+        4711,
+        "x.TimeoutException",
+        "too\nlate",
+        "TASK_PUT",
+        "sink",
+    )
+
+
+def test_spring_writes_binary_numbers_and_names_the_origin_first_and_the_exception_last() -> None:
+    cause = HeaderReader().cause(spring(b"orders", 0x31, 1 << 40) + spring(b"orders-retry", 0, 3))
+    assert cause[1:5] == ("orders", 0x31, 1 << 40, "Cause of orders-retry")
+
+
+def test_of_two_frameworks_the_later_one_counts() -> None:
+    assert HeaderReader().cause(CONNECT + spring(b"refunds", 0, 0)).origin == "refunds"
+
+
+@pytest.mark.parametrize("value", [None, b"", b"-1", b"two", b"\xff\xff\xff\xff", b"9" * 5000])
+def test_what_is_no_number_is_unknown(value: bytes | None) -> None:
+    for headers, name in ((CONNECT, "__connect.errors.offset"), (spring(b"a", 0, 0), "kafka_dlt-original-offset")):
+        assert HeaderReader().cause(tuple((dict(headers) | {name: value}).items())).offset is None
+
+
+def test_a_replayed_record_loses_the_error_headers_and_counts_its_attempts() -> None:
+    reader = HeaderReader("from", "why")
+    headers = (("trace", b"1"), ("kcli.replay.attempts", b"2"), ("from", b" a "), ("why", b"b"), *CONNECT)
+    assert (reader.cause(headers).origin, reader.cause(headers).exception) == ("a", "b")
+    assert reader.replay_headers(headers) == (("trace", b"1"), ("kcli.replay.attempts", b"3"))
+
+
+def test_reasons_are_found_in_any_case_in_exception_message_and_stage() -> None:
+    cause = HeaderReader().cause(CONNECT)
+    assert all(LetterFilter([reason]).selects(cause) for reason in ("timeout", "LATE", "task_put"))
+    assert not LetterFilter(["timeout"], ["order"]).selects(cause)
+    assert not LetterFilter(["timeout"]).selects(Cause())
+
+
+def test_groups_show_their_newest_letter_on_one_line_for_each_fact() -> None:
+    letters = [(letter(0, 9000, CONNECT), True), (letter(1, 2000, CONNECT), False), (letter(2, -1, ()), False)]
+    examples = [render.Example("k", "\x1b[2J"), render.Example(None, "v" * 201)]
+    assert render.summary_text("dlt", plan.group_letters(letters), examples, is_filtered=False).splitlines() == [
+        "dlt has 3 dead letters.",
+        "",
+        "2 from orders: x.TimeoutException",
+        "  stage      TASK_PUT",
+        "  failed in  Kafka Connect: sink",
+        "  oldest     1970-01-01T00:00:02Z",
+        "  newest     1970-01-01T00:00:09Z",
+        "  replayed   1, from this machine",
+        "  example    partition 0, offset 0; from orders-2, offset 4711",
+        "    message  too\\nlate",
+        "    key      k",
+        "    value    \\x1b[2J",
+        "",
+        "1 from an unknown origin: unknown reason",
+        "  example    partition 0, offset 2",
+        f"    value    {'v' * 200}...",
+    ]
+
+
+def test_an_original_is_used_only_if_it_can_be_the_record_of_the_letter() -> None:
+    empty, full = Record(0, 5000, None, None), Record(0, 5000, b"k", b"v")
+    original = Record(7, 4000, b"k", b"v", (("trace", b"1"),))
+    assert plan.record_to_replay(empty, original) == plan.record_to_replay(full, original) == original
+    assert plan.record_to_replay(full, original._replace(value=b"other")) == full
+    assert plan.record_to_replay(empty, original._replace(timestamp=1 << 40)) is None
+    assert plan.record_to_replay(empty, None) is None
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_an_offset_set_behaves_like_a_set(seed: int) -> None:
+    rng, offsets, expected = random.Random(seed), OffsetSet(), set()
+    for _ in range(6):
+        added = rng.choices(range(40), k=10)
+        offsets.add(added)
+        expected |= set(added)
+        assert {offset for offset in range(42) if offset in offsets} == expected
+    offsets.add(range(40))
+    assert offsets.bounds == [0, 40]
