@@ -79,7 +79,8 @@ def _add_struct(
         if inner:
             _add_struct(kind, inner, shared, structs, field_first, field_last)
         nullable = field.get("nullableVersions", "none")
-        null_from = None if nullable == "none" else _span(nullable, field_first, field_last)[0]
+        null_first, null_last = (1, 0) if nullable == "none" else _span(nullable, field_first, field_last)
+        null_from = null_first if null_first <= null_last else None
         rows.append(
             FieldSchema(
                 snake_case(field["name"]),

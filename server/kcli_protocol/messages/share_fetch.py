@@ -87,7 +87,7 @@ class PartitionData:
     acknowledge_error_code: int = 0
     acknowledge_error_message: str | None = None
     current_leader: LeaderIdAndEpoch = LeaderIdAndEpoch()
-    records: Buffer | list[Buffer] | None = None
+    records: Buffer | list[Buffer] = b""
     acquired_records: Sequence[AcquiredRecords] = ()
 
 
@@ -153,7 +153,7 @@ SCHEMA: Rows = {
         ("partition_index", "int32", 1, 2, None, None), ("error_code", "int16", 1, 2, None, None),
         ("error_message", "string", 1, 2, 1, None), ("acknowledge_error_code", "int16", 1, 2, None, None),
         ("acknowledge_error_message", "string", 1, 2, 1, None),
-        ("current_leader", "LeaderIdAndEpoch", 1, 2, None, None), ("records", "records", 1, 2, 1, None),
+        ("current_leader", "LeaderIdAndEpoch", 1, 2, None, None), ("records", "records", 1, 2, None, None),
         ("acquired_records", "[]AcquiredRecords", 1, 2, None, None),
     ),
     "ShareFetchableTopicResponse": (
