@@ -19,6 +19,7 @@ from kcli.commands.console_consumer.reader import ReadTask
 from kcli.common.consoles import formatter_options
 from kcli.common.consoles import options as shared
 from kcli.common.consoles.notices import PendingNotices, warn
+from kcli.common.ranges import options as range_options
 from kcli.connection import Connection
 from kcli.errors import Setup, Usage
 from kcli.names.confluent_scripts import FORMATTERS
@@ -119,16 +120,7 @@ def _group(given: Mapping[str, Any]) -> str | None:
 )
 @shared.ends
 @click.option("--isolation-level", metavar="LEVEL", help="read_committed or read_uncommitted (default).")
-@click.option("--key", metavar="TEXT", help="Only records with this key, as bytes or decoded.")
-@click.option("--key-regex", metavar="REGEX", help="Only records with keys that match as a whole.")
-@click.option(
-    "--grep",
-    metavar="TEXT",
-    multiple=True,
-    help="Only records with this text in the key, the value or a header, as bytes or decoded; repeatable: with all.",
-)
-@click.option("--ignore-case", is_flag=True, help="With --grep: find upper and lower case.")
-@click.option("--header", metavar="NAME=VALUE", multiple=True, help="Only records with this header; repeatable.")
+@range_options.filters
 @shared.printing_options("Also Offsets-, GroupMetadata-, TransactionLogMessageFormatter and others of Kafka.")
 @click.option("--skip-message-on-error", is_flag=True, help="Leave out records that cannot be printed.")
 @click.option(

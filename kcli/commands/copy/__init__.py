@@ -16,8 +16,9 @@ from kcli.commands.copy.run import CopyRequest, CopyRun
 from kcli.common.ranges import options as range_options
 from kcli.connection import Connection
 from kcli.errors import Usage
-from kcli.plan.record_filter import record_filter
+from kcli.plan.record_filter import RecordFilter, record_filter
 from kcli.report import Report
+from kcli.serialization.decoder import RecordDecoder, record_decoder
 
 EXAMPLES = """
     kcli copy orders --to-context staging --since -1h --create
@@ -77,22 +78,16 @@ def command(connection: Connection, **given: Any) -> Report:
     if not sources:
         raise Usage("Name the topics to copy: kcli copy TOPIC...")
     source = NamedCluster(connection, suggestions.cluster_options(private=True))
-    target = second_cluster.named_cluster(
-        "to", "Target cluster: ", given["to_context"], given["to_bootstrap_server"], given["to_config"]
-    )
-    if target is not None:
-        settings = DEFAULTS | dict(target.connection.settings)
-        target = target._replace(connection=target.connection._replace(settings=settings))
+    decoder = record_decoder(connection)
     request = CopyRequest(
         source,
-        target or source,
+        _target(given) or source,
         plan.target_names(sources, given["to_topic"], given["to_prefix"]),
         {name: given[name] for name in (*SELECTION, "isolation_level")},
         given["partition"],
         range_options.parse_bounds(given["since"], given["until"], given["last"]),
-        record_filter(
-            given["key"], given["key_regex"], given["grep"], given["header"], ignore_case=given["ignore_case"]
-        ),
+        _filter(given, decoder),
+        decoder.problems,
         committed=given["isolation_level"] == "read_committed",
         rate=range_options.parse_bytes("--limit-rate", given["limit_rate"]),
         create=given["create"],
@@ -104,3 +99,17 @@ def command(connection: Connection, **given: Any) -> Report:
     )
     with ExitStack() as stack, source.named_in_failures():
         return CopyRun(request, stack).run()
+
+
+def _target(given: dict[str, Any]) -> NamedCluster | None:
+    """None: the source's cluster."""
+    context, bootstrap, config = given["to_context"], given["to_bootstrap_server"], given["to_config"]
+    target = second_cluster.named_cluster("to", "Target cluster: ", context, bootstrap, config)
+    if target is None:
+        return None
+    return target._replace(connection=target.connection._replace(settings={**DEFAULTS, **target.connection.settings}))
+
+
+def _filter(given: dict[str, Any], decoder: RecordDecoder) -> RecordFilter:
+    conditions = given["key"], given["key_regex"], given["grep"], given["header"]
+    return record_filter(*conditions, ignore_case=given["ignore_case"], decoder=decoder)

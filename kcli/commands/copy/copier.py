@@ -133,7 +133,7 @@ class Copier:
             raise
         for key, partition in arrived.items():
             if not partition.is_known:
-                self._warn(render.end_was_deleted(key[0]))
+                self.warn(render.end_was_deleted(key[0]))
         return arrived
 
     def _write(self, current: Round, outgoing: Outgoing, unsent: Outgoing) -> None:
@@ -166,14 +166,14 @@ class Copier:
             if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise
             self._verifies = False
-            self._warn(render.NOT_READABLE)
+            self.warn(render.NOT_READABLE)
             return comparison
         for key, write in current.writes.items():
             stored = arrived[key]
             if stored.has_others:
-                self._warn(render.other_writers(key[0]))
+                self.warn(render.other_writers(key[0]))
             if stored.batches and stored.batches[0][1].head.has_append_time:
-                self._warn(render.replaces_timestamps(key[0]))
+                self.warn(render.replaces_timestamps(key[0]))
             comparison = comparison.plus(compare(packing.without_first(outgoing[key], write.skipped), stored.batches))
             if stored.is_known and (lost := write.records - write.skipped - stored.count) > 0:
                 comparison = comparison.plus(Comparison(different=lost))
@@ -187,7 +187,7 @@ class Copier:
                 message = f"Topic {route.source} has {count} partitions now, and had {route.source_partitions}."
                 raise Failure(message, f"For records to keep their partitions, give {route.target} as many.")
 
-    def _warn(self, text: str) -> None:
+    def warn(self, text: str) -> None:
         if text not in self.warnings:
             self.warnings.append(text)
             self._bar.notice(text)

@@ -1,7 +1,7 @@
 """One call of `kcli copy`: look at both sides, show the plan, create targets, copy, report."""
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from typing import NamedTuple
 
@@ -28,8 +28,9 @@ from kcli.report import Report
 class CopyRequest(NamedTuple):
     """The options of a call.
 
-    names      the target of each source
-    selection  the options that choose records, as they were typed: other ones make another copy
+    names            the target of each source
+    selection        the options that choose records, as they were typed: other ones make another copy
+    filter_problems  returns sentences about the records that the filter could not decode
     """
 
     source: NamedCluster
@@ -39,6 +40,7 @@ class CopyRequest(NamedTuple):
     partitions: Sequence[int]
     bounds: Bounds
     filter: RecordFilter
+    filter_problems: Callable[[], Sequence[str]]
     committed: bool
     rate: int | None
     create: bool
@@ -177,6 +179,8 @@ class CopyRun:
             exit_code = stopped.exit_code
         except Failure as failure:
             errors.append(suggestions.failure_text(failure))
+        for problem in request.filter_problems():
+            copier.warn(problem)
         last = copier.state
         result = CopyResult(
             last.totals,

@@ -18,13 +18,13 @@ until = click.option("--until", metavar="TIME", help="Stop before the first reco
 last = click.option("--last", type=options.LONG, metavar="N", help="Only the last N records of each partition.")
 bounds = options.together(since, until, last)
 filters = options.together(
-    click.option("--key", metavar="TEXT", help="Only records with this key."),
+    click.option("--key", metavar="TEXT", help="Only records with this key, as bytes or decoded."),
     click.option("--key-regex", metavar="REGEX", help="Only records with keys that match as a whole."),
     click.option(
         "--grep",
         metavar="TEXT",
         multiple=True,
-        help="Only records with this text in the key, the value or a header; repeatable: with all of them.",
+        help="Only records with this text in the key, the value or a header, also decoded; repeatable: with all.",
     ),
     click.option("--ignore-case", is_flag=True, help="With --grep: find upper and lower case."),
     click.option("--header", metavar="NAME=VALUE", multiple=True, help="Only records with this header; repeatable."),
