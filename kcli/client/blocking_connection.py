@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from kcli.client.api_codecs import ApiCodec, codec, codec_of
 from kcli.connection import Address
 from kcli.errors import Refused, Setup, Unreachable
-from kcli.transport import request_trace, sockets
+from kcli.transport import cluster_check, request_trace, sockets
 from kcli.transport.deadlines import Deadline, in_seconds, receive, send
 from kcli_protocol import api, frames
 from kcli_protocol.buffers import Buffer
@@ -64,6 +64,15 @@ class BlockingConnection:
         self._login_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
         try:
             self.versions = self._request_versions(timeout_s)
+        except BaseException:
+            self.close()
+            raise
+
+    def check_broker(self, expected: cluster_check.ExpectedBroker, timeout_s: float) -> None:
+        """Close a new connection if it does not lead to this broker. Raises WrongBroker, Unreachable."""
+        deadline = Deadline(timeout_s, self._clock)
+        try:
+            cluster_check.check_broker(self._socket, expected, self.versions, self._client_id, deadline)
         except BaseException:
             self.close()
             raise

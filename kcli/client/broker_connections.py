@@ -2,7 +2,8 @@
 
 The addresses that the user gave are for the first contact; later any broker in the metadata may be used. Requests that
 any broker can answer go to the one that answered first, until its connection ends or a response is late. Requests that
-only one broker can answer go to that broker, at the address in the metadata.
+only one broker can answer go to that broker, at the address in the metadata. If another broker answers there, the
+metadata is requested again from the addresses of the user.
 
 A connection that was closed, or has been unused for long, is replaced before the next request. A request that was never
 sent completely is sent again. A query without a response is repeated; a change is not repeated here, since it may have
@@ -23,7 +24,7 @@ from kcli.client.blocking_connection import BlockingConnection, ConnectionBroken
 from kcli.connection import Address, Connection
 from kcli.errors import NO_BROKER, Failure, HungUp, Setup, Unreachable
 from kcli.model import Cluster, Topic
-from kcli.transport import parallel
+from kcli.transport import cluster_check, parallel
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
 DEFAULT_REQUEST_TIMEOUT_MS, DEFAULT_CONNECT_TIMEOUT_MS = 30_000, 10_000
@@ -56,6 +57,9 @@ class BrokerConnections:
         self._reached_addresses: set[Address] = set()  # addresses at which a broker has answered
         self._failed_at: dict[Address, float] = {}  # when a connection there last failed
         self._silence_reported = False
+        self._checks_brokers = cluster_check.is_enabled(connection.settings)
+        self._cluster_id: str | None = None  # of the metadata
+        self._needs_bootstrap = False  # the metadata has led to a wrong broker
         self.request_ms = _milliseconds(connection.settings, "request.timeout.ms", DEFAULT_REQUEST_TIMEOUT_MS)
         # As in Kafka's admin client: by default a call may take twice as long as a request.
         self.call_ms = _milliseconds(connection.settings, "default.api.timeout.ms", 2 * self.request_ms)
@@ -87,6 +91,7 @@ class BrokerConnections:
         """The Metadata response for these topics (None: all); errors of single topics are in it."""
         response: MetadataResponse = self.request(MetadataRequest(topics, allow_auto_topic_creation=False))
         response_values.raise_error(response)
+        self._cluster_id = response.cluster_id
         self._remember_addresses({row.node_id: (row.host, row.port) for row in response.brokers})
         return response
 
@@ -96,6 +101,7 @@ class BrokerConnections:
         return ClusterAndTopics(response_values.cluster(response), response_values.topics(response.topics))
 
     def remember_cluster(self, cluster: Cluster) -> None:
+        self._cluster_id = cluster.id
         self._remember_addresses(
             {broker.id: (broker.host, broker.port) for broker in cluster.brokers if not broker.fenced}
         )
@@ -195,9 +201,12 @@ class BrokerConnections:
         address = self.address_of(broker)
         try:
             # A broker that does not even return its API versions in that time is down or overloaded.
-            return self._open(address, min(deadline, self.clock() + self._connect_ms / 1000))
+            return self._open(address, min(deadline, self.clock() + self._connect_ms / 1000), broker)
         except Unreachable as error:
             self._unreachable_brokers.add(broker)
+            if isinstance(error, cluster_check.WrongBroker):
+                self._needs_bootstrap = True
+                raise
             if address in self._reached_addresses:  # it has worked before: it may be restarting
                 raise
             raise errors.wrong_advertised_address(error, broker, self._metadata_source) from error
@@ -205,16 +214,29 @@ class BrokerConnections:
     def address_of(self, broker: int) -> Address:
         """The address of a broker. Raises Unreachable: the metadata has no such broker."""
         if broker not in self._broker_addresses or broker in self._unreachable_brokers:
+            if self._needs_bootstrap:
+                self._return_to_bootstrap()
             self.cluster_and_topics([])
         if broker not in self._broker_addresses:
             raise NoSuchBroker(f"Broker {broker} is not in the cluster, or not alive")
         return self._broker_addresses[broker]
 
-    def _open(self, address: Address, deadline: float) -> BlockingConnection:
+    def _return_to_bootstrap(self) -> None:
+        """Let the next request to any broker try the addresses of the user first."""
+        self._needs_bootstrap = False
+        self._failed_at.clear()
+        if ANY in self._connections:
+            self._connections.pop(ANY).close()
+
+    def _open(self, address: Address, deadline: float, broker: int | None) -> BlockingConnection:
+        """broker: the one that the metadata has at this address; None: it is an address of the user"""
         timeout = max(0.001, min(self._connect_ms / 1000, deadline - self.clock()))
         connection = BlockingConnection(
             address, self._connection.settings, timeout, self._request_timeout_s(deadline), self.ports
         )
+        if self._checks_brokers and self._cluster_id and broker is not None:
+            expected = cluster_check.ExpectedBroker(self._cluster_id, broker, address)
+            connection.check_broker(expected, self._request_timeout_s(deadline))
         self._reached_addresses.add(address)
         return connection
 
@@ -226,10 +248,14 @@ class BrokerConnections:
     def _open_to_any(self, deadline: float) -> BlockingConnection:
         """Open a connection to the broker that answers first."""
         start_s, was_connected = self.clock(), bool(self._broker_addresses)
+        brokers = {
+            address: broker
+            for broker, address in self._broker_addresses.items()
+            if address not in self._connection.bootstrap
+        }
         while True:
-            opened = parallel.first_success(
-                [partial(self._open, address, deadline) for address in self._addresses()], self._report_silence
-            )
+            attempts = [partial(self._open, address, deadline, brokers.get(address)) for address in self._addresses()]
+            opened = parallel.first_success(attempts, self._report_silence)
             if isinstance(opened, BlockingConnection):
                 return opened
             hung_up = any(isinstance(failure, HungUp) for failure in opened)

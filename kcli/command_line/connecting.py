@@ -24,6 +24,7 @@ from kcli.transport import request_trace
 Body = Callable[..., Any]
 Decorator = Callable[[Body], Body]
 MAX_SHOWN_SETTINGS = 5
+RESOLVE_TIMEOUT = "bootstrap.resolve.timeout.ms"
 BOOTSTRAP_HELP = (
     f"The brokers to connect to. Default: --context, ${contexts.ADDRESS} or ${contexts.CHOSEN}, the current context, "
     f"{contexts.DEFAULT_BOOTSTRAP}."
@@ -188,7 +189,20 @@ def connect_to(
     if connection.settings:
         has_address = bootstrap is not None or target.BOOTSTRAP in connection.settings or typed[-1] is not None
         check_settings(connection.settings, has_address=has_address)
+    if RESOLVE_TIMEOUT in connection.settings and not (context and context.resilient_parsing):
+        _wait_for_names(connection)
     return connection
+
+
+def _wait_for_names(connection: Connection) -> None:
+    """Raises Failure: the time-out is invalid, or no name of a bootstrap server is known by then."""
+    from kcli.pipeline.client_settings import LONG as LONG_BITS  # few calls have this setting
+    from kcli.pipeline.client_settings import TypedSettings
+    from kcli.transport import bootstrap_names
+
+    timeout_ms = TypedSettings(connection.settings).number(RESOLVE_TIMEOUT, 0, bits=LONG_BITS)
+    if timeout_ms:
+        bootstrap_names.wait_for_names(connection, timeout_ms)
 
 
 def check_settings(settings: Iterable[str], *, has_address: bool) -> None:

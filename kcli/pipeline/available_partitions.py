@@ -10,21 +10,24 @@ PATIENCE_MS = 1_000  # how long to wait for a topic before telling the user
 
 
 class AvailablePartitions:
-    """`max_block_ms` is the longest wait for a topic."""
+    """`max_block_ms` is the longest wait for a topic. Partitions with leaders in `rack` are preferred (KIP-1123)."""
 
-    def __init__(self, network: Network, max_block_ms: int) -> None:
-        self._network, self._max_block_ms = network, max_block_ms
+    def __init__(self, network: Network, max_block_ms: int, rack: str | None = None) -> None:
+        self._network, self._max_block_ms, self._rack = network, max_block_ms, rack
         self._known: dict[str, tuple[float, int, list[int]]] = {}
 
     def of(self, name: str) -> tuple[int, list[int]]:
-        """The number of partitions, and those with a leader (all, if none has one). Raises Failure, Refused."""
+        """The number of partitions, and those for records without a key. Raises Failure, Refused."""
         entry = self._known.get(name)
         if entry is None or entry[0] != self._network.metadata_at:
             if not self._has_partitions(name):
                 self._wait_for(name)
             leaders = self._network.topology.topics[name].leaders
             with_leader = [index for index in leaders if self._network.topology.leader(name, index)]
-            entry = self._known[name] = self._network.metadata_at, len(leaders), sorted(with_leader or leaders)
+            racks = self._network.topology.racks
+            in_rack = [index for index in with_leader if self._rack and racks[leaders[index].node] == self._rack]
+            available = sorted(in_rack or with_leader or leaders)
+            entry = self._known[name] = self._network.metadata_at, len(leaders), available
         return entry[1], entry[2]
 
     def _wait_for(self, name: str) -> None:

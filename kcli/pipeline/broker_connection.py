@@ -25,7 +25,7 @@ from kcli.errors import Failure, Refused, Unreachable
 from kcli.pipeline import api_versions
 from kcli.pipeline.api_versions import API_VERSIONS, THROTTLED_FROM, VERSIONS, api_name
 from kcli.pipeline.meter import CLIENT, Meter
-from kcli.transport import request_trace, sockets
+from kcli.transport import cluster_check, request_trace, sockets
 from kcli.transport.deadlines import Deadline, in_seconds, receive, send
 from kcli_protocol import api as protocol
 from kcli_protocol import frames
@@ -430,12 +430,17 @@ def _needs_retry(error: OSError) -> bool:
 
 
 def open_connection(
-    address: Address, settings: Mapping[str, str], timeout_s: float, now_ms: Callable[[], float] = monotonic_ms
+    address: Address,
+    settings: Mapping[str, str],
+    timeout_s: float,
+    now_ms: Callable[[], float] = monotonic_ms,
+    expected: cluster_check.ExpectedBroker | None = None,
 ) -> BrokerConnection:
     """Connect, authenticate, and request the API versions. Blocks.
 
-    raises  Unreachable: no broker responds (in time)
-            Failure: an invalid setting, a rejected certificate or password, or no Kafka broker
+    expected  the broker that must answer; None: any
+    raises    Unreachable: no broker responds (in time), or another one (WrongBroker)
+              Failure: an invalid setting, a rejected certificate or password, or no Kafka broker
     """
     client_id = sockets.client_id(settings)
     opened, lifetime_ms = sockets.open_session(address, settings, timeout_s)
@@ -446,6 +451,8 @@ def open_connection(
         versions = _request_versions(opened, deadline, broker, client_id, VERSIONS[API_VERSIONS][1])
         versions = versions or _request_versions(opened, deadline, broker, client_id, 0)
         assert versions, "version 0 is always known"
+        if expected:
+            cluster_check.check_broker(opened, expected, versions.versions, client_id, deadline)
         return BrokerConnection(opened, address, client_id, versions, now_ms, lifetime_ms)
     except TimeoutError as error:
         opened.close()

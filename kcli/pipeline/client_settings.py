@@ -9,7 +9,8 @@ from typing import NamedTuple, Self
 from kcli.errors import Failure
 from kcli_protocol.records.batch import CODECS, GZIP, LZ4, ZSTD
 
-INT, LONG = 31, 63
+SHORT, INT, LONG = 15, 31, 63  # the bits of Java's numbers, without the sign
+TYPE_NAMES = {SHORT: "SHORT", INT: "INT", LONG: "LONG"}
 MAX_IDEMPOTENT_IN_FLIGHT = 5  # a broker remembers this number of batches of a producer
 LEVELS = {  # codec: name of the setting, lowest and highest value
     GZIP: ("compression.gzip.level", -1, 9),
@@ -47,7 +48,7 @@ class TypedSettings:
         except ValueError:
             value = 1 << 64
         if not -(1 << bits) <= value < 1 << bits:
-            raise _invalid(name, text, f"Not a number of type {'INT' if bits == INT else 'LONG'}")
+            raise _invalid(name, text, f"Not a number of type {TYPE_NAMES[bits]}")
         if value < low:
             raise _invalid(name, text, f"Value must be at least {low}")
         if high is not None and value > high:
@@ -146,6 +147,7 @@ class ProducerSettings(NamedTuple):
     ignore_keys: bool = False
     round_robin: bool = False  # each record goes to the next partition
     adaptive: bool = True  # partitions of slow leaders get fewer records without a key
+    rack: str | None = None  # records without a key go to leaders in this rack, if there are any
     transactional_id: str | None = None
     transaction_ms: int = 60_000  # when the coordinator aborts an open transaction
 
@@ -190,6 +192,7 @@ class ProducerSettings(NamedTuple):
             ignore_keys=properties.flag("partitioner.ignore.keys", False) or round_robin,
             round_robin=round_robin,
             adaptive=properties.flag("partitioner.adaptive.partitioning.enable", d.adaptive),
+            rack=None if round_robin else _preferred_rack(properties),
             transactional_id=_transactional_id(properties, idempotence),
             transaction_ms=read("transaction.timeout.ms", d.transaction_ms, 1),
         )
@@ -205,6 +208,15 @@ def _level(properties: TypedSettings, codec: int) -> int | None:
     if levels.get(GZIP) == 0:
         raise _invalid(LEVELS[GZIP][0], "0", "Value must be between 1 and 9 or equal to -1")
     return levels.get(codec)
+
+
+def _preferred_rack(properties: TypedSettings) -> str | None:
+    """Raises Failure: the partitioner is to prefer the client's rack, and the client has none."""
+    if not properties.flag("partitioner.rack.aware", False):
+        return None
+    if rack := properties.texts.get("client.rack", "").strip():
+        return rack
+    raise Failure("client.rack must be provided if partitioner.rack.aware is enabled")
 
 
 def _transactional_id(properties: TypedSettings, idempotence: bool) -> str | None:

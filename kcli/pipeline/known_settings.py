@@ -1,8 +1,8 @@
 """The names of all settings of Kafka's producers and consumers: a name that is in none of these lists is a mistake.
 
-Known settings take effect in this package or in kcli/transport/sockets.py, or are refused there and in
+Known settings take effect in this package or in kcli/transport, or are refused there and in
 `client_settings.refuse_unsupported`. Those of `NO_EFFECT` change nothing here, for the reasons given next to them.
-Source: the configuration reference of Apache Kafka 4.3.
+Source: the configuration reference of Apache Kafka 4.4.
 """
 
 from collections.abc import Callable, Collection, Container, Iterable, Mapping
@@ -29,6 +29,8 @@ _NO_EFFECT_IN_PRODUCERS = frozenset(
         "key.serializer", "value.serializer",
         # Metadata is only requested for topics that are written to.
         "metadata.max.idle.ms",
+        # A batch always takes only the memory that its records need.
+        "buffer.memory.allocation.strategy",
     }
 )  # fmt: skip
 _NO_EFFECT_IN_CONSUMERS = frozenset(
@@ -38,8 +40,9 @@ _NO_EFFECT_IN_CONSUMERS = frozenset(
 )  # fmt: skip
 NO_EFFECT = _NO_EFFECT | _NO_EFFECT_IN_PRODUCERS | _NO_EFFECT_IN_CONSUMERS
 _COMMON = _NO_EFFECT | {
-    "bootstrap.servers", "client.dns.lookup", "client.id", "config.providers", "connections.max.idle.ms",
-    "interceptor.classes", "metadata.max.age.ms", "metadata.recovery.strategy",
+    "bootstrap.resolve.timeout.ms", "bootstrap.servers", "client.dns.lookup", "client.id", "client.rack",
+    "config.providers", "connections.max.idle.ms", "interceptor.classes", "metadata.cluster.check.enable",
+    "metadata.max.age.ms", "metadata.recovery.strategy",
     "metric.reporters", "receive.buffer.bytes", "reconnect.backoff.max.ms", "reconnect.backoff.ms",
     "request.timeout.ms", "retry.backoff.max.ms", "retry.backoff.ms", "sasl.client.callback.handler.class",
     "sasl.jaas.config", "sasl.mechanism", "security.protocol", "security.providers", "send.buffer.bytes",
@@ -53,11 +56,11 @@ PRODUCERS = _COMMON | _NO_EFFECT_IN_PRODUCERS | {
     "acks", "batch.size", "buffer.memory", "compression.gzip.level", "compression.lz4.level", "compression.type",
     "compression.zstd.level", "delivery.timeout.ms", "enable.idempotence", "linger.ms", "max.block.ms",
     "max.in.flight.requests.per.connection", "max.request.size", "partitioner.adaptive.partitioning.enable",
-    "partitioner.availability.timeout.ms", "partitioner.class", "partitioner.ignore.keys", "retries",
-    "transaction.timeout.ms", "transaction.two.phase.commit.enable", "transactional.id",
+    "partitioner.availability.timeout.ms", "partitioner.class", "partitioner.ignore.keys", "partitioner.rack.aware",
+    "retries", "transaction.timeout.ms", "transaction.two.phase.commit.enable", "transactional.id",
 }  # fmt: skip
 CONSUMERS = _COMMON | _NO_EFFECT_IN_CONSUMERS | {
-    "allow.auto.create.topics", "auto.commit.interval.ms", "auto.offset.reset", "check.crcs", "client.rack",
+    "allow.auto.create.topics", "auto.commit.interval.ms", "auto.offset.reset", "check.crcs",
     "default.api.timeout.ms", "enable.auto.commit", "exclude.internal.topics", "fetch.max.bytes", "fetch.max.wait.ms",
     "fetch.min.bytes", "group.id", "group.instance.id", "group.protocol", "group.remote.assignor",
     "heartbeat.interval.ms", "isolation.level", "max.partition.fetch.bytes", "max.poll.interval.ms",

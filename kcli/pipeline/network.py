@@ -28,7 +28,7 @@ from kcli.pipeline.idle_connections import IdleConnections
 from kcli.pipeline.meter import CLIENT, Meter
 from kcli.pipeline.throttling import ThrottleTime
 from kcli.pipeline.topology import Topology
-from kcli.transport import parallel
+from kcli.transport import cluster_check, parallel
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
@@ -41,6 +41,11 @@ IDLE_MS = 60_000.0  # after this time without data a connection counts as idle, 
 QUIET_MS = 1_000.0  # after this time without a poll, closed connections are looked for first
 LOGIN_MS = 3_000.0  # how long a login may take on a busy machine
 RETURN_MS = 10_000.0  # how long to retry if brokers close the first connection: one takes this long to start
+
+
+def _node_id(node: int) -> int:
+    """The id of the broker behind a connection, which may be the second one, for a coordinator."""
+    return node if node > COORDINATOR else COORDINATOR - node
 
 
 def _scope(node: int) -> str:
@@ -66,6 +71,7 @@ class Network:
     ) -> None:
         self._connection, self._clock = connection, clock
         self.settings = settings or NetworkSettings.of(connection.settings)
+        self._checks_brokers = cluster_check.is_enabled(connection.settings)
         self._rng, self.notice = rng or random.Random(), notice
         self.meter = Meter(self.now_ms) if metered else None
         self.topology = Topology()
@@ -154,7 +160,7 @@ class Network:
             self._drop_closed()
         connection = self._connections.get(node)
         if connection is None:
-            address = self.topology.nodes.get(node if node > COORDINATOR else COORDINATOR - node)
+            address = self.topology.nodes.get(_node_id(node))
             if address:
                 self._start_opening(node, address)
         return connection
@@ -287,7 +293,7 @@ class Network:
         connection.request(METADATA, request, now_ms + self.settings.request_timeout_ms, on_response)
 
     def _rebootstrap(self) -> None:
-        """The cluster has moved: close all connections, and start again from the bootstrap servers (KIP-1102)."""
+        """The metadata is wrong: close all connections, and start again from the bootstrap servers (KIP-1102)."""
         self._metadata_is_stale = True
         if self.settings.rebootstrap:
             self.topology.nodes = {}
@@ -343,16 +349,19 @@ class Network:
         threading.Thread(target=self._open_in_thread, args=(node, address), daemon=True).start()
         return True
 
-    def _open_connection(self, address: Address, patience_ms: int) -> BrokerConnection:
+    def _open_connection(self, address: Address, patience_ms: int, node: int = SEED) -> BrokerConnection:
         """Blocks. Raises Unreachable, Failure."""
-        return open_connection(address, self._connection.settings, patience_ms / 1000, self.now_ms)
+        cluster_id, expected = self.topology.cluster_id, None
+        if self._checks_brokers and cluster_id and node != SEED:
+            expected = cluster_check.ExpectedBroker(cluster_id, _node_id(node), address)
+        return open_connection(address, self._connection.settings, patience_ms / 1000, self.now_ms, expected)
 
     def _open_in_thread(self, node: int, address: Address) -> None:
         """Open a connection; runs in a thread of its own."""
         result: BrokerConnection | Failure
         patience_ms = self.settings.patience_ms(self._failures.get((node, address), 0))
         try:
-            result = self._open_connection(address, patience_ms)
+            result = self._open_connection(address, patience_ms, node)
         except Failure as failure:
             result = failure
         self._opened_connections.append((node, address, result))
@@ -384,6 +393,8 @@ class Network:
                 if failures == 1 and existing is None:
                     for line in self._explain_unreachable(node, result):
                         self.notice(line)
+                if isinstance(result, cluster_check.WrongBroker):
+                    self._rebootstrap()
             else:
                 raise result
 
@@ -395,13 +406,12 @@ class Network:
     def _explain_unreachable(self, node: int, failure: Unreachable) -> Iterator[str]:
         """The messages about a broker that cannot be reached. If it never could, it may advertise a wrong address."""
         metadata_source = next((connection.named for connection in self._connections.values()), None)
-        node = node if node > COORDINATOR else COORDINATOR - node
-        if metadata_source and node != SEED and node not in self._reached_nodes:
-            failure = wrong_advertised_address(failure, node, metadata_source)
-            yield f"{failure.message}; trying again"
+        node, has_advice = _node_id(node), isinstance(failure, cluster_check.WrongBroker)
+        if metadata_source and node != SEED and node not in self._reached_nodes and not has_advice:
+            failure, has_advice = wrong_advertised_address(failure, node, metadata_source), True
+        yield f"{failure.message}; trying again"
+        if has_advice:
             yield f"{failure.advice}"
-        else:
-            yield f"{failure.message}; trying again"
 
     def _add_connection(self, node: int, connection: BrokerConnection) -> None:
         self._connections[node] = connection

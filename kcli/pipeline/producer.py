@@ -48,7 +48,7 @@ class Producer(Sender):
         super().__init__(network, settings, failed, delivered, identity, offsets)
         self._timestamp_ms, self._rng = timestamp_ms, rng or random.Random()
         self._sticky: dict[str, StickyPartitioner] = {}
-        self._partitions = AvailablePartitions(network, settings.max_block_ms)
+        self._partitions = AvailablePartitions(network, settings.max_block_ms, settings.rack)
         self._closed_batches = 0
         # Since when a quota throttles, and the bytes delivered before
         self._throttled_since: tuple[float, int] | None = None

@@ -215,7 +215,7 @@ def _authenticate(
     try:
         _, versions = frames.decode_first_api_versions(_exchange(connected, deadline, api.API_VERSIONS, 0, name, b""))
         handshake_request = SaslHandshakeRequest(mechanism)
-        handshake: SaslHandshakeResponse = _request(connected, deadline, SASL_HANDSHAKE, 1, name, handshake_request)
+        handshake: SaslHandshakeResponse = request(connected, deadline, SASL_HANDSHAKE, 1, name, handshake_request)
         if handshake.error_code:
             mechanisms = ", ".join(handshake.mechanisms) or "none"
             raise Setup(f"The broker at {broker} does not support {mechanism}, only {mechanisms}")
@@ -225,10 +225,8 @@ def _authenticate(
         auth_bytes = next(conversation)  # this may request a token or a ticket
         deadline.postpone(time.monotonic() - start_s)
         while True:
-            request = SaslAuthenticateRequest(auth_bytes)
-            response: SaslAuthenticateResponse = _request(
-                connected, deadline, SASL_AUTHENTICATE, version, name, request
-            )
+            message = SaslAuthenticateRequest(auth_bytes)
+            response: SaslAuthenticateResponse = request(connected, deadline, SASL_AUTHENTICATE, version, name, message)
             if response.error_code:
                 raise Setup(f"Authentication at {broker} failed: {response.error_message or 'no reason given'}")
             lifetime_ms = response.session_lifetime_ms
@@ -248,16 +246,16 @@ def _authenticate(
         ) from error
 
 
-def _request(connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, request: Any) -> Any:
-    """Send one request and return its response. Raises Malformed, ConnectionError."""
-    response = _exchange(connected, deadline, key, version, client_id, api.encode_request(key, version, request))
+def request(connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, message: Any) -> Any:
+    """Send one request on a new connection and return its response. Raises Malformed, ConnectionError."""
+    response = _exchange(connected, deadline, key, version, client_id, api.encode_request(key, version, message))
     return api.decode_response(key, version, response)
 
 
 def _exchange(
     connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, body: Buffer
 ) -> bytes:
-    """Send the body of a request and return that of its response; none of these versions is flexible."""
+    """Send the body of a request and return that of its response, whose header must have no tagged fields."""
     send(connected, frames.request_frame(frames.RequestHeader(key, version, 0, client_id), body), deadline)
     size = frames.frame_size(receive(connected, frames.SIZE_BYTES, deadline))
     if not frames.SIZE_BYTES <= size <= MAX_SASL_ANSWER_BYTES:

@@ -20,6 +20,8 @@ from types import TracebackType
 from typing import Any, Self
 from uuid import UUID
 
+from kcli_protocol import api
+from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsRequest, ApiVersionsResponse
 from kcli_protocol.messages.create_topics import CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse
 from kcli_protocol.messages.fetch import FetchableTopicResponse, FetchRequest, FetchResponse, PartitionData
 from kcli_protocol.messages.init_producer_id import InitProducerIdResponse
@@ -46,7 +48,7 @@ from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateResponse
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeResponse
 from kcli_protocol.records import body
 from tests.support.partition_log import PartitionLog
-from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
+from tests.support.scripted import HANG_UP, KEYS, SILENCE, ScriptedBroker
 
 DROP, LOSE, MOVE, FORGET, STALL = "drop", "lose", "move", "forget", "stall"
 OUT_OF_RANGE, UNKNOWN_TOPIC, NOT_LEADER, MESSAGE_TOO_LARGE, INVALID_TOPIC = 1, 3, 6, 10, 17
@@ -69,6 +71,7 @@ class LogCluster:
         throttle_ms: int = 0,
         session_ms: int = 0,
         slack_s: float = 0,
+        checks_clients: bool = False,
     ) -> None:
         self.lock = threading.Lock()
         self.ids = {name: UUID(int=number + 1) for number, name in enumerate(topics)}
@@ -87,9 +90,11 @@ class LogCluster:
         self._max_message_bytes, self._auto_create = max_message_bytes, auto_create
         self.throttle_ms = throttle_ms  # what every answer says
         self.session_ms = session_ms  # how long a login holds; whoever says anything may log in
+        self._checks_clients = checks_clients  # whether it answers ApiVersions 5, as Kafka 4.4 does
         self.moved = False  # whether clients are sent away, to where they first asked
         self.nodes = [ScriptedBroker(self._answers(node), versions, slack_s=slack_s) for node in range(nodes)]
         self.advertised = [node.address for node in self.nodes]  # what metadata says of them
+        self.racks: dict[int, str] = {}
         self._open = ExitStack()
 
     def __enter__(self) -> Self:
@@ -133,6 +138,8 @@ class LogCluster:
             ),
         }
 
+        if self._checks_clients:
+            handlers["ApiVersions"] = lambda request: _api_versions(node, request, handlers)
         if self.session_ms:
             handlers["SaslHandshake"] = lambda request: SaslHandshakeResponse(mechanisms=("PLAIN",))
             handlers["SaslAuthenticate"] = lambda request: SaslAuthenticateResponse(session_lifetime_ms=self.session_ms)
@@ -168,7 +175,9 @@ class LogCluster:
             error = 0 if partitions else INVALID_TOPIC if " " in name else UNKNOWN_TOPIC
             internal = name.startswith("__")
             rows.append(MetadataResponseTopic(error, name, self.ids.get(name, UUID(int=0)), internal, partitions))
-        brokers = tuple(MetadataResponseBroker(number, *at, None) for number, at in enumerate(self.advertised))
+        brokers = tuple(
+            MetadataResponseBroker(number, *at, self.racks.get(number)) for number, at in enumerate(self.advertised)
+        )
         return MetadataResponse(brokers=brokers, cluster_id="c", controller_id=0, topics=tuple(rows))
 
     def _create_topics(self, request: CreateTopicsRequest) -> CreateTopicsResponse:
@@ -263,3 +272,9 @@ class LogCluster:
             record.offset for _, data in log.batches for record in body.of_batch(data) if record.timestamp >= timestamp
         )
         return next(later, -1)
+
+
+def _api_versions(node: int, request: ApiVersionsRequest, names: Iterable[str]) -> ApiVersionsResponse:
+    if request.node_id not in (-1, node):
+        return ApiVersionsResponse(error_code=REBOOTSTRAP_REQUIRED)
+    return ApiVersionsResponse(api_keys=[ApiVersion(KEYS[name], *api.served_versions(KEYS[name])) for name in names])

@@ -414,3 +414,17 @@ def test_marks_come_back_with_their_records() -> None:
     bulk = (range(first, first + count) for mark, first, count in made.marks if mark == "bulk")
     assert sorted(chain(*bulk)) == list(range(100))
     assert [row for row in made.marks if row.mark == "one"] == [("one", 5, 1)]
+
+
+@pytest.mark.parametrize(("rack", "partitions"), [("b", {1, 3}), ("elsewhere", {0, 1, 2, 3})])
+def test_records_without_a_key_prefer_leaders_in_the_clients_rack(rack: str, partitions: set[int]) -> None:
+    """KIP-1123."""
+    with LogCluster({"t": 4}, nodes=2) as cluster:
+        cluster.racks = {0: "a", 1: "b"}
+        sent(cluster, partitioner_rack_aware="true", client_rack=rack)
+    assert {index for (_, index), log in cluster.logs.items() if log.values()} == partitions
+
+
+def test_a_rack_aware_partitioner_needs_a_rack() -> None:
+    with pytest.raises(Failure, match=r"client\.rack must be provided if partitioner\.rack\.aware is enabled"):
+        ProducerSettings.of({"partitioner.rack.aware": "true"})
