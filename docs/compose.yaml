@@ -1,7 +1,7 @@
 # Three nodes, each broker and controller: docker compose -f docs/compose.yaml up
 # This machine finds them at localhost:9092, :9093 and :9094, other containers at kafka-1:9092 and so on.
 x-node: &node
-  build: ..  # not with apache/kafka:4.3.1, which does the same with the rest
+  build: ..  # not with apache/kafka:4.4.0, which does the same with the rest
   image: kcli-kafka
 
 x-environment: &all

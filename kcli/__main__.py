@@ -17,7 +17,8 @@ def main() -> NoReturn:
     _open_standard_streams()
     sys.stderr = _lenient_standard_error()
     called = os.path.basename(sys.argv[0])
-    args = [called, *sys.argv[1:]] if called.startswith("kafka-") or called.endswith(".sh") else sys.argv[1:]
+    is_script = called.startswith(("kafka-", "connect-")) or called.endswith(".sh")
+    args = [called, *sys.argv[1:]] if is_script else sys.argv[1:]
     if args == ["--version"]:  # answered without importing the parser
         from kcli import KAFKA_VERSION, __version__
 

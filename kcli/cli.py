@@ -51,6 +51,7 @@ SECTIONS = {
         "features": "Describe and change feature levels.",
         "metadata-quorum": "Describe and change the controllers' quorum.",
         "broker-api-versions": "Show which API versions each broker supports.",
+        "connect-internal-topics": "Create the topics of a Kafka Connect cluster.",
     },
     "Run servers": {
         "cluster": "Run a local cluster: up, status, down.",
@@ -292,7 +293,7 @@ def _invoke(args: list[str], obj: Any) -> int:
 def _complete_scripts_as_commands() -> None:
     """Complete the line `kafka-topics.sh --li` as `kcli kafka-topics.sh --li`."""
     line = os.environ.get("COMP_WORDS", "")
-    if line.split()[:1] and line.split()[0].rpartition("/")[2].startswith("kafka-"):
+    if line.split()[:1] and line.split()[0].rpartition("/")[2].startswith(("kafka-", "connect-")):
         os.environ["COMP_WORDS"] = f"kcli {line}"
         if not os.environ["_KCLI_COMPLETE"].startswith("fish"):  # fish passes the word itself, other shells its index
             os.environ["COMP_CWORD"] = str(int(os.environ["COMP_CWORD"]) + 1)

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from kcli.client import response_values
+from kcli.client.features import advise_on_upgrade
 from kcli.client.kafka_python import KafkaPythonRequest
 from kcli.client.routing import Routing
 from kcli.errors import Refused
@@ -41,7 +42,7 @@ def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused |
         response = kafka.change_at(
             broker, KafkaPythonRequest("CreateAcls", creations=list(map(_creation, acls_to_create)))
         )
-        return dict(zip(acls_to_create, map(response_values.error_of, response.results), strict=True))
+        return dict(zip(acls_to_create, map(_creation_error, response.results), strict=True))
 
     def find_results(acls_to_create: Collection[Acl]) -> dict[Acl, None]:
         """The ACLs that exist already: a request whose response was lost has created them."""
@@ -60,6 +61,13 @@ def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[Acl
         }
 
     return kafka.at_controller(removals, send)
+
+
+def _creation_error(row: Any) -> Refused | None:
+    refused = response_values.error_of(row)
+    if refused and refused.name == "UNSUPPORTED_VERSION":  # a range of addresses before metadata.version 4.4-IV1
+        advise_on_upgrade(refused)
+    return refused
 
 
 def _removed_count(row: Any) -> int | Refused:

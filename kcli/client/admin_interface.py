@@ -111,6 +111,9 @@ class Admin(Protocol):
     def unregister_broker(self, broker: int) -> None:
         """Remove a broker's registration. Raises Refused: there is no such broker."""
 
+    def unregister_controller(self, controller: int) -> None:
+        """Remove a controller's registration. Raises Refused: it is unknown or active, or the cluster is too old."""
+
     def list_partition_reassignments(self) -> tuple[Reassignment, ...]:
         """The reassignments in progress, by topic and partition."""
 
@@ -273,7 +276,7 @@ class Admin(Protocol):
         """The names of the resources of a kind that have settings of their own. Raises Refused: too old."""
 
     def api_versions(self, broker: int) -> Mapping[int, tuple[int, int]]:
-        """The oldest and newest version of each request that a broker supports, by API key. Raises Unreachable."""
+        """The oldest and newest version of each request that a node supports, by API key. Raises Unreachable."""
 
     def read_telemetry(self, broker: int) -> tuple[ClientTelemetry, ...] | None:
         """The metrics that clients have recently sent to a broker; None: it does not return them."""

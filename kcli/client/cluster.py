@@ -5,8 +5,11 @@ from typing import Any
 
 from kcli.client import response_values
 from kcli.client.broker_connections import ANY
+from kcli.client.features import advise_on_upgrade
 from kcli.client.routing import BROKERS, CONTROLLERS, Routing
+from kcli.errors import Refused
 from kcli.model import Cluster, Quorum, QuorumNode, QuorumReplica
+from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import METADATA_TOPIC, uuid_of, uuid_text
 
 FENCED_SINCE = 2  # the version of DescribeCluster that can include fenced brokers
@@ -15,7 +18,15 @@ FENCED_SINCE = 2  # the version of DescribeCluster that can include fenced broke
 def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool = False) -> Cluster:
     if not kafka.supports("DescribeCluster"):  # before Kafka 2.8
         return kafka.cluster_and_topics([]).cluster
-    cluster = kafka.described_cluster(CONTROLLERS if controllers else BROKERS, fenced=fenced)
+    try:
+        cluster = kafka.described_cluster(CONTROLLERS if controllers else BROKERS, fenced=fenced)
+    except Refused as refused:
+        if refused.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE and controllers:
+            refused.advice = "This is the address of a broker: give it as --bootstrap-server."
+        elif refused.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE:
+            refused.message = "The node does not support METADATA"  # Kafka's clients begin with that request
+            refused.advice = "This is the address of a controller. Give a broker's, or use --bootstrap-controller."
+        raise
     if not controllers:
         kafka.remember_cluster(cluster)
     return cluster
@@ -39,6 +50,27 @@ def unregister_broker(kafka: Routing, broker: int) -> None:
         is_registered = not fenced_are_listed or any(
             each_broker.id == broker for each_broker in describe_cluster(kafka, fenced=True).brokers
         )
+        return {} if is_registered else dict.fromkeys(keys)
+
+    kafka.request_at_controller(send, find_results)
+
+
+def unregister_controller(kafka: Routing, controller: int) -> None:
+    from kcli_protocol.messages.unregister_controller import UnregisterControllerRequest
+
+    def send(node: int) -> None:
+        if kafka.version_at(node, "UnregisterController") < 0:
+            message = "The node does not support UNREGISTER_CONTROLLER"
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, message, "Apache Kafka 4.4 or newer is needed for this.")
+        refused = response_values.error_of(kafka.change_at(node, UnregisterControllerRequest(controller)))
+        if refused and refused.code == ErrorCode.UNSUPPORTED_VERSION:
+            advise_on_upgrade(refused)
+        if refused:
+            raise refused
+
+    def find_results(keys: list[int]) -> dict[int, None]:
+        """Whether the controller is gone. Only controllers list controllers."""
+        is_registered = kafka.supports("Metadata") or controller in kafka.find_controllers()
         return {} if is_registered else dict.fromkeys(keys)
 
     kafka.request_at_controller(send, find_results)

@@ -59,7 +59,7 @@ def describe_configs(
         }
         return {resource: settings[KINDS[resource.kind], resource.name] for resource in resources_to_describe}
 
-    return _at_owners(kafka, resources, send)
+    return _at_owners(kafka, resources, send, OF_BROKERS)
 
 
 def incremental_alter_configs(
@@ -84,7 +84,9 @@ def incremental_alter_configs(
         errors = {(row.resource_type, row.resource_name): response_values.error_of(row) for row in response.responses}
         return {resource: errors[KINDS[resource.kind], resource.name] for resource in resources_to_change}
 
-    return _at_owners(kafka, changes, send, lambda one: len(changes[one]))
+    # The active controller changes the settings of all nodes, but each node changes its own loggers.
+    own_kinds = OF_BROKERS if kafka.supports("Metadata") else ("broker-logger",)
+    return _at_owners(kafka, changes, send, own_kinds, lambda resource: len(changes[resource]))
 
 
 def list_config_resources(kafka: Routing, kind: str) -> tuple[str, ...]:
@@ -102,24 +104,26 @@ def _at_owners(
     kafka: Routing,
     resources: Collection[ConfigResource],
     send: RequestKeys[ConfigResource, Answer],
+    own_kinds: Collection[str],
     size: Callable[[ConfigResource], float] = lambda _: 1,
 ) -> dict[ConfigResource, Answer | Refused]:
-    """Request a broker's own settings from it, and others from any broker. Controllers know all settings."""
-    by_id = kafka.supports("Metadata")
+    """Send requests about a node's own resources, those of `own_kinds`, to that node, and others to any.
+
+    A client that is connected to controllers reaches no broker: it sends those about brokers to any controller.
+    """
+    owners = {
+        resource: int(resource.name) for resource in resources if resource.kind in own_kinds and resource.name.isdigit()
+    }
+    if owners and not kafka.supports("Metadata"):
+        controllers = kafka.find_controllers()
+        owners = {resource: node for resource, node in owners.items() if node in controllers}
 
     def find(resources_to_find: list[ConfigResource]) -> dict[ConfigResource, int | Refused]:
-        return {
-            resource: int(resource.name) if by_id and _of_one_broker(resource) else ANY
-            for resource in resources_to_find
-        }
+        return {resource: owners.get(resource, ANY) for resource in resources_to_find}
 
     return kafka.request_each(
         resources, find, send, CONTROLLER_ERRORS, lambda here: chunks(here, MAX_CHANGES, size), unreachable_s=ELECTION_S
     )
-
-
-def _of_one_broker(resource: ConfigResource) -> bool:
-    return resource.kind in OF_BROKERS and resource.name.isdigit()
 
 
 def _setting(row: Any) -> Setting:

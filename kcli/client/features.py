@@ -18,6 +18,8 @@ UPGRADE_TYPES = {"upgrade": 1, "downgrade": 2, "unsafe": 3}
 
 
 def api_versions(kafka: Routing, broker: int) -> Mapping[int, tuple[int, int]]:
+    if not kafka.supports("Metadata"):
+        kafka.find_controllers()
     return kafka.versions_at(broker)
 
 
@@ -25,7 +27,7 @@ def describe_features(kafka: Routing, node: int | None = None) -> Features:
     from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 
     if node is not None and not kafka.supports("Metadata"):
-        kafka.named_controller()  # learn the addresses of the other controllers
+        kafka.find_controllers()
     request = ApiVersionsRequest("kcli", KAFKA_VERSION)
     response: ApiVersionsResponse = kafka.request_from(ANY if node is None else node, request)
     response_values.raise_error(response)
@@ -60,3 +62,9 @@ def update_features(
         return kafka.request_at_controller(send)
     except Refused as refused:
         return dict.fromkeys(levels, refused)
+
+
+def advise_on_upgrade(refused: Refused) -> None:
+    """Add the advice for nodes of Kafka 4.4 that refuse something new, since their cluster has an older level."""
+    refused.advice = "The cluster's metadata.version is older than its nodes. To raise it, which cannot be undone:"
+    refused.command = ("features", "upgrade", "--release-version", "4.4")

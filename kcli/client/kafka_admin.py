@@ -29,6 +29,7 @@ CALLS = {
         "cluster_id",
         "describe_cluster",
         "unregister_broker",
+        "unregister_controller",
         "describe_quorum",
         "add_raft_voter",
         "remove_raft_voter",

@@ -231,6 +231,12 @@ class Routing(RetryingRequests):
         response_values.raise_error(response)
         return response_values.described_cluster(response)
 
+    def find_controllers(self) -> frozenset[int]:
+        """The ids of the registered controllers, to which requests can be sent from now on. Only controllers tell."""
+        cluster = self.described_cluster(CONTROLLERS)
+        self.remember_cluster(cluster)
+        return frozenset(node.id for node in cluster.brokers)
+
     def _live_brokers(self) -> frozenset[int]:
         return frozenset(row.node_id for row in self.metadata([]).brokers)
 

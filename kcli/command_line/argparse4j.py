@@ -1,7 +1,7 @@
 """The syntax of Kafka's tools that use argparse4j: storage, cluster, metadata-quorum and others.
 
-They have sub-commands; options may be abbreviated; an option that is repeated replaces its earlier value. The messages
-for mistakes are argparse4j's, without its block of usage lines: one line says what is wrong, the next names the help.
+Sub-commands and options may be abbreviated; an option that is repeated replaces its earlier value. The messages for
+mistakes are argparse4j's, without its block of usage lines: one line says what is wrong, the next names the help.
 
     @click.group(cls=argparse4j.ToolGroup, examples="kcli storage random-uuid")
     def command() -> None: ...
@@ -100,13 +100,16 @@ class Tool(_Argparse4jCommand, jopt_simple.Tool):
 class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
     """A command with sub-commands.
 
-    from_files  a word `@FILE` is replaced by the lines of the file
+    from_files   a word `@FILE` is replaced by the lines of the file
+    abbreviated  the sub-commands for which the beginning of the name is enough; None: all
     """
 
     command_class = Tool
 
-    def __init__(self, *args: Any, from_files: bool = False, **rest: Any) -> None:
-        self.from_files = from_files
+    def __init__(
+        self, *args: Any, from_files: bool = False, abbreviated: Sequence[str] | None = None, **rest: Any
+    ) -> None:
+        self.from_files, self.abbreviated = from_files, abbreviated
         super().__init__(*args, **rest)
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -117,12 +120,21 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
+        return super().resolve_command(ctx, [self._full_name(args[0]), *args[1:]])
+
+    def _full_name(self, typed: str) -> str:
+        """The sub-command that has this name, or whose name alone begins so. Raises Usage."""
         names = list(self.commands)
-        if args[0] not in names:
-            choices = ", ".join(f"'{name}'" for name in names)
-            message = f"invalid choice: '{args[0]}' (choose from {choices})"
-            raise Usage(message, spelling.did_you_mean(args[0], names))
-        return super().resolve_command(ctx, args)
+        if typed in names:
+            return typed
+        candidates = names if self.abbreviated is None else self.abbreviated
+        matches = sorted(name for name in candidates if typed and name.startswith(typed))
+        if len(matches) == 1:
+            return matches[0]
+        if matches:
+            raise Usage(f"ambiguous command: {typed} could match {', '.join(matches)}")
+        choices = ", ".join(f"'{name}'" for name in names)
+        raise Usage(f"invalid choice: '{typed}' (choose from {choices})", spelling.did_you_mean(typed, names))
 
     def invoke(self, ctx: click.Context) -> Any:
         try:
@@ -223,7 +235,7 @@ class _Typed(NamedTuple):
             raise Usage("argument --bootstrap-controller: not allowed with argument --bootstrap-server")
         config = old_config if typed["command_config"] is None else typed["command_config"]
         if config is not None and not os.path.exists(config):
-            raise Setup(f"Properties file {config} does not exists!")  # Kafka's spelling
+            raise Setup(f"Properties file {config} does not exist.")
         overrides = (*outer.get("command_property", ()), *given.pop("command_property"))
         return cls(typed["bootstrap_server"], typed["bootstrap_controller"], config, overrides)
 

@@ -33,14 +33,14 @@ API_KEYS: Mapping[str, Mapping[str, tuple[int, ...]]] = {
         "ALTER_CONFIGS": (33, 44),
     },
     "GROUP": {
-        "READ": (8, 11, 12, 13, 14, 25, 28, 68, 76, 78, 79, 88, 91),
+        "READ": (8, 11, 12, 13, 14, 25, 28, 68, 76, 78, 79, 88, 91, 93),
         "DELETE": (42, 47, 92),
         "DESCRIBE": (9, 10, 15, 69, 77, 89, 90),
         "DESCRIBE_CONFIGS": (32,),
         "ALTER_CONFIGS": (33, 44),
     },
     "CLUSTER": {
-        "ALTER": (27, 30, 31, 34, 43, 45, 51, 57, 64, 80, 81),
+        "ALTER": (27, 30, 31, 34, 43, 45, 51, 57, 64, 80, 81, 94),
         "DESCRIBE": (29, 35, 46, 50, 55, 10714),
         "DESCRIBE_CONFIGS": (32, 48, 74),
         "ALTER_CONFIGS": (33, 44, 49),

@@ -36,5 +36,5 @@ def command(shell: str) -> None:
     script = completion_class(root, {}, "kcli", "_KCLI_COMPLETE")
     click.echo((ZSH_BEGIN if shell == "zsh" else "") + script.source_template % script.source_vars())
     before = "--command " if shell == "fish" else ""
-    scripts = (f"{before}kafka-{tool}{suffix}" for tool in kafka_scripts.TOOLS for suffix in (".sh", ""))
+    scripts = (f"{before}{name}{suffix}" for name in kafka_scripts.SCRIPTS for suffix in (".sh", ""))
     click.echo(f"{COMPLETE_SCRIPTS[shell]} {' '.join(scripts)}")

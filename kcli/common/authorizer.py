@@ -1,15 +1,34 @@
 """The settings of the brokers' authorizer, which decide in addition to ACLs."""
 
+from collections.abc import Iterable
+
 from kcli.client import Admin
 from kcli.errors import Refused
 from kcli.model import ConfigResource
-from kcli.model.acls import ALLOW_IF_NO_ACL, AUTHORIZER, SUPER_USERS, AuthorizerSettings
+from kcli.model.acls import ALLOW_IF_NO_ACL, AUTHORIZER, SUPER_USERS, Acl, AuthorizerSettings
 from kcli.plan import rights
+from kcli_protocol.address_ranges import is_range
+
+RANGES_SINCE = 32  # metadata.version 4.4-IV1: nodes that support it match ranges of addresses
 
 
 def settings(admin: Admin) -> AuthorizerSettings:
-    """The settings of one broker."""
-    broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
+    """The settings of one broker. They are unknown to a client that is connected to controllers."""
+    try:
+        broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
+    except Refused as refused:
+        if refused.name != "MISMATCHED_ENDPOINT_TYPE":
+            raise
+        return rights.authorizer_settings(None)
     answer = admin.describe_configs([broker], [SUPER_USERS, ALLOW_IF_NO_ACL, AUTHORIZER])[broker]
     values = None if isinstance(answer, Refused) else {setting.name: setting.value for setting in answer}
     return rights.authorizer_settings(values)
+
+
+def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
+    """The ranges of addresses among the hosts of these ACLs, if the brokers are too old to match them."""
+    ranges = [host for host in dict.fromkeys(acl.entry.host for acl in acls) if is_range(host)]
+    if not ranges:
+        return []
+    levels = {feature.name: feature.highest for feature in admin.describe_features().features}
+    return [] if levels.get("metadata.version", 0) >= RANGES_SINCE else ranges

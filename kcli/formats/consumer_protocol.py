@@ -1,6 +1,6 @@
 """Decodes the subscriptions and assignments in the records of classic groups, which coordinators store as bytes.
 
-Source: ConsumerProtocolSubscription and ConsumerProtocolAssignment of Apache Kafka 4.3.1.
+Source: ConsumerProtocolSubscription and ConsumerProtocolAssignment of Apache Kafka 4.4.0.
 """
 
 import base64

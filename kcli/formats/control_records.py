@@ -15,7 +15,7 @@ _NAMES = ("ABORT", "COMMIT", "LeaderChange", "SnapshotHeader", "SnapshotFooter",
 
 
 class ControlRecord(NamedTuple):
-    """data: None for a type that Kafka 4.3.1 does not know."""
+    """data: None for a type that Kafka 4.4.0 does not know."""
 
     number: int
     name: str

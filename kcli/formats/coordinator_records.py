@@ -5,17 +5,21 @@ They are in __consumer_offsets, __transaction_state and __share_group_state.
     record = read_coordinator_record("GROUPS", key, value)
     record.number, record.key, record.version, record.value      # 1, {"group": "g", ...}, 4, {"offset": 5, ...}
 
-Source: the CoordinatorRecordJsonConverters of Apache Kafka 4.3.1.
+Source: the CoordinatorRecordJsonConverters of Apache Kafka 4.4.0.
 """
 
 from struct import Struct as Layout
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Self
 
 from kcli.errors import Failure
 from kcli.formats import tolerant_reader
 from kcli_protocol.coordinator_schemas import schemas
 
 _NUMBER = Layout(">h")
+STATUS = "transactionStatus"
+STATUS_NAMES = (
+    "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead", "PrepareEpochFence",
+)  # fmt: skip
 
 
 class CoordinatorRecord(NamedTuple):
@@ -26,9 +30,17 @@ class CoordinatorRecord(NamedTuple):
     version: int
     value: dict[str, Any] | None
 
+    def with_status_name(self) -> Self:
+        """The record as Kafka's tools print it: the status of a transaction has a name instead of its number."""
+        if self.value is None or STATUS not in self.value:
+            return self
+        number = self.value[STATUS]
+        name = STATUS_NAMES[number] if 0 <= number < len(STATUS_NAMES) else str(number)
+        return self._replace(value=self.value | {STATUS: name})
+
 
 def read_coordinator_record(log: str, key: bytes, value: bytes | None) -> CoordinatorRecord | None:
-    """Decode a record of one of these logs; None: Kafka 4.3.1 does not know its type. Raises Failure: it is invalid."""
+    """Decode a record of one of these logs; None: Kafka 4.4.0 does not know its type. Raises Failure: it is invalid."""
     number = _number(key, "key")
     schema = schemas(log).get(number)
     if schema is None:

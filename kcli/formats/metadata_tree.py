@@ -1,4 +1,4 @@
-"""The metadata image as the tree of kafka-metadata-shell.sh, with the texts of Apache Kafka 4.3.1.
+"""The metadata image as the tree of kafka-metadata-shell.sh, with the texts of Apache Kafka 4.4.0.
 
 root = image_tree(image)
 root["image"]["topics"]["byName"]["orders"]["0"]    # "PartitionRegistration(replicas=[1, 2], ..."

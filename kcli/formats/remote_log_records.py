@@ -1,6 +1,6 @@
 """The records of __remote_log_metadata, in which brokers store the segments in tiered storage, as Java prints them.
 
-Source: KIP-405; the classes of org.apache.kafka.server.log.remote in Apache Kafka 4.3.1.
+Source: KIP-405; the classes of org.apache.kafka.server.log.remote in Apache Kafka 4.4.0.
 """
 
 import base64

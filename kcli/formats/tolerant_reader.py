@@ -1,7 +1,7 @@
 """Reads damaged messages as Kafka's own readers do: invalid UTF-8 is replaced, and errors have Kafka's messages.
 
 Slow: only used for messages that the compiled reader of `kafka_json` refuses.
-Source: the generated message classes of Apache Kafka 4.3.1.
+Source: the generated message classes of Apache Kafka 4.4.0.
 """
 
 import struct

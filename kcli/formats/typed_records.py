@@ -1,6 +1,6 @@
 """Records with their type and version before the fields: those of the metadata log and of tiered storage.
 
-Source: AbstractApiMessageSerde of Apache Kafka 4.3.1, including its error messages.
+Source: AbstractApiMessageSerde of Apache Kafka 4.4.0, including its error messages.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,6 +1,6 @@
 """Reads the records of a batch one by one, up to the first invalid one, with Kafka's error message for that one.
 
-Source: KIP-98; the messages are those of Apache Kafka 4.3.1.
+Source: KIP-98; the messages are those of Apache Kafka 4.4.0.
 """
 
 from collections.abc import Iterator

@@ -1,6 +1,7 @@
 """How keys and values are shown: as text, as numbers, or as JSON for the records of Kafka's internal topics."""
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any, NamedTuple
 
 from kcli.errors import Failure
@@ -18,10 +19,15 @@ Decode = Callable[[bytes], Any]
 
 
 class ContentFormat(NamedTuple):
-    """Decodes keys and values. `is_text`: they are shown as UTF-8 text, for which there is a fast path."""
+    """Decodes keys and values.
+
+    is_text      they are shown as UTF-8 text, for which there is a fast path
+    decode_data  for --output json, where that differs from Kafka's text
+    """
 
     decode: Callable[[DumpedRecord], Decoded]
     is_text: bool = False
+    decode_data: Callable[[DumpedRecord], Decoded] | None = None
 
 
 def content_text(decoded: Any) -> str:
@@ -80,7 +86,7 @@ def coordinator_format(schema: str) -> ContentFormat:
     from kcli.formats import consumer_protocol
     from kcli.formats import coordinator_records as records
 
-    def decode(record: DumpedRecord) -> Decoded:
+    def decode(record: DumpedRecord, *, status_names: bool = True) -> Decoded:
         if record.key is None:
             raise UnreadableBatch(
                 f"Failed to decode message at offset {record.offset} using the specified decoder (message had a "
@@ -93,12 +99,13 @@ def coordinator_format(schema: str) -> ContentFormat:
         if decoded is None:
             number = int.from_bytes(record.key[:2], "big", signed=True)
             return f"Unknown record type {number} at offset {record.offset}, skipping.", None
+        decoded = decoded.with_status_name() if status_names else decoded
         key = {"type": str(decoded.number), "data": decoded.key}
         if decoded.value is None:
             return key, "<DELETE>"
         return key, {"version": str(decoded.version), "data": consumer_protocol.with_decoded_members(decoded.value)}
 
-    return ContentFormat(decode)
+    return ContentFormat(decode, decode_data=partial(decode, status_names=False))
 
 
 def cluster_metadata_format() -> ContentFormat:

@@ -45,7 +45,7 @@ def _record(
     elif contents.is_text:
         fields |= bytes_data("key", record.key) | bytes_data("value", record.value)
     else:
-        fields["key"], fields["value"] = contents.decode(record)
+        fields["key"], fields["value"] = (contents.decode_data or contents.decode)(record)
     if record.headers:
         fields["headers"] = [
             bytes_data("key", name) | bytes_data("value", header_value) for name, header_value in record.headers

@@ -10,23 +10,24 @@ from collections.abc import Sequence
 
 from kcli.errors import Usage
 
-# The commands that do what a script `kafka-NAME.sh` of Kafka 4.3.1 does. Not `jmx`, which supports only kcli's nodes.
+# The commands that do what a script of Kafka 4.4.0 does. Not `jmx`, which supports only kcli's nodes.
 TOOLS = (
-    "acls", "broker-api-versions", "client-metrics", "cluster", "configs", "console-consumer", "console-producer",
-    "console-share-consumer", "consumer-groups", "consumer-perf-test", "delegation-tokens", "delete-records",
-    "dump-log", "e2e-latency", "features", "get-offsets", "groups", "leader-election", "log-dirs", "metadata-quorum",
-    "metadata-shell", "producer-perf-test", "reassign-partitions", "replica-verification", "server-start",
-    "server-stop", "share-consumer-perf-test", "share-groups", "storage", "streams-application-reset",
-    "streams-groups", "topics", "transactions", "verifiable-consumer", "verifiable-producer",
-    "verifiable-share-consumer",
+    "acls", "broker-api-versions", "client-metrics", "cluster", "configs", "connect-internal-topics",
+    "console-consumer", "console-producer", "console-share-consumer", "consumer-groups", "consumer-perf-test",
+    "delegation-tokens", "delete-records", "dump-log", "e2e-latency", "features", "get-offsets", "groups",
+    "leader-election", "log-dirs", "metadata-quorum", "metadata-shell", "producer-perf-test", "reassign-partitions",
+    "replica-verification", "server-start", "server-stop", "share-consumer-perf-test", "share-groups", "storage",
+    "streams-application-reset", "streams-groups", "topics", "transactions", "verifiable-consumer",
+    "verifiable-producer", "verifiable-share-consumer",
 )  # fmt: skip
-# All scripts in the bin folder of Kafka 4.3.1.
+# The names of their scripts, without .sh.
+SCRIPTS = tuple(tool if tool.startswith("connect-") else f"kafka-{tool}" for tool in TOOLS)
+# All scripts in the bin folder of Kafka 4.4.0.
 FILES = tuple(
     sorted(
         [
-            *(f"kafka-{tool}.sh" for tool in (*TOOLS, "jmx", "run-class")),
+            *(f"{script}.sh" for script in (*SCRIPTS, "kafka-jmx", "kafka-run-class", "trogdor")),
             *(f"connect-{tool}.sh" for tool in ("distributed", "mirror-maker", "plugin-path", "standalone")),
-            "trogdor.sh",
         ]
     )
 )
@@ -77,6 +78,7 @@ CLASSES = {
     "ClusterTool": "cluster",
     "ConfigCommand": "configs",
     "ConnectDistributed": "connect-distributed",
+    "ConnectInternalTopics": "connect-internal-topics",
     "ConnectPluginPath": "connect-plugin-path",
     "ConnectStandalone": "connect-standalone",
     "ConsoleConsumer": "console-consumer",

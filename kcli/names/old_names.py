@@ -1,6 +1,6 @@
 """Old names of options and commands, and common guesses, with the current names.
 
-Kafka 4.3 answers most of them with "not a recognized option" or "could not find or load main class".
+Kafka 4.4 answers most of them with "not a recognized option" or "could not find or load main class".
 """
 
 from collections.abc import Container

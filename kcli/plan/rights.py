@@ -21,6 +21,7 @@ from kcli.model.acls import (
     AuthorizerSettings,
 )
 from kcli_protocol.acls import EVERYBODY, IMPLIED, Operation
+from kcli_protocol.address_ranges import is_range, range_contains
 
 OPTIONS = {
     "TOPIC": "--topic",
@@ -50,12 +51,18 @@ def authorizer_settings(settings: Mapping[str, str | None] | None) -> Authorizer
     )
 
 
-def check_access(acls: Collection[Acl], question: AccessQuestion, settings: AuthorizerSettings) -> AccessVerdict:
-    """The complete answer, from the ACLs that apply to the resource and the authorizer's settings."""
+def check_access(
+    acls: Collection[Acl], question: AccessQuestion, settings: AuthorizerSettings, ignored_hosts: Collection[str] = ()
+) -> AccessVerdict:
+    """The complete answer, from the ACLs that apply to the resource and the authorizer's settings.
+
+    ignored_hosts  hosts of ACLs that these brokers match with no client
+    """
     if settings.super_users and question.principal in settings.super_users:
         return AccessVerdict(True, None, "a super user may do everything")
-    verdict = check_acls(acls, question)
-    hosts = _hosts_with_other_answer(acls, question) if question.host == EVERY else {}
+    effective_acls = [acl for acl in acls if acl.entry.host not in ignored_hosts]
+    verdict = check_acls(effective_acls, question)
+    hosts = _hosts_with_other_answer(effective_acls, question) if question.host == EVERY else {}
     unknown = [HOST] if hosts else []
     if not verdict.allowed:
         if not acls and settings.allows_if_no_acl and settings.is_standard:
@@ -67,11 +74,23 @@ def check_access(acls: Collection[Acl], question: AccessQuestion, settings: Auth
 
 
 def _hosts_with_other_answer(acls: Collection[Acl], question: AccessQuestion) -> dict[str, bool]:
-    """The addresses in ACLs for which the answer differs from that for all other addresses, with their answers."""
+    """The addresses and ranges in ACLs for which the answer is not the usual one, and the exceptions within them."""
     usual_answer = check_acls(acls, question).allowed
     hosts = sorted({acl.entry.host for acl in acls} - {EVERY})
     answers = {host: bool(check_acls(acls, question._replace(host=host)).allowed) for host in hosts}
-    return {host: allowed for host, allowed in answers.items() if allowed != usual_answer}
+    unusual = [host for host, allowed in answers.items() if allowed != usual_answer]
+    ranges = list(filter(is_range, unusual))
+    exceptions = [
+        host
+        for host, allowed in answers.items()
+        if allowed == usual_answer and any(range_contains(address_range, host) for address_range in ranges)
+    ]
+    return {host: answers[host] for host in (*unusual, *exceptions)}
+
+
+def _matches(acl_host: str, host: str) -> bool:
+    """Whether an ACL applies to all clients at `host`: an address, a range, or * for addresses that no ACL names."""
+    return acl_host in (EVERY, host) or (is_range(acl_host) and range_contains(acl_host, host))
 
 
 def check_acls(acls: Iterable[Acl], question: AccessQuestion) -> AccessVerdict:
@@ -81,7 +100,7 @@ def check_acls(acls: Iterable[Acl], question: AccessQuestion) -> AccessVerdict:
     allowing_acl = None
     for acl in acls:
         entry = acl.entry
-        if entry.principal not in (question.principal, EVERYBODY) or entry.host not in (EVERY, question.host):
+        if entry.principal not in (question.principal, EVERYBODY) or not _matches(entry.host, question.host):
             continue
         if entry.permission == "DENY" and entry.operation in (question.operation, "ALL"):
             return AccessVerdict(False, acl)

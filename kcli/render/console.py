@@ -179,8 +179,10 @@ class Text(Formatter):
                     fields.append(
                         b"NO_TIMESTAMP" if when < 0 else f"{kind}:{format_utc(when) if self._dates else when}".encode()
                     )
-                else:  # delivery and epoch, which records of Kafka's tool do not have either
-                    fields.append(f"{name.capitalize()}:{getattr(original(record), name, 'NOT_PRESENT')}".encode())
+                elif name == "delivery":  # only records of share groups have it
+                    fields.append(f"Delivery:{getattr(original(record), 'delivery_count', 'NOT_PRESENT')}".encode())
+                else:  # records of Kafka's tool have no epoch either
+                    fields.append(b"Epoch:NOT_PRESENT")
             lines.append(self._separator.join(fields))
         lines.append(b"")
         return self._end.join(lines)

@@ -23,7 +23,7 @@ from kcli_protocol.schema import Field, Rows, Struct
 API_VERSIONS = 18
 # Structs that a long response repeats: a thousand topics have 35,000 settings, and most topics have the same ones.
 ALIKE = frozenset({"DescribeConfigsResourceResult"})
-# Versions in the schema that Kafka 4.3 serves only with unstable.api.versions.enable: InitProducerId 6 (KIP-939).
+# Versions in the schema that Kafka 4.4 serves only with unstable.api.versions.enable: InitProducerId 6 (KIP-939).
 NEWEST_STABLE = {22: 5}
 
 
@@ -86,7 +86,7 @@ def header_versions(api_key: int, version: int) -> tuple[int, int]:
 
 
 def served_versions(api_key: int) -> tuple[int, int]:
-    """The oldest and the newest version that Kafka 4.3 serves, both inclusive."""
+    """The oldest and the newest version that Kafka 4.4 serves, both inclusive."""
     _, _, oldest, newest, _ = _api(api_key)
     return oldest, NEWEST_STABLE.get(api_key, newest)
 

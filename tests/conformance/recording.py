@@ -11,6 +11,14 @@ FOR_KAFKA = Path(__file__).parent / "records"  # of what only Apache Kafka's bro
 CALL_S = 60
 
 
+class _KilledBroker(kafka.KafkaBroker):
+    """A broker that a record has unregistered would wait for ever for its controlled shutdown."""
+
+    def stop(self) -> int:
+        self.kill()
+        return 0
+
+
 def names() -> list[str]:
     return sorted(path.stem for folder in (FOR_BOTH, FOR_KAFKA) for path in folder.glob("*.record"))
 
@@ -26,7 +34,7 @@ def record(name: str) -> int:
     path = path_of(name)
     text = path.read_text()
     told = []
-    with place_for(text, kafka.KafkaBroker) as place:
+    with place_for(text, _KilledBroker) as place:
         for step, printed in records.play(
             records.parse(text),
             place,

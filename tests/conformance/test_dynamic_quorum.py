@@ -99,7 +99,7 @@ def test_a_quorum_grows_and_shrinks(tmp_path: Path, stack: contextlib.ExitStack)
     leader = next(node for node in (first, two, three) if node.node_id == status(first)["leaderId"])
     remaining = [node for node in (first, two, three) if node is not leader]
     assert remove(leader, leader.node_id, leader.directory_id) == (
-        0, f"Removed  KRaft controller {leader.node_id} with directory id {leader.directory_id}\n", "",
+        0, f"Removed KRaft controller {leader.node_id} with directory id {leader.directory_id}\n", "",
     )  # fmt: skip
     until(
         lambda: members(remaining[0]) == ([n.node_id for n in remaining], [leader.node_id]),

@@ -66,7 +66,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         "docs/measuring.md": [r"^50000 records sent, ", r"^batch\.size +- +131072$"],
         "docs/sql.md": [r"^paid +12\.5$", r'"value":\{"id":2,"status":"open","amount":3\.?0?\}', r"^Copied 2 rows\.$"],
         "docs/metrics.md": [r'^"time","kafka\.server:type=ReplicaManager,name=LeaderCount:Value"\n\d+,\d+$'],
-        "docs/connecting.md": [r"^49 commands are in .*\n.* is not on your PATH\.", r"^4\.\d\.\d$"],
+        "docs/connecting.md": [r"^50 commands are in .*\n.* is not on your PATH\.", r"^4\.\d\.\d$"],
     },
 }
 SECONDS = 200  # far more than the pages of any machine take, also on a busy computer

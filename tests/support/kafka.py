@@ -25,6 +25,7 @@ TOOLS = {
     "client-metrics": "org.apache.kafka.tools.ClientMetricsCommand",
     "cluster": "org.apache.kafka.tools.ClusterTool",
     "configs": "org.apache.kafka.tools.ConfigCommand",
+    "connect-internal-topics": "org.apache.kafka.tools.ConnectInternalTopics",
     "console-consumer": "org.apache.kafka.tools.consumer.ConsoleConsumer",
     "console-producer": "org.apache.kafka.tools.ConsoleProducer",
     "console-share-consumer": "org.apache.kafka.tools.consumer.ConsoleShareConsumer",

@@ -231,6 +231,9 @@ class World(
             raise Refused(NOT_REGISTERED, f"Broker ID {broker} is not currently registered")
         del self.brokers[broker]
 
+    def unregister_controller(self, controller: int) -> None:
+        self._called("unregister_controller")
+
     def describe_quorum(self) -> Quorum:
         self._called("describe_quorum")
         return Quorum(min(self.brokers), 1, 0, tuple(self.voters), (), ())
@@ -438,6 +441,9 @@ class Script(
 
     def _voter(self, node: str, caught_up_ms: str) -> None:
         self.world.voters.append(QuorumReplica(int(node), ZERO_ID, 0, int(caught_up_ms), int(caught_up_ms)))
+
+    def _supports(self, feature: str, highest: str) -> None:
+        self.world.features[feature] = self.world.features[feature]._replace(highest=int(highest))
 
     def _old(self) -> None:
         self.world.old = True

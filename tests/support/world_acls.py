@@ -1,6 +1,7 @@
 """The ACLs of kcli's Admin port, in memory.
 
 acl TOPIC orders User:ann READ           an ACL for all hosts; `acl TOPIC web. User:ann READ PREFIXED` is for a prefix
+supports metadata.version 30             the highest level of the nodes: these do not match ranges of addresses
 """
 
 from collections.abc import Collection, Mapping

@@ -10,7 +10,7 @@ INVALID_UPDATE = 95
 
 class FeaturesWorld:
     def __init__(self) -> None:
-        rows = Feature("metadata.version", 7, 30, 30), Feature("share.version", 0, 1, 1), Feature("x.version", 0, 9, 4)
+        rows = Feature("metadata.version", 7, 33, 30), Feature("share.version", 0, 1, 1), Feature("x.version", 0, 9, 4)
         self.features = {row.name: row for row in rows}
         self.features_epoch = 1
 

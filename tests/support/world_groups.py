@@ -15,7 +15,16 @@ from typing import NamedTuple
 
 from kcli.errors import Refused
 from kcli.model import Broker, Topic
-from kcli.model.groups import CONSUMER_TYPE, EMPTY, CommittedOffset, FailedItem, Group, GroupListing, GroupMember
+from kcli.model.groups import (
+    CONSUMER_TYPE,
+    EMPTY,
+    STREAMS_TYPE,
+    CommittedOffset,
+    FailedItem,
+    Group,
+    GroupListing,
+    GroupMember,
+)
 from kcli.model.moves import TopicPartition
 from kcli.model.offsets import EARLIEST, EARLIEST_LOCAL, LATEST, MAX_TIMESTAMP, LogPosition, Place
 from kcli.model.replicas import ReplicaData
@@ -178,6 +187,8 @@ class GroupsWorld:
         if name not in self.groups:
             return Refused(NOT_FOUND, f"Group {name} not found.")
         listed = self.groups[name]
+        if listed.type == STREAMS_TYPE:
+            return Refused(NOT_FOUND, f"Group {name} is not a classic group.")
         epoch = EPOCH if listed.type == CONSUMER_TYPE else None
         members = tuple(self.members.get(name, ()))
         place = Broker(1, "host1", 9092)

@@ -28,15 +28,22 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
     data = {"changed": not dry_run, "added": render.data(new), "existing": render.data(old)}
     for host, normalized in plan.unmatched_hosts(new).items():
         print_safely(render.unmatched(host, normalized), err=True)
+    for host in authorizer.ignored_ranges(admin, new):
+        print_safely(render.ignored_range(host), err=True)
     for pattern in plan.literal_stars(new):
         print_safely(render.literal_star(pattern), err=True)
     for pattern in _without_acls(admin, new):
         print_safely(render.first(pattern), err=True)
     if dry_run:
         return Report(render.existing(old) + render.outlook("added", plan.by_pattern(new)), data)
+    text = render.existing(old) + render.adding(plan.by_pattern(new))
     if new:
-        _change(admin, "add", new, (), former=[], new=render.data(new))
-    return Report(render.existing(old) + render.adding(plan.by_pattern(new)), data)
+        try:
+            _change(admin, "add", new, (), former=[], new=render.data(new))
+        except Refused:
+            options.print_notice(text.removesuffix("\n"))  # Kafka's tool says what it adds before it is refused
+            raise
+    return Report(text, data)
 
 
 def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:

@@ -14,7 +14,6 @@ from kcli.model.acls import (
     OPERATIONS,
     AccessQuestion,
     AccessVerdict,
-    Acl,
     AuthorizerSettings,
     ResourcePattern,
 )
@@ -69,16 +68,17 @@ def check(admin: Admin, principal: str, operation: tuple[str, ...], host: str, *
 
 
 def _judge(admin: Admin, question: AccessQuestion, settings: AuthorizerSettings) -> AccessVerdict:
-    verdict = rights.check_access(_applicable_acls(admin, question), question, settings)
+    verdict = _check_access(admin, question, settings)
     alternative = rights.alternative_right(question)
     if verdict.allowed or alternative is None:
         return verdict
-    other_verdict = rights.check_access(_applicable_acls(admin, alternative), alternative, settings)
+    other_verdict = _check_access(admin, alternative, settings)
     return other_verdict if other_verdict.allowed else verdict
 
 
-def _applicable_acls(admin: Admin, question: AccessQuestion) -> tuple[Acl, ...]:
-    return admin.describe_acls(ResourcePattern(question.kind, question.name, "MATCH"))
+def _check_access(admin: Admin, question: AccessQuestion, settings: AuthorizerSettings) -> AccessVerdict:
+    acls = admin.describe_acls(ResourcePattern(question.kind, question.name, "MATCH"))
+    return rights.check_access(acls, question, settings, authorizer.ignored_ranges(admin, acls))
 
 
 def _address(host: str) -> str:

@@ -9,6 +9,7 @@ from typing import Any
 from kcli.errors import Failure, Usage
 from kcli.model.acls import CLUSTER, EVERY, OPERATIONS, Acl, AclEntry, AclRemoval, ResourcePattern
 from kcli.plan.principals import address, parse_principal
+from kcli_protocol.address_ranges import is_range
 
 # The options that name resources, in the order of Kafka's tool.
 RESOURCE_OPTIONS = {
@@ -97,8 +98,8 @@ def entries(given: Given, operations: Iterable[str]) -> tuple[AclEntry, ...]:
 
 
 def unmatched_hosts(acls: Iterable[Acl]) -> dict[str, str | None]:
-    """Hosts that match no client, each as brokers would write it; None if it is not an address."""
-    hosts = dict.fromkeys(acl.entry.host for acl in acls if acl.entry.host != EVERY)
+    """Single hosts that match no client, each as brokers would write it; None if it is not an address."""
+    hosts = dict.fromkeys(acl.entry.host for acl in acls if acl.entry.host != EVERY and not is_range(acl.entry.host))
     return {host: normalized for host in hosts if (normalized := address(host)) != host}
 
 

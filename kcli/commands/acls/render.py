@@ -114,7 +114,12 @@ def first(pattern: ResourcePattern) -> str:
 def unmatched(host: str, normalized: str | None) -> str:
     """The warning for a host that matches no client. normalized: as brokers write it; None if it is not an address"""
     problem = f"No client matches the host {host}: brokers compare addresses"
-    return f"{problem}, and write this one {normalized}." if normalized else f"{problem}, not names or networks."
+    return f"{problem}, and write this one {normalized}." if normalized else f"{problem}, not names."
+
+
+def ignored_range(host: str) -> str:
+    """The warning for a range of addresses where the brokers are too old for it."""
+    return f"No client matches the host {host}: Apache Kafka 4.4 or newer is needed for ranges of addresses."
 
 
 def literal_star(pattern: ResourcePattern) -> str:
@@ -154,7 +159,10 @@ def verdict(question: AccessQuestion, verdict: AccessVerdict, remedy: str) -> st
     by_acls = verdict.allowed or (verdict.by is not None and verdict.by.entry.permission == "ALLOW")
     answer = f"{question.principal} {'may' if by_acls else 'may NOT'} {operation}"
     if verdict.hosts:
-        answer += f", {'but not' if by_acls else 'except'} from {few_of(verdict.hosts)}"
+        unusual = [host for host, allowed in verdict.hosts.items() if allowed != by_acls]
+        exceptions = [host for host, allowed in verdict.hosts.items() if allowed == by_acls]
+        answer += f", {'but not' if by_acls else 'except'} from {few_of(unusual)}"
+        answer += f" (without {few_of(exceptions)})" if exceptions else ""
     if SUPER_USERS in verdict.unknown:
         answer += f", unless it is one of {SUPER_USERS}, which brokers do not report"
     if reason:

@@ -21,11 +21,12 @@ EXAMPLES = """
     kcli cluster down; kcli cluster wipe
     kcli cluster cluster-id --bootstrap-server localhost:9092
 """
+KAFKA_COMMANDS = ("cluster-id", "list-endpoints", "api-versions", "unregister", "unregister-controller")
 
 
-@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES)
+@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, abbreviated=KAFKA_COMMANDS)
 def command() -> None:
-    """Run a local cluster; or query any cluster (cluster-id, list-endpoints), and unregister a broker there.
+    """Run a local cluster; or query any cluster (cluster-id, list-endpoints, api-versions), and unregister its nodes.
 
     Only processes that kcli cluster has started are ever stopped. --dir names the folder of the cluster; several
     clusters can run at the same time, each with its own folder and ports.
@@ -52,6 +53,8 @@ for _subcommand in (
     up.wipe,
     kafka_cluster.cluster_id,
     kafka_cluster.list_endpoints,
+    kafka_cluster.api_versions,
     kafka_cluster.unregister,
+    kafka_cluster.unregister_controller,
 ):
     command.add_command(_subcommand)

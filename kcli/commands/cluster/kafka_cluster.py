@@ -1,15 +1,23 @@
-"""kcli cluster cluster-id, list-endpoints, unregister: the actions of kafka-cluster.sh."""
+"""kcli cluster cluster-id, list-endpoints, api-versions, unregister, unregister-controller: as kafka-cluster.sh."""
+
+from typing import Any
 
 import click
 
 from kcli import client
 from kcli.cluster import status_text
 from kcli.command_line import argparse4j, options
-from kcli.errors import Failure
+from kcli.common.api_versions import report_api_versions
+from kcli.errors import Failure, Refused
 from kcli.report import Report
 
 
-@click.command("cluster-id", cls=argparse4j.Tool, examples="kcli cluster cluster-id --bootstrap-server localhost:9092")
+class _Tool(argparse4j.Tool):
+    def __init__(self, *args: Any, **rest: Any) -> None:
+        super().__init__(*args, exclusive=[("--bootstrap-server", "--bootstrap-controller")], **rest)
+
+
+@click.command("cluster-id", cls=_Tool, examples="kcli cluster cluster-id --bootstrap-server localhost:9092")
 @argparse4j.connection(old_config="config")
 @options.output
 def cluster_id(admin: client.Admin, controllers: bool) -> Report:
@@ -20,7 +28,7 @@ def cluster_id(admin: client.Admin, controllers: bool) -> Report:
     return Report(f"Cluster ID: {cluster.id}\n", {"clusterId": cluster.id})
 
 
-@click.command("list-endpoints", cls=argparse4j.Tool, examples="kcli cluster list-endpoints --include-fenced-brokers")
+@click.command("list-endpoints", cls=_Tool, examples="kcli cluster list-endpoints --include-fenced-brokers")
 @click.option("--include-fenced-brokers", is_flag=True, help="And the brokers that are not alive.")
 @argparse4j.connection(old_config="config")
 @options.output
@@ -35,7 +43,20 @@ def list_endpoints(admin: client.Admin, controllers: bool, include_fenced_broker
     )
 
 
-@click.command(cls=argparse4j.Tool, examples="kcli cluster unregister --id 2")
+@click.command(
+    "api-versions",
+    cls=_Tool,
+    examples="kcli cluster api-versions\nkcli cluster api-versions --bootstrap-controller localhost:19092",
+)
+@argparse4j.connection(old_config="config")
+@options.output
+def api_versions(admin: client.Admin, controllers: bool) -> Report:
+    """Show which requests each broker supports, or each controller."""
+    nodes = admin.describe_cluster(controllers=controllers).brokers
+    return report_api_versions(admin, sorted(nodes, key=lambda node: node.id))
+
+
+@click.command(cls=_Tool, examples="kcli cluster unregister --id 2")
 @click.option("--id", "-i", "broker", type=options.INT, metavar="ID", required=True, help="The broker's node id.")
 @argparse4j.connection(old_config="config")
 @options.output
@@ -43,3 +64,21 @@ def unregister(admin: client.Admin, controllers: bool, broker: int) -> Report:
     """Unregister a broker that will not come back."""
     admin.unregister_broker(broker)
     return Report(f"Broker {broker} is no longer registered.\n", {"unregistered": broker})
+
+
+@click.command("unregister-controller", cls=_Tool, examples="kcli cluster unregister-controller --id 2")
+@click.option("--id", "-i", "node", type=options.INT, metavar="ID", required=True, help="The controller's node id.")
+@argparse4j.connection(old_config="config")
+@options.output
+def unregister_controller(admin: client.Admin, controllers: bool, node: int) -> Report:
+    """Unregister a controller that will not come back, so that it no longer holds back upgrades of features.
+
+    A controller that is still running registers again. To remove a voter: kcli metadata-quorum remove-controller.
+    """
+    try:
+        admin.unregister_controller(node)
+    except Refused as refused:
+        if refused.name == "UNSUPPORTED_VERSION":
+            options.print_notice("The target cluster does not support the controller unregistration API.")
+        raise
+    return Report(f"Controller {node} is no longer registered.\n", {"unregistered": node})

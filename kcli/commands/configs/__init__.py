@@ -119,6 +119,7 @@ def command(admin: Admin, controllers: bool, action: str, every: bool, **given: 
     if action == "describe":
         return describe.describe(admin, entities, every=every, controllers=controllers)
     new = alter.new_values(given["add_config"], given["add_config_file"])
+    plan.check_names(new)
     deleted = plan.parse_names(given["delete_config"])
     return alter.alter(admin, entities, new, deleted, dry_run=given["dry_run"], yes=given["yes"])
 

@@ -53,6 +53,9 @@ def _exists(admin: Admin, kind: str, name: str, *, controllers: bool) -> bool:
         return any(topic.name == name for topic in admin.list_topics())
     if kind in ("brokers", "broker-loggers"):
         return int(name) in {broker.id for broker in admin.describe_cluster(controllers=controllers).brokers}
+    if kind == "groups":
+        with_settings = _groups_with_settings(admin)
+        return with_settings is None or name in with_settings or any(name == group.id for group in admin.list_groups())
     return name in _all_names(admin, kind, controllers=controllers)
 
 
@@ -67,10 +70,19 @@ def _all_names(admin: Admin, kind: str, *, controllers: bool) -> tuple[str, ...]
         return tuple(topic.name for topic in admin.list_topics())
     if kind == "brokers":
         return (*(str(broker.id) for broker in admin.describe_cluster(controllers=controllers).brokers), "")
-    with_settings = admin.list_config_resources(KINDS[kind])
     if kind == "groups":
-        return tuple(sorted({*with_settings, *(group.id for group in admin.list_groups())}))
-    return with_settings
+        return tuple(sorted({*(_groups_with_settings(admin) or ()), *(group.id for group in admin.list_groups())}))
+    return admin.list_config_resources(KINDS[kind])
+
+
+def _groups_with_settings(admin: Admin) -> tuple[str, ...] | None:
+    """None: they cannot be listed, before Kafka 4.1 or without the right to describe the cluster's settings."""
+    try:
+        return admin.list_config_resources(KINDS["groups"])
+    except Refused as refused:
+        if refused.name not in ("UNSUPPORTED_VERSION", "CLUSTER_AUTHORIZATION_FAILED"):
+            raise
+        return None
 
 
 def _describe_quotas(admin: Admin, entities: ConfigEntities) -> Report:

@@ -18,6 +18,7 @@ from kcli.plan.retention import RetentionLimits
 
 # In the order of Kafka's tool, with the options that name one of each.
 TYPES = {
+    "broker-loggers": "broker-logger",
     "topics": "topic",
     "clients": "client",
     "users": "user",
@@ -25,7 +26,6 @@ TYPES = {
     "ips": "ip",
     "client-metrics": "client-metrics",
     "groups": "group",
-    "broker-loggers": "broker-logger",
 }
 # The order in which Kafka's tool reads the short options.
 SHORT = ("topic", "client", "user", "broker", "broker-logger", "ip", "group", "client-metrics")
@@ -40,8 +40,8 @@ OWN_SOURCES = {
     "groups": "DYNAMIC_GROUP_CONFIG",
 }
 FORMAT = (
-    'requirement failed: Invalid entity config: all configs to be added must be in the format "key=val" or  '
-    '"key=[val1,val2]" to group values which contain commas.'
+    'Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group '
+    "values which contain commas."
 )
 SAMPLE = "Write e.g. --add-config retention.ms=3600000,cleanup.policy=[compact,delete]"
 _OUTSIDE_BRACKETS = r"(?=[^\]]*(?:\[|$))"
@@ -149,6 +149,13 @@ def parse_settings(text: str) -> dict[str, str]:
     return settings
 
 
+def check_names(names: Iterable[str]) -> None:
+    """Raises Setup: the name of a new setting has a character that none can have."""
+    for name in names:
+        if not re.fullmatch(r"[$a-zA-Z0-9._-]*", name):
+            raise Setup(f"Invalid character found for config key: {name}")
+
+
 def parse_names(text: str | None) -> tuple[str, ...]:
     """Read `name,name`."""
     return tuple(dict.fromkeys(filter(None, (name.strip() for name in (text or "").split(",")))))
@@ -191,18 +198,18 @@ def for_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Iterabl
         if unknown := [name for name in (*new, *deleted) if name not in IP_QUOTAS]:
             raise Setup(
                 "Only connection quota configs can be added for 'ips' using --bootstrap-server. Unexpected config "
-                f"names: {','.join(unknown)}",
+                f"names: {', '.join(unknown)}",
                 f"Known: {', '.join(IP_QUOTAS)}.",
             )
         return False
     only_users = entities.types == ("users",)
     valid_names = (*sorted(CLIENT_QUOTAS), *(SCRAM if only_users else ()))
     allowed = "Only quota and SCRAM credential configs" if only_users else "Only quota configs"
-    for action, names, java_type in (("added", new, "Set"), ("deleted", deleted, "ArrayBuffer")):
+    for action, names in (("added", new), ("deleted", deleted)):
         if unknown := [name for name in names if name not in valid_names]:
             raise Setup(
                 f"{allowed} can be {action} for '{'users' if only_users else 'clients'}' using --bootstrap-server. "
-                f"Unexpected config names: {java_type}({', '.join(unknown)})",
+                f"Unexpected config names: {','.join(unknown)}",
                 f"Known: {', '.join(valid_names)}.",
             )
     passwords = [name for name in (*new, *deleted) if name in SCRAM]

@@ -58,7 +58,8 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
     elif confirmation.is_interactive():
         confirmation.show_plan(preview)
     several = given["all_groups"] or len(names) > 1
-    text = offset_files.format_csv(plans, with_group=several) if export else render.table(plans) if names else ""
+    refused_groups: Resets = dict.fromkeys(names, ())  # Kafka prints the heading for them, too
+    text = offset_files.format_csv(plans, with_group=several) if export else render.table({**refused_groups, **plans})
     data = {
         "action": "reset-offsets",
         "executed": execute,

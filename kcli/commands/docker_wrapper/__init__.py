@@ -18,7 +18,7 @@ MISSING_SETTINGS = (
 )
 
 
-@click.group(cls=argparse4j.ToolGroup, examples="kcli docker-wrapper health")
+@click.group(cls=argparse4j.ToolGroup, examples="kcli docker-wrapper health", abbreviated=("setup",))
 def command() -> None:
     """Configure a node from the environment variables of a container."""
 

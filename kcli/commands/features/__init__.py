@@ -23,7 +23,7 @@ from kcli.report import Report
 
 EXAMPLES = """
     kcli features describe
-    kcli features upgrade --release-version 4.3 --dry-run
+    kcli features upgrade --release-version 4.4 --dry-run
     kcli features upgrade --feature group.version=1
     kcli features disable --feature share.version
     kcli features undo
@@ -91,7 +91,7 @@ _levels = options.together(
 )
 
 
-@command.command(examples="kcli features upgrade --release-version 4.3 --dry-run")
+@command.command(examples="kcli features upgrade --release-version 4.4 --dry-run")
 @_levels
 @argparse4j.connection
 @options.output

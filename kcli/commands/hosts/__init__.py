@@ -30,7 +30,7 @@ EXAMPLES = """
 """
 
 
-@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES)
+@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, abbreviated=())
 def command() -> None:
     """Run a cluster on several hosts, which kcli reaches by ssh. The file cluster.yaml describes it.
 

@@ -131,3 +131,14 @@ def _unregister(cluster: HostsCluster, host: Host) -> None:
             except Refused as refused:
                 if refused.code != ErrorCode.BROKER_ID_NOT_REGISTERED:
                     raise
+        if host.is_voter:
+            _unregister_controller(admin, host.members[0].node.id)
+
+
+def _unregister_controller(admin: client.Admin, node: int) -> None:
+    """A controller that stays registered holds back upgrades of features. Before Kafka 4.4, all do stay."""
+    try:
+        admin.unregister_controller(node)
+    except Refused as refused:
+        if refused.code not in (ErrorCode.CONTROLLER_ID_NOT_REGISTERED, ErrorCode.UNSUPPORTED_VERSION):
+            raise

@@ -20,8 +20,8 @@ from kcli.report import Report
 
 EXAMPLES = """
     kcli hosts upgrade --rolling --to 0.3.0 --dry-run
-    kcli hosts upgrade --rolling --to /opt/kafka_2.13-4.3.1
-    kcli hosts upgrade --rolling --to kafka_2.13-4.3.1.tgz
+    kcli hosts upgrade --rolling --to /opt/kafka_2.13-4.4.0
+    kcli hosts upgrade --rolling --to kafka_2.13-4.4.0.tgz
     kcli hosts upgrade --finalize
 """
 

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import click
 
 from kcli.client import Admin
-from kcli.command_line import argparse4j, options
+from kcli.command_line import argparse4j, options, suggestions
 from kcli.commands.metadata_quorum import plan, render
 from kcli.connection import properties
 from kcli.errors import Failure, Refused
@@ -88,10 +88,11 @@ def add_controller(admin: Admin, controllers: bool, dry_run: bool) -> Report:
 @click.option("--controller-id", "-i", type=options.INT, metavar="N", required=True, help="The controller's node id.")
 @click.option("--controller-directory-id", "-d", metavar="UUID", required=True, help="The id of its directory.")
 @click.option("--dry-run", is_flag=True, help="Show what would be done, and change nothing.")
+@click.option("--unregister", is_flag=True, help="Then unregister it: for a controller that will not come back.")
 @argparse4j.connection
 @options.output
 def remove_controller(
-    admin: Admin, controllers: bool, controller_id: int, controller_directory_id: str, dry_run: bool
+    admin: Admin, controllers: bool, controller_id: int, controller_directory_id: str, dry_run: bool, unregister: bool
 ) -> Report:
     """Turn a voter into an observer."""
     from kcli.formats import id_trouble
@@ -101,10 +102,34 @@ def remove_controller(
     problem = id_trouble(controller_directory_id)
     if problem:
         raise Failure(f"Failed to parse --controller-directory-id: {problem}")
+    failures: tuple[str, ...] = ()
     if not dry_run:
+        _remove_voter(admin, controller_id, controller_directory_id, unregister=unregister)
+        failures = _unregister(admin, controller_id) if unregister else ()
+    unregistered = unregister and not failures
+    text, data = render.removed(controller_id, controller_directory_id, dry_run=dry_run, unregistered=unregistered)
+    return Report(text, data, failures)
+
+
+def _remove_voter(admin: Admin, node: int, directory_id: str, *, unregister: bool) -> None:
+    try:
         with _add_advice():
-            admin.remove_raft_voter(controller_id, controller_directory_id)
-    return Report(*render.removed(controller_id, controller_directory_id, dry_run=dry_run))
+            admin.remove_raft_voter(node, directory_id)
+    except Refused as refused:
+        if unregister and refused.name in ("UNSUPPORTED_VERSION", "VOTER_NOT_FOUND"):
+            refused.message = render.not_unregistered("remove KRaft voter", node, refused.message)
+        raise
+
+
+def _unregister(admin: Admin, node: int) -> tuple[str, ...]:
+    """Unregister a former voter. Returns the lines of a failure, which are printed after those of the removal."""
+    try:
+        admin.unregister_controller(node)
+    except Failure as failure:
+        failure.message = render.not_unregistered("unregister controller", node, failure.message)
+        suggestions.complete_advice(failure)
+        return failure.lines
+    return ()
 
 
 @contextmanager

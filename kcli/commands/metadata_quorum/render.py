@@ -87,11 +87,19 @@ def added(
     return text, {"controllerId": node, "directoryId": directory_id, "endpoints": places, "dryRun": dry_run}
 
 
-def removed(node: int, directory_id: str, *, dry_run: bool) -> tuple[str, object]:
-    """The result of remove-controller, as text and data. The two blanks are Kafka's."""
+def removed(node: int, directory_id: str, *, dry_run: bool, unregistered: bool) -> tuple[str, object]:
+    """The result of remove-controller, as text and data."""
     action = "DRY RUN of removing" if dry_run else "Removed"
-    text = f"{action}  KRaft controller {node} with directory id {directory_id}\n"
-    return text, {"controllerId": node, "directoryId": directory_id, "dryRun": dry_run}
+    text = f"{action} KRaft controller {node} with directory id {directory_id}\n"
+    if unregistered:
+        text += f"{'DRY RUN of unregistering' if dry_run else 'Unregistered'} KRaft controller {node}\n"
+    return text, {"controllerId": node, "directoryId": directory_id, "dryRun": dry_run, "unregistered": unregistered}
+
+
+def not_unregistered(step: str, node: int, reason: str) -> str:
+    """Kafka's message if a step of remove-controller --unregister fails."""
+    command = f"kafka-cluster.sh unregister-controller --id {node}"
+    return f"Failed to {step} {node}: {reason}. To unregister the controller from the cluster, run `{command}`."
 
 
 def members(quorum: Quorum) -> list[tuple[QuorumReplica, str]]:

@@ -1,4 +1,4 @@
-"""The syntax of the metadata shell: its commands, how a line is parsed, and the help texts of Apache Kafka 4.3.1."""
+"""The syntax of the metadata shell: its commands, how a line is parsed, and the help texts of Apache Kafka 4.4.0."""
 
 import shlex
 from collections.abc import Sequence

@@ -19,7 +19,7 @@ from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
 from kcli.common.groups import lookup
 from kcli.errors import Failure, Refused, Usage, few_of
-from kcli.model.groups import CommittedOffset, Group
+from kcli.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
 from kcli.model.offsets import LATEST
 from kcli.names.spelling import did_you_mean
 from kcli.plan import groups as plan_groups
@@ -135,7 +135,7 @@ def _other_owners(
     missing: lookup.Failed = {}
     groups = [group.id for group in admin.list_groups(missing)]
     uncertain = None
-    if not group_exists:
+    if not group_exists and application not in groups:  # a streams group is listed, but is no consumer group
         advice = (did_you_mean(application, groups), FORCE_ADVICE)
         uncertain = Failure(
             f"There is no group '{application}', so these topics may belong to other applications: {few_of(internal)}",
@@ -166,10 +166,12 @@ def _java_list(names: Iterable[str]) -> str:
 
 
 def _group(admin: Admin, name: str, *, force: bool) -> Group | None:
-    """The application's group; None if there is none. Raises Failure: it has members, and --force was not given."""
+    """The application's consumer group; None if there is none. Raises Failure: it is running, without --force."""
     group = admin.describe_groups([name])[name]
     if isinstance(group, Refused):
         if group.code == ErrorCode.GROUP_ID_NOT_FOUND:
+            if not force:
+                _refuse_active_streams_group(admin, name)
             return None
         raise group
     if group.members and not force:
@@ -180,6 +182,17 @@ def _group(admin: Admin, name: str, *, force: bool) -> Group | None:
             "use option '--force' to remove active members from the group."
         )
     return group
+
+
+def _refuse_active_streams_group(admin: Admin, name: str) -> None:
+    """Raises Failure: the application runs with the streams protocol. Kafka's tool would delete its topics."""
+    for group in admin.list_groups({}):
+        if group.id == name and group.type == STREAMS_TYPE and group.state != EMPTY:
+            raise Failure(
+                f"Streams group '{name}' is still active: its state is {group.state}.",
+                "Stop all instances of the application first. To see them:",
+                command=("streams-groups", "--describe", "--members", "--group", name),
+            )
 
 
 def _remove_members(admin: Admin, group: Group, *, dry_run: bool) -> None:

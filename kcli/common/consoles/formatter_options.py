@@ -85,4 +85,5 @@ def _report_outage(failure: Failure) -> None:
 def _read_coordinator(schema: str, key: bytes, value: bytes | None) -> render.CoordinatorRecord | None:
     from kcli.formats import coordinator_records  # few runs need it
 
-    return coordinator_records.read_coordinator_record(schema, key, value)
+    record = coordinator_records.read_coordinator_record(schema, key, value)
+    return record and record.with_status_name()

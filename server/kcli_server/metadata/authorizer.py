@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kcli_protocol.acls import EVERYBODY, IMPLIED, WILDCARD, Operation, Pattern, Permission, Resource
+from kcli_protocol.address_ranges import is_range, range_contains
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord as Acl
-from kcli_server.model.address_ranges import is_range, range_contains
 from kcli_server.model.client_addresses import java_address
 
 ANY_NAME = "hardcode"  # Apache Kafka uses this name to find out whether resources of a type are open

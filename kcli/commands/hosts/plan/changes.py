@@ -10,7 +10,7 @@ from kcli.errors import Failure
 from kcli.model.hosts import KAFKA, RESTART, START, Host, HostChange, HostsCluster, HostState
 from kcli_protocol.properties import parse_to_dict
 
-VERSION = re.compile(r"(?:^|-)(\d+(?:\.\d+)+)(?:-|$)")  # in kafka_2.13-4.3.1 and 0.2.0-5e1f0a9c
+VERSION = re.compile(r"(?:^|-)(\d+(?:\.\d+)+)(?:-|$)")  # in kafka_2.13-4.4.0 and 0.2.0-5e1f0a9c
 
 
 def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: str, keeper: str) -> HostChange:

@@ -110,7 +110,7 @@ def _cluster(document: Mapping[str, Any]) -> HostsCluster:
     if server == KAFKA and not (program and (program.startswith("/") or is_archive(program))):
         raise Failure(
             "server: kafka needs a program: the path of Apache Kafka.",
-            "Its folder on each host, e.g. program: /opt/kafka_2.13-4.3.1; or an archive here: kafka_2.13-4.3.1.tgz",
+            "Its folder on each host, e.g. program: /opt/kafka_2.13-4.4.0; or an archive here: kafka_2.13-4.4.0.tgz",
         )
     return HostsCluster(
         id=document["cluster_id"],

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from uuid import UUID
 
 from kcli_protocol.acls import CLUSTER_NAME, WILDCARD, Operation, Pattern, Permission, Resource
+from kcli_protocol.address_ranges import is_range, parse_range
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import ZERO_UUID
 from kcli_protocol.messages.create_acls import AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse
@@ -20,7 +21,6 @@ from kcli_protocol.messages.delete_acls import (
 from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord, Record, RemoveAccessControlEntryRecord
-from kcli_server.model.address_ranges import is_range, parse_range
 from kcli_server.model.features import ACL_RANGES_SINCE, NAMES
 
 

@@ -1,6 +1,10 @@
 """Features over sockets, also with older brokers."""
 
+import pytest
+
 from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.unregister_controller import UnregisterControllerResponse
 from kcli_protocol.messages.update_features import UpdateFeaturesResponse
 from tests.support.scripted import ScriptedBroker
 from tests.unit.kcli.client.test_admin import admin
@@ -25,3 +29,20 @@ def test_a_trial_is_never_a_change() -> None:
         (answer,) = kafka.update_features({"metadata.version": 3}, "upgrade", validate_only=True).values()
     assert isinstance(answer, Refused)
     assert [name for name, *_ in broker.asked] == ["ApiVersions"]
+
+
+def test_a_cluster_that_cannot_unregister_controllers_is_told_which_version_can() -> None:
+    with ScriptedBroker({}) as broker, admin(broker) as kafka, pytest.raises(Refused) as refused:
+        kafka.unregister_controller(1)
+    assert refused.value.advice == "Apache Kafka 4.4 or newer is needed for this."
+
+
+def test_a_cluster_with_an_old_metadata_version_is_told_how_to_raise_it() -> None:
+    response = UnregisterControllerResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
+    with (
+        ScriptedBroker({"UnregisterController": response}) as broker,
+        admin(broker) as kafka,
+        pytest.raises(Refused) as refused,
+    ):
+        kafka.unregister_controller(1)
+    assert refused.value.command == ("features", "upgrade", "--release-version", "4.4")

@@ -46,6 +46,8 @@ SECRET = "c2VjcmV0IDE="
         ("", "features version-mapping", 0),
         ("", "features feature-dependencies --feature group.version=1", 0),
         ("speaks 1 1:20:21 19:0:1 500:0:3\nmute 2", "broker-api-versions", 1),
+        ("mute 2", "cluster api-versions", 1),
+        ("", "cluster unregister-controller --id 4", 0),
     ],
 )
 def test_json_matches_its_schema(world: str, line: str, code: int, tmp_path: Path) -> None:

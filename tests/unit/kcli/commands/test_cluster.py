@@ -506,7 +506,7 @@ def test_a_broker_is_unregistered(tmp_path: Path) -> None:
             "The option --include-fenced-brokers is only supported with --bootstrap-server option",
         ),
         ("cluster-id -b a:1 -C b:1", "argument --bootstrap-controller: not allowed with argument --bootstrap-server"),
-        ("cluster-id --command-config none", "Properties file none does not exists!"),
+        ("cluster-id --command-config none", "Properties file none does not exist."),
     ],
 )
 def test_invalid_options_of_kafka_cluster_sh(line: str, words: str, tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ from tests.support.world import World
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/metadata-quorum.schema.json").read_text())
 DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
-VOTER_NOT_FOUND = 127
+INVALID_REQUEST, VOTER_NOT_FOUND = 42, 127
 QUORUM = Quorum(
     0,
     2,
@@ -117,7 +117,7 @@ def test_client_settings_of_both_positions_are_merged(home: Path) -> None:
     [
         ("-b a:1 -C b:1 describe --status", "argument --bootstrap-controller: not allowed with argument --bootstrap-s"),
         ("-b a:1 describe --status -C b:1", "argument --bootstrap-controller: not allowed with argument --bootstrap-s"),
-        ("-b a:1 -c none describe --status", "Properties file none does not exists!"),
+        ("-b a:1 -c none describe --status", "Properties file none does not exist."),
         ("-b a:1", "too few arguments"),
         ("remove-controller -i 2", "argument --controller-directory-id/-d is required"),
         ("describe --status --nothing", "unrecognized arguments: '--nothing'"),
@@ -151,11 +151,29 @@ def test_a_controller_is_added_and_removed(home: Path) -> None:
         0,
     )
     assert run(home, "remove-controller", "-i", "9", "-d", DIRECTORY, world=world) == (
-        f"Removed  KRaft controller 9 with directory id {DIRECTORY}\n",
+        f"Removed KRaft controller 9 with directory id {DIRECTORY}\n",
         "",
         0,
     )
     assert world.changes == [("add", 9, DIRECTORY, (("C", "localhost", 1),)), ("remove", 9, DIRECTORY)]
+
+
+def test_a_removed_controller_is_unregistered(home: Path) -> None:
+    assert run(home, "remove-controller", "-i", "9", "-d", DIRECTORY, "--unregister") == (
+        f"Removed KRaft controller 9 with directory id {DIRECTORY}\nUnregistered KRaft controller 9\n",
+        "",
+        0,
+    )
+
+
+def test_a_removal_is_reported_even_if_the_controller_stays_registered(home: Path) -> None:
+    world = Controllers()
+    world.refusals["unregister_controller"] = INVALID_REQUEST
+    line = ("remove-controller", "-i", "9", "-d", DIRECTORY, "--unregister", "--output", "json")
+    out, err, code = run(home, *line, world=world)
+    jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
+    assert (json.loads(out)["unregistered"], world.changes, code) == (False, [("remove", 9, DIRECTORY)], 1)
+    assert err.startswith("Failed to unregister controller 9: ")
 
 
 def test_an_error_of_the_quorum_comes_with_advice(home: Path) -> None:

@@ -34,7 +34,7 @@ def test_scripts_run_kcli(tmp_path: Path) -> None:
     result = called("'my env/bin/kcli' tools install 'their bin' && 'their bin/kafka-topics.sh' --version", tmp_path)
     place = tmp_path / "their bin"
     assert result.stdout.splitlines() == [
-        f"49 commands are in {place}: connect-distributed.sh to trogdor.sh.",
+        f"50 commands are in {place}: connect-distributed.sh to trogdor.sh.",
         KAFKA_VERSION,
     ]
     assert result.stderr == f"{place} is not on your PATH. Put it in front: export PATH='{place}':\"$PATH\"\n"
@@ -43,7 +43,7 @@ def test_scripts_run_kcli(tmp_path: Path) -> None:
 
 def test_advice_about_path_comes_after_the_result(tmp_path: Path) -> None:
     first, second = called("'my env/bin/kcli' tools install new 2>&1", tmp_path).stdout.splitlines()
-    assert first.startswith("49 commands are in ")
+    assert first.startswith("50 commands are in ")
     assert second.startswith(f"{tmp_path}/new is not on your PATH. ")
 
 
@@ -70,7 +70,7 @@ def test_existing_files_are_kept_or_renamed(tmp_path: Path) -> None:
     assert (place / "kafka-topics.sh.before-kcli").read_text() == "theirs"
     run(["tools", "install", "bin", "--no-suffix"], None, tmp_path)
     out, err, code = run(["tools", "uninstall", "bin"], None, tmp_path)
-    assert (out.splitlines()[0], err, code) == (f"92 commands of kcli were removed from {place}.", "", 0)
+    assert (out.splitlines()[0], err, code) == (f"94 commands of kcli were removed from {place}.", "", 0)
     assert [(path.name, path.read_text()) for path in place.iterdir()] == [("kafka-topics.sh", "theirs")]
 
 

@@ -51,3 +51,9 @@ def test_a_transaction_that_has_no_partitions_yet() -> None:
     assert record is not None
     assert record.value is not None
     assert record.value["transactionPartitions"] is None
+
+
+@pytest.mark.parametrize(("number", "name"), [(1, "Ongoing"), (5, "CompleteAbort"), (9, "9"), (-1, "-1")])
+def test_the_status_of_a_transaction_is_printed_by_its_name(number: int, name: str) -> None:
+    record = CoordinatorRecord(0, {"transactionalId": "t"}, 1, {"producerId": 7, "transactionStatus": number})
+    assert record.with_status_name().value == {"producerId": 7, "transactionStatus": name}

@@ -9,6 +9,7 @@ import pytest
 
 from kcli.errors import Failure, Usage
 from kcli.formats import coordinator_records
+from kcli.pipeline.shares.share_reader import DeliveredRecord
 from kcli.render import console, java, utf8
 from kcli.render.console import Json, Nothing, Text, formatter
 from kcli_protocol.records.batch import Record
@@ -249,3 +250,7 @@ def test_a_header_whose_name_is_not_utf_8() -> None:
 @pytest.mark.parametrize(("raw", "count"), [(b"\xff\xff", 2), (b"\xe2\x82", 1), (b"\xed\xa0\x80", 1), (b"\xed\xa0", 1)])
 def test_invalid_bytes_are_replaced_as_in_java(raw: bytes, count: int) -> None:
     assert utf8.text(b"a" + raw + b"b") == "a" + count * "\ufffd" + "b"
+
+
+def test_a_record_of_a_share_group_is_printed_with_its_delivery_count() -> None:
+    assert shown({"print.delivery": "true"}, DeliveredRecord(*PLAIN, 2)) == "Delivery:2\tvalue\n"

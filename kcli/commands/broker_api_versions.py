@@ -9,10 +9,8 @@ import click
 
 from kcli.client import Admin
 from kcli.command_line import options
-from kcli.commands.broker_api_versions import plan, render
-from kcli.commands.broker_api_versions.apis import Support
-from kcli.errors import Failure, Unreachable, Usage
-from kcli.model import Broker
+from kcli.common.api_versions import report_api_versions
+from kcli.errors import Unreachable, Usage
 from kcli.report import Report
 
 PURPOSE = "This tool helps to retrieve broker version information."
@@ -48,12 +46,4 @@ class _Tool(options.Tool):
 @options.output
 def command(admin: Admin) -> Report:
     """Show which requests each broker supports, and which versions of them Apache Kafka's clients use."""
-    text, supported, failed = "", dict[Broker, list[Support]](), dict[Broker, Failure]()
-    for broker in admin.describe_cluster().brokers:
-        try:
-            supported[broker] = list(plan.supports(admin.api_versions(broker.id)))
-            text += render.broker(broker, supported[broker])
-        except Unreachable as failure:
-            failed[broker] = failure
-            text += render.unreachable(broker, failure)
-    return Report(text, render.data(supported, failed), failed=bool(failed))
+    return report_api_versions(admin, admin.describe_cluster().brokers)

@@ -27,9 +27,16 @@ def parse_range(text: str) -> IPv4Network | IPv6Network:
 
 @lru_cache(MAX_CACHED)
 def range_contains(address_range: str, address: str) -> bool:
-    """An invalid range contains nothing: before metadata.version 4.4-IV1, the host of an ACL could be any text."""
+    """Whether a range contains an address, or all of another range.
+
+    An invalid range contains nothing: before metadata.version 4.4-IV1, the host of an ACL could be any text.
+    """
     with suppress(ValueError):
-        return ip_address(address) in parse_range(address_range)
+        network = parse_range(address_range)
+        if is_range(address):
+            inner = parse_range(address)
+            return inner.network_address in network and inner.prefixlen >= network.prefixlen
+        return ip_address(address) in network
     return False
 
 

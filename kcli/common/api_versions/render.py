@@ -1,8 +1,8 @@
-"""The output of kafka-broker-api-versions.sh."""
+"""The output of kafka-broker-api-versions.sh and kafka-cluster.sh api-versions."""
 
 from collections.abc import Mapping, Sequence
 
-from kcli.commands.broker_api_versions.apis import Support
+from kcli.common.api_versions.apis import Support
 from kcli.errors import Failure
 from kcli.model import Broker
 

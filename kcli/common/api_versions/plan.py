@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from kcli.commands.broker_api_versions.apis import APIS, Support
+from kcli.common.api_versions.apis import APIS, Support
 
 TOO_NEW, TOO_OLD = "node too new", "node too old"
 

@@ -1,0 +1,107 @@
+"""kcli connect-internal-topics: create the topics of a Kafka Connect cluster (bin/connect-internal-topics.sh).
+
+Where the user may not create a topic, Kafka's tool says that it exists. This one says so only if it does.
+"""
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+
+import click
+
+from kcli.client import Admin
+from kcli.command_line import argparse4j, options
+from kcli.commands.connect_internal_topics import plan
+from kcli.connection import Connection, properties, target
+from kcli.errors import Failure, Refused, Unreachable, Usage
+from kcli.model import NewTopic
+from kcli.report import Report
+
+EXAMPLES = "kcli connect-internal-topics create --worker-config connect-distributed.properties"
+BAD_SETTINGS, NOT_CREATED = 2, 3  # exit codes
+NOT_AUTHORIZED = ("TOPIC_AUTHORIZATION_FAILED", "CLUSTER_AUTHORIZATION_FAILED")
+INVALID_SETTINGS = ("INVALID_CONFIG", "INVALID_REPLICATION_FACTOR", "INVALID_TOPIC_EXCEPTION", *NOT_AUTHORIZED)
+TIMED_OUT = (
+    "Timed out while checking for or creating topic(s) '{}'. This could indicate a connectivity issue, unavailable "
+    "topic partitions, or if this is your first use of the topic it may have taken too long to create."
+)
+FEWER_REPLICAS = "Lower the three *.storage.replication.factor settings in the file; -1 is the brokers' default."
+
+
+@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES)
+def command() -> None:
+    """Create the topics in which a cluster of Kafka Connect stores its offsets, configurations and status."""
+
+
+@command.command(examples=EXAMPLES)
+@click.option("--worker-config", metavar="FILE", help="A worker's properties: the brokers, the login, the topics.")
+@options.output
+def create(worker_config: str | None) -> Report:
+    """Create the three topics of a worker's settings. Topics that exist are not changed.
+
+    The exit code is 2 if the file or a setting of a topic is missing or wrong, and 3 if the topics cannot be created.
+    """
+    if worker_config is None or not worker_config.strip():
+        raise Usage("--worker-config must be specified and non-blank")
+    with _exit_code(BAD_SETTINGS):
+        settings = _read_settings(worker_config)
+        options.print_notice("Parsed arguments and loaded worker properties\nSubcommand: create")
+        topics = plan.internal_topics(properties.resolve_settings(settings))
+    options.print_notice("Running create command for internal topics\nAdmin properties loaded for topic admin")
+    rows = []
+    with _exit_code(NOT_CREATED), options.open_admin(_connection(worker_config, settings)) as admin:
+        for topic, notes in topics:
+            for note in notes:
+                options.print_notice(note)
+            is_new = _create_topic(admin, topic)
+            outcome = "Created internal topic" if is_new else "Internal topic already exists"
+            options.print_notice(f"{outcome}: {topic.name}")
+            rows.append({"topic": topic.name, "created": is_new})
+    return Report("Command executed successfully\n", {"topics": rows})
+
+
+@contextmanager
+def _exit_code(code: int) -> Iterator[None]:
+    try:
+        yield
+    except Failure as failure:
+        failure.exit_code = code
+        raise
+
+
+def _read_settings(path: str) -> dict[str, str]:
+    try:
+        return properties.load(path)
+    except Failure as failure:
+        raise Failure(f"Unable to read worker config at {path}", failure.message) from failure
+
+
+def _connection(path: str, settings: Mapping[str, str]) -> Connection:
+    """The cluster of the file, never that of a context: a worker would not use it. Raises Failure."""
+    try:
+        if not settings.get(target.BOOTSTRAP, "").strip():
+            advice = f"Add the line {target.BOOTSTRAP}=HOST:PORT to {path}."
+            raise Failure("You must set either bootstrap.servers or bootstrap.controllers", advice)
+        return options.connect_to(None, path)
+    except Failure as failure:
+        failure.message = f"Unexpected error: Failed to create new KafkaAdminClient\n{failure.message}"
+        raise
+
+
+def _create_topic(admin: Admin, topic: NewTopic) -> bool:
+    """Create a topic; False: it exists already. Raises Failure."""
+    try:
+        (result,) = admin.create_topics([topic])
+    except Unreachable as failure:
+        raise Failure(f"Unexpected error: {TIMED_OUT.format(topic.name)}", failure.message) from failure
+    if not isinstance(result, Refused):
+        return True
+    if result.name == "TOPIC_ALREADY_EXISTS":
+        return False
+    if result.name in NOT_AUTHORIZED and any(listing.name == topic.name for listing in admin.list_topics()):
+        return False
+    if result.name in INVALID_SETTINGS:
+        message = f"Unable to create topic(s) '{topic.name}': {result.message}"
+    else:
+        message = f"Error while attempting to create/find topic(s) '{topic.name}'\n{result.message}"
+    advice = FEWER_REPLICAS if result.name == "INVALID_REPLICATION_FACTOR" else result.advice
+    raise Failure(f"Unexpected error: {message}", advice, command=result.command)

@@ -1,0 +1,60 @@
+"""The three topics in which a cluster of Kafka Connect stores its state, from the settings of a worker.
+
+Source: KIP-1209, KIP-605 (further settings of these topics).
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kcli.errors import Failure
+from kcli.model import NewTopic
+from kcli.pipeline.client_settings import INT, SHORT, TypedSettings
+
+# The default number of partitions, by the prefix of the topic's settings. None: the topic always has one.
+PARTITIONS = {"offset.storage.": 25, "config.storage.": None, "status.storage.": 5}
+REPLICATION_FACTOR = 3
+BROKER_DEFAULT = -1  # instead of a number of partitions or replicas
+CLEANUP_POLICY = "cleanup.policy"
+NOT_TOPIC_SETTINGS = ("topic", "partitions", "replication.factor")
+
+
+class InternalTopic(NamedTuple):
+    """notes: the lines about settings of the worker that do not apply to this topic"""
+
+    topic: NewTopic
+    notes: tuple[str, ...]
+
+
+def internal_topics(settings: Mapping[str, str]) -> list[InternalTopic]:
+    """The topics for offsets, configurations and status, in this order. Raises Failure in Kafka's words."""
+    topics = [_internal_topic(settings, prefix) for prefix in PARTITIONS]
+    for prefix, (topic, _) in zip(PARTITIONS, topics, strict=True):
+        if not topic.name:
+            raise Failure(f"Must specify non-empty value for required internal topic config: '{prefix}topic'.")
+    return topics
+
+
+def _internal_topic(settings: Mapping[str, str], prefix: str) -> InternalTopic:
+    values = {name.removeprefix(prefix): value for name, value in settings.items() if name.startswith(prefix)}
+    if "topic" not in values:
+        raise Failure(f'Missing required configuration "{prefix}topic" which has no default value.')
+    notes, default_partitions = [], PARTITIONS[prefix]
+    if default_partitions is None and "partitions" in values:
+        notes.append(_ignoring(f"{prefix}partitions", values["partitions"], "config topic partitions is always 1"))
+    if CLEANUP_POLICY in values:
+        notes.append(_ignoring(prefix + CLEANUP_POLICY, values[CLEANUP_POLICY], "compaction is always used"))
+    partitions = 1 if default_partitions is None else _count(settings, f"{prefix}partitions", default_partitions, INT)
+    replication_factor = _count(settings, f"{prefix}replication.factor", REPLICATION_FACTOR, SHORT)
+    configs = {name: value for name, value in values.items() if name not in NOT_TOPIC_SETTINGS}
+    topic = NewTopic(values["topic"], partitions, replication_factor, configs=configs | {CLEANUP_POLICY: "compact"})
+    return InternalTopic(topic, tuple(notes))
+
+
+def _count(settings: Mapping[str, str], name: str, default: int, bits: int) -> int | None:
+    """A number of partitions or replicas; None: the brokers' default. The brokers refuse other numbers below 1."""
+    count = TypedSettings(settings).number(name, default, low=-(1 << bits), bits=bits)
+    return None if count == BROKER_DEFAULT else count
+
+
+def _ignoring(name: str, value: str, reason: str) -> str:
+    return f"Ignoring '{name}={value}' setting, since {reason}"
