@@ -41,6 +41,7 @@ SECTIONS = {
         "doctor": "Find what is wrong, and how to fix it.",
         "monitor": "Watch a cluster on a page in the browser.",
         "configs": "Describe and change settings and users.",
+        "manifest": "The cluster as a file: export, diff, apply, undo.",
         "acls": "List, add, remove ACLs; check who may do what.",
         "reassign-partitions": "Move partitions (short: reassign).",
         "leader-election": "Elect leaders of partitions.",

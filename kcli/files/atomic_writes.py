@@ -22,14 +22,14 @@ def lock_folder(folder: str) -> Iterator[None]:
         os.close(handle)
 
 
-def replace_file(path: str, text: str) -> None:
+def replace_file(path: str, text: str, encoding: str = "utf-8") -> None:
     """Put a text in the place of a file; a link to it stays one. Raises OSError: the file is as it was.
 
     To be called alone in the folder.
     """
     path = os.path.realpath(path)
     try:
-        with open(path + NEW, "w", encoding="utf-8") as file:
+        with open(path + NEW, "w", encoding=encoding) as file:
             with suppress(FileNotFoundError):
                 os.fchmod(file.fileno(), os.stat(path).st_mode & 0o777)
             file.write(text)

@@ -37,7 +37,7 @@ def load(
 
     empty, lacking, sound  as for `parse`
     """
-    text = _read(path, MAX_BYTES, "A plan for a million partitions is smaller.")
+    text = read_bytes(path, MAX_BYTES, "A plan for a million partitions is smaller.")
     return parse(text, schema, path, empty=empty, lacking=lacking, sound=sound, sound_item=sound_item)
 
 
@@ -79,7 +79,7 @@ def load_yaml(path: str, schema: str) -> Any:
     """Read a YAML file that must match a schema; duplicate names are refused. Raises Setup."""
     from kcli.files import yaml_values  # slow to import, and rarely needed
 
-    data = _read(path, MAX_YAML_BYTES, "A description of 100 hosts is smaller.")
+    data = read_bytes(path, MAX_YAML_BYTES, "A description of 100 hosts is smaller.")
     try:
         value = yaml_values.read_yaml(decode_text(data)[0])
     except yaml_values.InvalidYaml as error:
@@ -90,7 +90,7 @@ def load_yaml(path: str, schema: str) -> Any:
     return value
 
 
-def _read(path: str, most: int, advice: str) -> bytes:
+def read_bytes(path: str, most: int, advice: str) -> bytes:
     """Raises Setup: the file cannot be read, or is too large."""
     try:
         with open(path, "rb") as file:

@@ -3,7 +3,7 @@
 Only what changes is written: ARCHITECTURE.md says why no library does this.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kcli.errors import Failure
@@ -23,9 +23,12 @@ def apply_values(text: str, new_values: Mapping[str, Any], path: str) -> str:
 
     from kcli.files import yaml_values
 
-    edits = sorted(_edits(text, yaml_values.compose_nodes(text), new_values), reverse=True)
-    for edit in edits:
-        text = text[: edit.begin] + edit.text + text[edit.end :]
+    pieces, position = list[str](), 0
+    # Of lines that are inserted at the same place, those of the inner mapping come first.
+    for edit in sorted(_edits(text, yaml_values.compose_nodes(text), new_values), key=lambda edit: edit[:2]):
+        pieces += [text[position : edit.begin], edit.text]
+        position = edit.end
+    text = "".join(pieces) + text[position:]
     try:
         is_right = yaml_values.read_yaml(text) == new_values
     except yaml_values.InvalidYaml:
@@ -48,7 +51,7 @@ def _edits(text: str, mapping: Any, new_values: Mapping[str, Any]) -> Iterator[_
         return
     for name, (key, node) in present.items():
         if name not in new_values:
-            yield _removal(text, mapping, key, node)
+            yield _removal(text, mapping, key, node, new_values)
             continue
         value, new_value = yaml_values.value_of(node), new_values[name]
         if isinstance(node, yaml.MappingNode) and isinstance(new_value, Mapping):
@@ -56,32 +59,38 @@ def _edits(text: str, mapping: Any, new_values: Mapping[str, Any]) -> Iterator[_
         elif value == new_value:
             continue
         elif isinstance(node, yaml.SequenceNode) and not node.flow_style:
-            yield _list_edit(text, key, node, value, new_value)
+            yield from _list_edits(text, key, node, value, new_value)
         else:
-            yield _Edit(node.start_mark.index, _end(node), flow_text(new_value))
+            blank = " " * (node.start_mark.index == _end(node))  # there was nothing after the colon
+            yield _Edit(node.start_mark.index, _end(node), blank + flow_text(new_value))
     added = {name: value for name, value in new_values.items() if name not in present}
     if added:
         yield _addition(text, mapping, added)
 
 
-def _list_edit(text: str, key: Any, node: Any, value: Sequence[Any], new_value: Any) -> _Edit:
+def _list_edits(text: str, key: Any, node: Any, value: Sequence[Any], new_value: Any) -> Iterator[_Edit]:
     """Change a list with a line for each item; the dashes may be in the column of the list's name."""
-    if isinstance(new_value, list) and new_value[: len(value)] == value:
-        column, line_end = node.start_mark.column, _line_end(text)
-        items = "".join(f"{' ' * column}- {flow_text(item)}{line_end}" for item in new_value[len(value) :])
-        return _new_lines(text, _end(node), items)
-    begin = text.index(":", key.end_mark.index) + 1
-    return _Edit(begin, _end(node), f" {flow_text(new_value)}")
+    staying = [item for item in value if item in new_value] if isinstance(new_value, list) else []
+    if not staying or new_value[: len(staying)] != staying:
+        yield _Edit(text.index(":", key.end_mark.index) + 1, _end(node), f" {flow_text(new_value)}")
+        return
+    for item, item_node in zip(value, node.value, strict=True):
+        if item not in staying:
+            yield _Edit(text.rfind("\n", 0, item_node.start_mark.index) + 1, _next_line(text, _end(item_node)), "")
+    column, line_end = node.start_mark.column, _line_end(text)
+    if items := "".join(f"{' ' * column}- {flow_text(item)}{line_end}" for item in new_value[len(staying) :]):
+        yield _new_lines(text, _end(node), items)
 
 
-def _removal(text: str, mapping: Any, key: Any, node: Any) -> _Edit:
+def _removal(text: str, mapping: Any, key: Any, node: Any, staying: Container[str]) -> _Edit:
+    """In braces an item goes with the comma after it; those after the last one that stays, with the one before."""
     if not mapping.flow_style:
         return _Edit(text.rfind("\n", 0, key.start_mark.index) + 1, _next_line(text, _end(node)), "")
-    begin, end = key.start_mark.index, _end(node)
-    separator_length = len(text[end:]) - len(text[end:].lstrip(", \n"))
-    if text[end:].lstrip()[:1] == ",":
-        return _Edit(begin, end + separator_length, "")
-    return _Edit(text.rfind(",", 0, begin) if len(mapping.value) > 1 else begin, end, "")
+    index = mapping.value.index((key, node))
+    later = [later_key for later_key, _ in mapping.value[index + 1 :]]
+    if any(later_key.value in staying for later_key in later):
+        return _Edit(key.start_mark.index, later[0].start_mark.index, "")
+    return _Edit(_end(mapping.value[index - 1][1]), _end(node), "")
 
 
 def _addition(text: str, mapping: Any, new: Mapping[str, Any]) -> _Edit:
@@ -92,11 +101,18 @@ def _addition(text: str, mapping: Any, new: Mapping[str, Any]) -> _Edit:
         return _Edit(begin, begin, f", {pairs}" if mapping.value else pairs)
     first_key, last_item = mapping.value[0][0], mapping.value[-1]
     column, line_end = first_key.start_mark.column, _line_end(text)
-    pairs = "".join(f"{' ' * column}{flow_text(name)}: {flow_text(value)}{line_end}" for name, value in new.items())
+    pairs = "".join(f"{' ' * column}{line}{line_end}" for item in new.items() for line in _block_lines(*item))
     if column == 0:  # at the top level the last item is usually long: insert the new ones before it
         position = text.rfind("\n", 0, last_item[0].start_mark.index) + 1
         return _Edit(position, position, pairs)
     return _new_lines(text, _end(last_item[1]), pairs)
+
+
+def _block_lines(name: str, value: Any) -> list[str]:
+    """A name with its value: in one line, but a mapping of collections with a line for each."""
+    if isinstance(value, Mapping) and any(isinstance(item, Mapping | list) for item in value.values()):
+        return [f"{flow_text(name)}:", *(f"  {flow_text(key)}: {flow_text(item)}" for key, item in value.items())]
+    return [f"{flow_text(name)}: {flow_text(value)}"]
 
 
 def _new_lines(text: str, after: int, lines: str) -> _Edit:

@@ -61,6 +61,7 @@ class Task(NamedTuple):
     before  the replicas when the plan was first begun; empty: it has not been
     title   what it is. Then the moves are shown first, and the user is asked. None: that has been done
     yes     do not ask
+    advises whether to print the commands of `kcli reassign` that resume it and roll it back
     """
 
     resume: tuple[str, ...] = ()
@@ -69,6 +70,7 @@ class Task(NamedTuple):
     before: Mapping[TopicPartition, Replicas] = {}
     title: str | None = None
     yes: bool = False
+    advises: bool = True
 
 
 class Observation(NamedTuple):
@@ -291,7 +293,7 @@ class _Run:
     def _suggest_commands(self) -> None:
         """Print the commands that resume the plan and that roll it back."""
         resume = self._task.resume or (("apply", self._entry) if self._entry else ())
-        if (self._decision.state.missing_since or self._decision.moving) and resume:
+        if (self._decision.state.missing_since or self._decision.moving) and resume and self._task.advises:
             roll_back = ("apply", self._task.undoes) if self._task.undoes else ("rollback",)
             print_message(f"Resume with: {suggestions.suggest_command('reassign', *resume)}")
             print_message(f"Roll back with: {suggestions.suggest_command('reassign', *roll_back)}")

@@ -6,13 +6,14 @@ from typing import Any
 
 import click
 
+from kcli.command_line.options import together
 from kcli.common.reassignments.batches import ApplyOptions
 from kcli.common.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
 from kcli.common.reassignments.throttles import parse_rate
 
 ABORT_CONDITIONS = ("under-replicated", "none")
 INTERVAL_MS = 1000
-OPTIONS = (
+PACE_OPTIONS = (
     click.option("--throttle", default="-1", metavar="BYTES/S", help="Limit for copying: 5000000, 50MB, 1GiB/s."),
     click.option(
         "--batch-size",
@@ -26,7 +27,6 @@ OPTIONS = (
         metavar="BYTES",
         help="Bytes that move at the same time: 500MB, 10GiB. A larger partition moves alone.",
     ),
-    click.option("--watch", is_flag=True, help="Show the progress: bytes copied, rate, time left."),
     click.option(
         "--abort-on",
         type=click.Choice(ABORT_CONDITIONS),
@@ -49,13 +49,28 @@ OPTIONS = (
         metavar="MS",
         help=f"Time between two queries of the cluster. Default: {INTERVAL_MS}.",
     ),
+)
+OTHER_OPTIONS = (
+    click.option("--watch", is_flag=True, help="Show the progress: bytes copied, rate, time left."),
     click.option("--no-elections", is_flag=True, help="Do not elect the preferred leaders that the plan changes."),
     click.option("--force", is_flag=True, help="Also if the plan is for another cluster, or outdated."),
 )
 
 
 def with_apply_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Add these options; the function gets them as `apply_options`, an ApplyOptions."""
+    """Add all these options; the function gets them as `apply_options`, an ApplyOptions."""
+
+    @wraps(function)
+    def run(apply_options: ApplyOptions, watch: bool, no_elections: bool, force: bool, **values: Any) -> Any:
+        return function(
+            apply_options=apply_options._replace(watch=watch, elect=not no_elections, force=force), **values
+        )
+
+    return with_pace_options(together(*OTHER_OPTIONS)(run))
+
+
+def with_pace_options(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Add PACE_OPTIONS; the function gets them as `apply_options`, an ApplyOptions."""
 
     @wraps(function)
     def run(**values: Any) -> Any:
@@ -66,17 +81,8 @@ def with_apply_options(function: Callable[..., Any]) -> Callable[..., Any]:
             values.pop("abort_on") == ABORT_CONDITIONS[0],
             values.pop("broker_timeout"),
         )
-        parsed = ApplyOptions(
-            pace,
-            parse_rate("throttle", values.pop("throttle")),
-            values.pop("watch"),
-            not values.pop("no_elections"),
-            values.pop("interval"),
-            values.pop("force"),
-        )
-        return function(apply_options=parsed, **values)
+        throttle = parse_rate("throttle", values.pop("throttle"))
+        return function(apply_options=ApplyOptions(pace, throttle, interval_ms=values.pop("interval")), **values)
 
-    decorated: Callable[..., Any] = run
-    for option in reversed(OPTIONS):
-        decorated = option(decorated)
+    decorated: Callable[..., Any] = together(*PACE_OPTIONS)(run)
     return decorated

@@ -1,0 +1,82 @@
+"""kcli manifest check, diff, apply: a manifest alone, compared with a cluster, and applied to it."""
+
+import click
+
+from kcli.command_line import options
+from kcli.commands.manifest.render import contents
+from kcli.common.manifests import applying, files, render
+from kcli.common.manifests.applying import Mode
+from kcli.common.reassignments.batches import ApplyOptions
+from kcli.common.reassignments.options import with_pace_options
+from kcli.connection import Connection
+from kcli.errors import SUCCESS, Setup
+from kcli.model.manifests import Severity
+from kcli.report import Report
+
+DIFFERENT = 2  # the exit code of diff
+APPLY_EXAMPLES = """
+    kcli manifest apply kafka.yaml --dry-run
+    kcli manifest apply kafka.yaml
+    kcli manifest apply base.yaml prod.yaml --yes --throttle 50MB
+    kcli manifest apply kafka.yaml --prune
+"""
+paths_argument = click.argument("paths", metavar="FILE...", nargs=-1, required=True, type=click.Path(readable=False))
+dry_run_option = click.option("--dry-run", is_flag=True, help="Show the plan, have it validated, and change nothing.")
+yes_option = click.option("--yes", is_flag=True, help="Do not ask; needed without a terminal.")
+
+
+@click.command(cls=options.Tool, connects=False, examples="kcli manifest check kafka.yaml\nkcli manifest check kafka/")
+@paths_argument
+@options.output
+def check(paths: tuple[str, ...]) -> Report:
+    """Check files and their rules, without a cluster. Passwords need not be available."""
+    manifest = files.read(paths)
+    is_valid = all(problem.severity == Severity.WARNING for problem in manifest.problems)
+    problems = [
+        {"file": file, "line": line, "path": path, "message": message, "warning": severity == Severity.WARNING}
+        for file, line, path, message, severity in manifest.problems
+    ]
+    lines = render.problems(manifest.problems) + [f"Valid: {contents(manifest.resources)}."] * is_valid
+    data = {"action": "check", "valid": is_valid, "problems": problems}
+    return Report("".join(f"{line}\n" for line in lines), data, failed=not is_valid)
+
+
+@click.command(cls=options.Tool, examples="kcli manifest diff kafka.yaml\nkcli manifest diff kafka/ --output json")
+@paths_argument
+@options.connection(opened=False)
+@options.output
+def diff(connection: Connection, paths: tuple[str, ...]) -> Report:
+    """Show how the cluster differs from the files; it only reads. Exit code 0: equal, 2: different, 1: an error."""
+    manifest = files.load(paths, Severity.ERROR)
+    with options.open_admin(connection) as admin:
+        target = applying.target_of(admin, connection)
+        plan = applying.plan_for(target, manifest, Mode())
+    data = render.plan_data("diff", target.cluster_id, plan)
+    text = render.plan_text(
+        plan._replace(notes=(*map(render.unappliable, plan.refusals), *plan.notes)), target.description
+    )
+    return Report(text, data, exit_code=SUCCESS if data["equal"] else DIFFERENT)
+
+
+@click.command(cls=options.Tool, examples=APPLY_EXAMPLES)
+@paths_argument
+@dry_run_option
+@yes_option
+@click.option("--prune", is_flag=True, help="Also delete what lies inside `manages` and is not in the files.")
+@click.option("--set-passwords", is_flag=True, help="Also set the passwords of users that have one already.")
+@with_pace_options
+@options.connection(opened=False)
+@options.output
+def apply(connection: Connection, paths: tuple[str, ...], apply_options: ApplyOptions, **flags: bool) -> Report:
+    """Show what has to change, ask, and change it. After an interruption the same command continues.
+
+    Later files override earlier ones; a folder stands for the YAML files in it. Nothing is deleted without --prune.
+    --throttle and the options after it are for topics whose number of replicas changes.
+    """
+    manifest, mode = files.load(paths), Mode(**flags, moves=apply_options)
+    if mode.prune and manifest.scope is None:
+        advice = 'Name what the files are responsible for: manages: {topics: ["orders.*"], users: [billing]}'
+        raise Setup("A manifest without `manages` can never prune", advice)
+    with options.open_admin(connection) as admin:
+        target = applying.target_of(admin, connection)
+        return applying.carry_out(target, applying.prepare(target, manifest, paths, mode), mode)

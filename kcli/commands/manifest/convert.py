@@ -1,0 +1,63 @@
+"""kcli manifest import: convert the files of other tools."""
+
+import os
+from collections.abc import Sequence
+
+import click
+
+from kcli.command_line import options
+from kcli.commands.manifest import render
+from kcli.commands.manifest.apply import paths_argument
+from kcli.commands.manifest.plan import jikkou, julie, kafka_gitops, strimzi, topicctl
+from kcli.commands.manifest.plan.conversion import Conversion
+from kcli.commands.manifest.plan.document import document_of
+from kcli.common.manifests.render import problems
+from kcli.errors import Setup
+from kcli.files import yaml_nodes
+from kcli.formats.settings_catalog import catalog
+from kcli.model.manifests import Node
+from kcli.report import Report
+
+CONVERTERS = {
+    "jikkou": jikkou.convert,
+    "julie": julie.convert,
+    "kafka-gitops": kafka_gitops.convert,
+    "topicctl": topicctl.convert,
+    "strimzi": strimzi.convert,
+}
+EXAMPLES = """
+    kcli manifest import jikkou topics.yaml acls.yaml > kafka.yaml
+    kcli manifest import julie descriptor.yaml plans.yaml > kafka.yaml
+    kubectl get kafkatopics,kafkausers -o yaml | kcli manifest import strimzi - > kafka.yaml
+"""
+
+
+@click.command("import", cls=options.Tool, connects=False, examples=EXAMPLES)
+@click.argument("tool", type=click.Choice([*CONVERTERS]))
+@paths_argument
+@options.output
+def import_(tool: str, paths: tuple[str, ...]) -> Report:
+    """Print the files of another tool as a manifest, and list the parts that it has no place for.
+
+    The manifest has no `manages`: add that when diff shows what you expect.
+    """
+    conversion = Conversion(catalog())
+    CONVERTERS[tool](conversion, [conversion.source(document) for document in _documents(tool, paths)])
+    left_out = conversion.left_out()
+    if not conversion.state:
+        lines = [f"Nothing here is a topic, an ACL, a user or a quota of {tool}", *problems(left_out)]
+        raise Setup("\n".join(lines), "Is it the right tool?")
+    document = document_of(conversion.state, None, catalog().releases)
+    comments = [f"Converted from {tool}.", *(f"Not converted: {line}" for row in left_out for line in problems([row]))]
+    advice = "\n  ".join(["Not converted; the manifest lists it, too:", *problems(left_out)]) if left_out else None
+    return Report(render.yaml_text(document, comments), document, advice=advice)
+
+
+def _documents(tool: str, paths: Sequence[str]) -> list[Node]:
+    """Those of the files, and of the files that they include."""
+    files = {os.path.normpath(file): yaml_nodes.load(file) for path in paths for file in yaml_nodes.files_of(path)}
+    for file, documents in [*files.items()] if tool == "kafka-gitops" else ():
+        for name in kafka_gitops.included_files(documents):
+            included = os.path.normpath(os.path.join(os.path.dirname(file), name))
+            files[included] = yaml_nodes.load(included)
+    return [document for documents in files.values() for document in documents]

@@ -1,0 +1,123 @@
+"""kcli manifest export: a running cluster as a manifest."""
+
+import os
+from collections.abc import Sequence
+
+import click
+
+from kcli.client import Admin
+from kcli.command_line import options
+from kcli.command_line.printing import print_safely
+from kcli.commands.manifest import render
+from kcli.commands.manifest.plan.document import document_of
+from kcli.commands.manifest.plan.update import Update
+from kcli.common.manifests import files
+from kcli.common.manifests.cluster_state import StateReader, read_state
+from kcli.common.manifests.plan import diff, names
+from kcli.errors import Failure, Refused, Setup, Usage, few_of
+from kcli.files import atomic_writes, yaml_edits, yaml_nodes, yaml_values
+from kcli.formats.settings_catalog import catalog
+from kcli.model.manifests import (
+    BROKERS,
+    FEATURES,
+    GROUPS,
+    QUOTAS,
+    RANGE,
+    REPLICAS,
+    TOPICS,
+    USERS,
+    Resource,
+    Scope,
+    Severity,
+    State,
+)
+from kcli.report import Report
+
+EXAMPLES = """
+    kcli manifest export > kafka.yaml
+    kcli manifest export --topic 'orders.*' --user billing --user shop > orders.yaml
+    kcli manifest export --with-brokers > kafka.yaml
+    kcli manifest export --update kafka.yaml
+"""
+EVERYTHING = ("*",)
+SCOPE_COMMENT = "What `manages` matches and this file lacks is extra: `kcli manifest apply --prune` deletes it."
+
+
+def check_options(given: options.Given) -> None:
+    for name in ("topic", "user", "group", "with-brokers"):
+        if given.has("update") and given.has(name):
+            raise Usage(f"--{name} cannot be combined with --update", "The file's `manages` says what belongs in it.")
+
+
+@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
+@click.option("--topic", "topics", multiple=True, metavar="PATTERN", help="Only these topics; * stands for any text.")
+@click.option("--user", "users", multiple=True, metavar="PATTERN", help="Only ACLs, passwords, quotas of these users.")
+@click.option("--group", "groups", multiple=True, metavar="PATTERN", help="Only the settings of these groups.")
+@click.option("--with-brokers", is_flag=True, help="Also the dynamic settings of brokers, and feature levels.")
+@click.option("--update", metavar="FILE", help="Change this manifest to what the cluster has; its comments stay.")
+@options.connection
+@options.output
+def export(
+    admin: Admin,
+    topics: tuple[str, ...],
+    users: tuple[str, ...],
+    groups: tuple[str, ...],
+    with_brokers: bool,
+    update: str | None,
+) -> Report:
+    """Print the topics, ACLs, users, quotas and settings of groups as a manifest. Applying it changes nothing."""
+    if update is not None:
+        return _update(admin, update)
+    users = tuple(pattern.removeprefix(names.USER_TYPE) for pattern in users)
+    scope = {key: patterns for key, patterns in ((TOPICS, topics), (USERS, users), (GROUPS, groups)) if patterns}
+    scope = scope or dict.fromkeys((TOPICS, USERS, GROUPS, QUOTAS), EVERYTHING)
+    scope |= {BROKERS: EVERYTHING} if with_brokers else {}
+    state, notes = _read(admin, scope)
+    document = document_of(state, scope, catalog().releases)
+    for note in notes:
+        print_safely(note, err=True)
+    return Report(render.yaml_text(document, [SCOPE_COMMENT, *notes]), document)
+
+
+def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
+    """What lies inside a scope, and a line for each thing that is left out."""
+    named = [Resource(FEATURES, "")] if BROKERS in scope else []
+    reader = StateReader(admin, named, scope)
+    try:
+        state = {key: fields for key, fields in reader.read().items() if key in named or names.is_managed(scope, key)}
+    except Refused as refused:
+        refused.advice = "--explain says which ACL is missing; --topic, --user and --group export only a part."
+        raise
+    notes = [f"Left out: {line}." for line in reader.omitted]
+    topics = {name: fields for (section, name), fields in state.items() if section == TOPICS}
+    if uneven := [name for name, fields in topics.items() if RANGE in fields[REPLICAS]]:
+        notes.append(f"Left out: the replicas of {few_of(uneven)}, whose number differs between partitions.")
+    return state, notes + _unmatched(scope.get(TOPICS, ()), [*topics])
+
+
+def _unmatched(patterns: Sequence[str], topics: Sequence[str]) -> list[str]:
+    included = [pattern for pattern in patterns if not pattern.startswith("!") and pattern not in EVERYTHING]
+    return [f"No topic matches {pattern}." for pattern in included if not any(map(names.matcher((pattern,)), topics))]
+
+
+def _update(admin: Admin, path: str) -> Report:
+    if not os.path.isfile(path):
+        raise Setup(f"{path} is not a file", "--update changes one existing file.")
+    text, encoding = yaml_nodes.read_text(path)
+    manifest = files.load([path], Severity.ERROR)
+    diff.check_cluster(manifest, admin.cluster_id())
+    try:
+        written = yaml_values.read_yaml(text)
+    except yaml_values.InvalidYaml as error:
+        raise Setup(f"{path}, line {error.line} cannot be updated: {error}") from error
+    update = Update(manifest, read_state(admin, manifest.resources, manifest.scope), os.environ, catalog().releases)
+    document = update.document(written)
+    is_changed = document != written
+    if is_changed:
+        try:
+            with atomic_writes.lock_folder(os.path.dirname(os.path.abspath(path))):
+                atomic_writes.replace_file(path, yaml_edits.apply_values(text, document, path), encoding)
+        except OSError as error:
+            raise Failure(f"Cannot write {path}: {error.strerror}", "It is as it was.") from error
+    data = {"action": "update", "file": path, "changed": is_changed, "notes": update.notes}
+    return Report(f"{path} {'has been updated' if is_changed else 'is unchanged'}.\n", data, tuple(update.notes))

@@ -1,0 +1,189 @@
+"""What the converters share: reading the documents of another tool, and collecting the manifest.
+
+A `Source` remembers which of its values a converter has looked at. All others are listed at the end, so that nothing
+can be dropped silently, whatever a file contains.
+"""
+
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
+
+from kcli.common.manifests.plan import acl_sentences, names, reading, values
+from kcli.common.manifests.plan.acl_sentences import ALLOW, DENY, LITERAL, PREFIXED
+from kcli.model.acls import CLUSTER, EVERY, Acl, AclEntry, ResourcePattern
+from kcli.model.manifests import ACLS, GRANTED, QUOTAS, TOPICS, UNSPECIFIED, USERS, Catalog, Node, Problem, Resource
+from kcli.model.quotas import Entity
+
+BROKERS_DEFAULT = "-1"  # as a number of partitions or replicas
+TEMPLATE = re.compile(r"\{\{|\{%|\$\{")
+
+
+class Source:
+    """A value of a document, which may be missing: `topic["spec"]["partitions"].text()`."""
+
+    def __init__(self, node: Node, path: str = "") -> None:
+        self.node, self.path = node, path
+        self.is_used = False
+        self.children: dict[str, Source] = {}
+        if isinstance(node.value, Mapping):
+            prefix = f"{path}." if path else ""
+            self.children = {key: Source(child, prefix + key) for key, child in node.value.items()}
+        elif isinstance(node.value, tuple):
+            self.children = {str(index): Source(item, f"{path}[{index}]") for index, item in enumerate(node.value)}
+
+    def __bool__(self) -> bool:
+        return self.node.value is not None
+
+    def __getitem__(self, key: str) -> "Source":
+        is_there = isinstance(self.node.value, Mapping) and key in self.children
+        return (
+            self.children[key] if is_there else Source(self.node._replace(value=None), f"{self.path}.{key}".lstrip("."))
+        )
+
+    def text(self, default: str = "") -> str:
+        if not isinstance(self.node.value, str):
+            return default
+        self.is_used = True
+        return self.node.value
+
+    def is_true(self) -> bool:
+        return self.text().lower() in ("true", "yes", "on")
+
+    def items(self) -> Mapping[str, "Source"]:
+        return self.children if isinstance(self.node.value, Mapping) else {}
+
+    def rows(self) -> list["Source"]:
+        return [*self.children.values()] if isinstance(self.node.value, tuple) else []
+
+    def texts(self) -> list[str]:
+        """The items of a list, or a single value."""
+        return [text for source in self.rows() or [self] if (text := source.text())]
+
+    def ignore(self, *keys: str) -> None:
+        """Mark values that say nothing about a cluster, such as labels."""
+        for key in keys:
+            self[key].is_used = True
+
+    def is_touched(self) -> bool:
+        return self.is_used or any(child.is_touched() for child in self.children.values())
+
+    def unused(self) -> Iterator["Source"]:
+        """The largest parts of which nothing was used, unless they are empty."""
+        if self.is_used:
+            return
+        if self.is_touched():
+            for child in self.children.values():
+                yield from child.unused()
+        elif self.node.value:
+            yield self
+
+
+class Grant(NamedTuple):
+    """Some ACLs, in the spelling of another tool."""
+
+    operations: Iterable[str]
+    kind: str
+    name: str
+    match: str = LITERAL
+    host: str = EVERY
+    permission: str = ALLOW
+
+
+class Conversion:
+    """Collects the state of a manifest, and what cannot become a part of it."""
+
+    def __init__(self, catalog: Catalog) -> None:
+        self._catalog = catalog
+        self._sources = list[Source]()
+        self._problems = list[Problem]()
+        self.state = dict[Resource, dict[str, str]]()
+
+    def source(self, document: Node) -> Source:
+        self._sources.append(Source(document))
+        return self._sources[-1]
+
+    def skip(self, source: Source, reason: str) -> None:
+        source.is_used = True
+        self._problems.append(Problem(source.node.file, source.node.line, source.path, reason))
+
+    def left_out(self) -> list[Problem]:
+        unused = (part for source in self._sources for part in source.unused())
+        others = (
+            Problem(part.node.file, part.node.line, part.path, "a manifest has no place for it") for part in unused
+        )
+        return sorted({*self._problems, *others})
+
+    def topic(self, source: Source, name: str, fields: Mapping[str, Source]) -> None:
+        """fields: partitions, replicas and settings"""
+        resource = Resource(TOPICS, name)
+        if not reading.TOPIC_NAME.fullmatch(name) or names.is_internal(resource):
+            self.skip(source, f"a manifest cannot have a topic called '{name}'")
+            return
+        exact = {}
+        for field, value in fields.items():
+            text = ",".join(value.texts())
+            if not value or (field in reading.MAX_COUNTS and text == BROKERS_DEFAULT):
+                continue
+            try:
+                if TEMPLATE.search(text) or value.items():
+                    raise ValueError("templates are not evaluated")
+                exact[field] = reading.exact_field(self._catalog, TOPICS, field, text)
+            except ValueError as error:
+                self.skip(value, str(error))
+        if self.state.setdefault(resource, exact) != exact:
+            self.skip(source, f"an earlier definition of the topic {name} differs, and was taken")
+
+    def grant(self, source: Source, principal: str, *grants: Grant) -> None:
+        for grant in grants:
+            try:
+                sentences = [*map(acl_sentences.sentence_of, _acls(principal, grant))]
+            except ValueError as error:
+                self.skip(source, str(error))
+            else:
+                self.state.setdefault(Resource(ACLS, principal), {}).update(dict.fromkeys(sentences, GRANTED))
+
+    def user(self, name: str, mechanism: str) -> None:
+        self.state.setdefault(Resource(USERS, name), {})[mechanism.upper()] = UNSPECIFIED
+
+    def quotas(self, entity: Entity, quotas: Mapping[str, Source]) -> None:
+        """quotas: by their names in Kafka, also in camel case; others stay unused"""
+        for key, source in quotas.items():
+            name = re.sub("[A-Z]", lambda capital: f"_{capital[0].lower()}", key)
+            try:
+                if name in values.SHORT_QUOTA_NAMES and source:
+                    exact = values.exact_quota(name, source.text())
+                    self.state.setdefault(Resource(QUOTAS, names.entity_key(entity)), {})[name] = exact
+            except ValueError as error:
+                self.skip(source, str(error))
+
+
+def _acls(principal: str, grant: Grant) -> list[Acl]:
+    """Raises ValueError."""
+    kind, match, permission = acl_sentences.kind_of(grant.kind), grant.match.upper(), grant.permission.upper()
+    match = PREFIXED if match == "PREFIX" else match
+    name = grant.name or (CLUSTER if kind == "CLUSTER" else "")
+    operations = [*map(acl_sentences.operation_of, grant.operations)]
+    if match not in (LITERAL, PREFIXED):
+        raise ValueError(f"ACLs for '{name}' of the pattern type {grant.match}: Kafka stores only names and prefixes")
+    if ":" not in principal:
+        raise ValueError(f"'{principal}' is not a principal, such as User:ann")
+    if kind is None or permission not in (ALLOW, DENY) or not (name and operations):
+        raise ValueError("an ACL needs a type of resource, a name, an operation, and allow or deny")
+    if TEMPLATE.search(principal + name):
+        raise ValueError("templates are not evaluated")
+    pattern = ResourcePattern(kind, name, match)
+    return [Acl(pattern, AclEntry(principal, grant.host, operation, permission)) for operation in operations]
+
+
+def flatten(documents: Iterable[Source]) -> Iterator[tuple[str, Source]]:
+    """Resources in the style of Kubernetes, each with its kind; also the items of lists, such as KafkaTopicList."""
+    for document in documents:
+        kind = document["kind"].text()
+        document.ignore("apiVersion")
+        if not kind.endswith("List"):
+            yield kind, document
+            continue
+        document.ignore("metadata")
+        for item in document["items"].rows():
+            item.ignore("apiVersion")
+            yield item["kind"].text(kind.removesuffix("List")), item

@@ -1,0 +1,123 @@
+"""A state as the document of a manifest, with short forms: for a new file, or for one that is brought up to date."""
+
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import TypeAlias
+
+from kcli.common.manifests.plan import acl_sentences, names, values
+from kcli.common.manifests.plan.layers import escape
+from kcli.model.manifests import (
+    ACLS,
+    FEATURES,
+    ID,
+    PARTITIONS,
+    RANGE,
+    REPLICAS,
+    SECTIONS,
+    TOPICS,
+    UNSPECIFIED,
+    USERS,
+    Resource,
+    Scope,
+    State,
+    Values,
+)
+from kcli_security.scram import MIN_ITERATIONS
+
+Value: TypeAlias = "str | int | float | bool | Sequence[Value] | Mapping[str, Value] | None"
+Document = dict[str, Value]
+PLAIN_INTEGER = re.compile("0|-?[1-9][0-9]*")
+
+
+class Writer:
+    """Writes the resources of a state.
+
+    defaults  what topics need not repeat
+    releases  the level of metadata.version for each release name
+    """
+
+    def __init__(self, state: State, defaults: Values, releases: Mapping[str, int]) -> None:
+        self._state, self._defaults = state, defaults
+        self._releases = {str(level): release for release, level in releases.items()}
+        self._variables = password_variables(sorted(name for section, name in state if section == USERS))
+
+    def key(self, resource: Resource) -> str:
+        return escape(names.key_of(resource))
+
+    def resource(self, resource: Resource) -> Value:
+        fields = self._state[resource]
+        if resource.section == ACLS:
+            return [*map(escape, acl_sentences.join(fields))]
+        defaults = self._defaults if resource.section == TOPICS else {}
+        return {
+            escape(values.short_field(resource.section, field)): self.field(resource, field)
+            for field in sorted(
+                {*fields, *defaults} - {ID}, key=lambda name: (name != PARTITIONS, name != REPLICAS, name)
+            )
+            if self.exact(resource, field) != defaults.get(field)
+        }
+
+    def exact(self, resource: Resource, field: str) -> str | None:
+        """None also for replicas whose number differs between partitions: a manifest leaves them alone."""
+        value = self._state.get(resource, {}).get(field)
+        return None if resource.section == TOPICS and field == REPLICAS and RANGE in (value or "") else value
+
+    def field(self, resource: Resource, field: str) -> Value:
+        value = self.exact(resource, field)
+        if value is None:
+            return None
+        if resource.section == USERS:
+            password = f"${{{self._variables[resource.name]}}}"
+            is_usual = value in (UNSPECIFIED, str(MIN_ITERATIONS))
+            return password if is_usual else {"password": password, "iterations": int(value)}
+        if resource.section == FEATURES and field == "metadata.version":
+            return self._releases.get(value, int(value))
+        return _typed(escape(values.short_value(resource.section, field, value)))
+
+
+def _typed(text: str) -> Value:
+    """Numbers and booleans need no quotes."""
+    if PLAIN_INTEGER.fullmatch(text) and values.INTEGER.fullmatch(text):
+        return int(text)
+    if re.fullmatch(r"[0-9]+\.[0-9]+", text) and repr(float(text)) == text:
+        return float(text)
+    return {"true": True, "false": False}.get(text, text)
+
+
+def password_variables(users: Sequence[str]) -> dict[str, str]:
+    """A variable for each user, such as BILLING_PASSWORD; `a-b` and `a.b` get different ones."""
+    variables, counts = dict[str, str](), Counter[str]()
+    for user in users:
+        stem = re.sub("^(?=[0-9])|[^A-Z0-9]", "_", user.upper())
+        counts[stem] += 1
+        variables[user] = f"{stem}_PASSWORD" + (f"_{counts[stem]}" if counts[stem] > 1 else "")
+    return variables
+
+
+def common_defaults(state: State) -> dict[str, str]:
+    """The numbers of partitions and replicas that most topics have, if several do."""
+    topics = [fields for resource, fields in state.items() if resource.section == TOPICS]
+    defaults = {}
+    for field in (PARTITIONS, REPLICAS):
+        for value, count in Counter(fields.get(field, RANGE) for fields in topics).most_common(1):
+            if count > max(1, len(topics) // 2) and RANGE not in value:
+                defaults[field] = value
+    return defaults
+
+
+def document_of(state: State, scope: Scope | None, releases: Mapping[str, int]) -> Document:
+    """The whole document, sorted."""
+    defaults = common_defaults(state)
+    writer = Writer(state, defaults, releases)
+    document = Document()
+    if scope is not None:
+        document["manages"] = {key: [*map(escape, patterns)] for key, patterns in scope.items()}
+    if defaults:
+        document["defaults"] = {field: int(value) for field, value in defaults.items()}
+    for section in SECTIONS:
+        resources = sorted((resource for resource in state if resource.section == section), key=names.key_of)
+        if resources:
+            entries = {writer.key(resource): writer.resource(resource) for resource in resources}
+            document[section] = entries[""] if section == FEATURES else entries
+    return document

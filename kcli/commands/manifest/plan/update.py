@@ -1,0 +1,81 @@
+"""The document of a manifest after `export --update`: what equals the cluster keeps its spelling and its place."""
+
+from collections.abc import Mapping
+
+from kcli.commands.manifest.plan.document import Document, Value, Writer
+from kcli.common.manifests.plan import acl_sentences, layers, names, values
+from kcli.common.manifests.plan.diff import NEVER_EXTRA, title
+from kcli.model.manifests import ACLS, FEATURES, SECTIONS, TOPICS, UNSPECIFIED, USERS, Manifest, Resource, State
+
+
+class Update:
+    """notes: after `document`, what was not brought up to date"""
+
+    def __init__(
+        self, manifest: Manifest, state: State, environment: Mapping[str, str], releases: Mapping[str, int]
+    ) -> None:
+        self._manifest, self._state, self._environment = manifest, state, environment
+        self._writer = Writer(state, manifest.defaults, releases)
+        self.notes = list[str]()
+
+    def document(self, written: Mapping[str, Value]) -> Document:
+        """written: what the file says now"""
+        document = dict(written)
+        for section in SECTIONS:
+            old = _mapping(written.get(section))
+            new = self._fields(Resource(FEATURES, ""), old) if section == FEATURES else self._section(section, old)
+            if new:
+                document[section] = new
+            elif old:
+                del document[section]
+        return document
+
+    def _section(self, section: str, written: Mapping[str, Value]) -> dict[str, Value]:
+        entries = dict[str, Value]()
+        for key, value in written.items():
+            resource = names.resource_of(section, layers.expand(key, self._environment))
+            if resource in self._state:
+                is_acls = section == ACLS
+                new = self._acls(resource, value) if is_acls else self._fields(resource, _mapping(value))
+                entries[key] = value if not new and not value else new
+            elif section != TOPICS and not self._manifest.resources[resource]:
+                entries[key] = value
+        for resource in sorted(self._state.keys() - self._manifest.resources.keys()):
+            if resource.section == section and names.is_managed(self._manifest.scope, resource):
+                entries[self._writer.key(resource)] = self._writer.resource(resource)
+        return entries
+
+    def _acls(self, resource: Resource, written: Value) -> Value:
+        current, staying, covered = self._state[resource].keys(), list[Value](), set[str]()
+        if current == self._manifest.resources[resource].keys():
+            return written
+        for sentence in written if isinstance(written, list) else [written] if written else []:
+            acls = acl_sentences.parse(resource.name, layers.expand(str(sentence), self._environment))
+            if (sentences := {*map(acl_sentences.sentence_of, acls)}) <= current:
+                staying.append(sentence)
+                covered |= sentences
+        return [*staying, *map(layers.escape, acl_sentences.join(current - covered))]
+
+    def _fields(self, resource: Resource, written: Mapping[str, Value]) -> dict[str, Value]:
+        section, desired = resource.section, self._manifest.resources.get(resource, {})
+        keys = {layers.unified_key(resource, layers.expand(key, self._environment)): key for key in written}
+        defaults = self._manifest.defaults if section == TOPICS else {}
+        fields = dict(written)
+        added = (field for field in self._state.get(resource, {}) if field not in NEVER_EXTRA and section != FEATURES)
+        for field in dict.fromkeys([*desired, *added]):
+            current, key = self._writer.exact(resource, field), keys.get(field, values.short_field(section, field))
+            if desired.get(field) == current or (section == USERS and current and desired.get(field) == UNSPECIFIED):
+                continue
+            if section == USERS and current and field in desired:
+                fields[key] = {**_mapping(written[key]), "iterations": int(current)}
+            elif section != USERS and "${" in str(written.get(key)):
+                self.notes.append(f"{title(resource)}: {field} differs, and stays since it is set by a variable")
+            elif current == defaults.get(field):
+                del fields[key]
+            else:
+                fields[key] = self._writer.field(resource, field)
+        return fields
+
+
+def _mapping(value: Value) -> Mapping[str, Value]:
+    return value if isinstance(value, Mapping) else {}

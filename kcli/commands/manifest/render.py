@@ -1,0 +1,71 @@
+"""Documents of manifests as YAML text, a line for each resource where it fits."""
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence, Sized
+
+from kcli.commands.manifest.plan.document import Value
+from kcli.common.manifests.plan.diff import NOUNS
+from kcli.model.manifests import ACLS, FEATURES, SECTIONS, Resource
+from kcli.render.units import count_of
+from kcli.report import printable
+
+WIDTH = 120
+INDENT = "  "
+MAX_SIMPLE_KEY = 1000  # bytes; YAML needs a question mark before a longer name
+# Texts that every reader of YAML takes for these texts, also inside of braces.
+PLAIN = re.compile(r"[A-Za-z_][\w.*/+=@ -]*(?<! )|[0-9]+(?:[a-df-np-wyzA-DF-Z%][A-Za-z/]*)|[0-9.]+-IV[0-9]+", re.ASCII)
+RESERVED = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
+LINE_SECTIONS = ("manages", "defaults")
+
+
+def yaml_text(document: Mapping[str, Value], comments: Sequence[str] = ()) -> str:
+    lines = [f"# {printable(comment)}" for comment in comments]
+    for key, value in document.items():
+        lines += _lines(key, value, "", may_be_one_line=key in LINE_SECTIONS)
+    return "".join(f"{line}\n" for line in lines) + ("" if document else "{}\n")
+
+
+def _lines(key: str, value: Value, indent: str, *, may_be_one_line: bool = True) -> Iterator[str]:
+    name = _flow(key)
+    if len(name.encode()) > MAX_SIMPLE_KEY:
+        yield f"{indent}? {name}"
+        name = ""
+    is_collection = isinstance(value, Mapping | list) and bool(value)
+    line = f"{indent}{name}: {_flow(value)}" if may_be_one_line or not is_collection else None
+    if line is not None and (len(line) <= WIDTH or not is_collection):
+        yield line
+        return
+    yield f"{indent}{name}:"
+    if isinstance(value, Mapping):
+        for child_key, child in value.items():
+            yield from _lines(child_key, child, indent + INDENT)
+    elif isinstance(value, list):
+        yield from (f"{indent}{INDENT}- {_flow(item)}" for item in value)
+
+
+def _flow(value: Value) -> str:
+    if isinstance(value, str):
+        is_plain = PLAIN.fullmatch(value) and value.lower() not in RESERVED
+        return value if is_plain else _quoted(value)
+    if isinstance(value, Mapping):
+        return "{" + ", ".join(f"{_flow(key)}: {_flow(item)}" for key, item in value.items()) + "}"
+    if isinstance(value, Sequence):
+        return f"[{', '.join(map(_flow, value))}]"
+    return "null" if value is None else str(value).lower()
+
+
+def _quoted(text: str) -> str:
+    if '"' in text and text.isprintable():
+        return "'" + text.replace("'", "''") + "'"
+    escaped = text.replace("\\", "\\\\").replace('"', '\\"')
+    return '"' + "".join(c if c.isprintable() else f"\\U{ord(c):08x}" for c in escaped) + '"'
+
+
+def contents(resources: Mapping[Resource, Sized]) -> str:
+    """Such as "2 topics, 5 ACLs, 1 user"."""
+    counts = Counter[str]()
+    for (section, _), fields in resources.items():
+        counts[section] += len(fields) if section in (ACLS, FEATURES) else 1
+    nouns = {**NOUNS, ACLS: "ACL", FEATURES: "feature"}
+    return ", ".join(count_of(counts[section], nouns[section]) for section in SECTIONS if counts[section]) or "nothing"

@@ -1,0 +1,92 @@
+"""kcli manifest history, undo: list the runs of `apply`, and revert one."""
+
+import os
+
+import click
+
+from kcli.command_line import options
+from kcli.commands.manifest.apply import dry_run_option, yes_option
+from kcli.commands.manifest.render import contents
+from kcli.common import change_history
+from kcli.common.manifests import applying, journal, preview, render
+from kcli.common.manifests.applying import Job, Mode, Target
+from kcli.common.manifests.cluster_state import read_state
+from kcli.common.manifests.journal import DONE, JOURNAL, Run, Task
+from kcli.common.manifests.plan.undo import plan_undo, without_losses
+from kcli.common.reassignments.batches import ApplyOptions
+from kcli.common.reassignments.options import with_pace_options
+from kcli.connection import Connection
+from kcli.files.journal import UNDO
+from kcli.model.manifests import Plan
+from kcli.report import Report
+
+EXAMPLES = """
+    kcli manifest undo --dry-run
+    kcli manifest undo
+    kcli manifest undo 20261222-101500 --prune
+"""
+
+
+@click.command(cls=options.Tool, connects=False, examples="kcli manifest history")
+@options.output
+def history() -> Report:
+    """List the runs of apply and undo that were made from here."""
+    return change_history.list_changes(JOURNAL, _line, _data, action="history")
+
+
+def _line(run: Run) -> str:
+    what = f"undo {run.undoes}" if run.what == UNDO else " ".join((run.what, *map(os.path.basename, run.files)))
+    unfinished = "" if run.outcome == DONE else " (not finished)"
+    return f"{run.id}  {run.cluster_id}  {what}: {contents(run.record)}{unfinished}"
+
+
+def _data(run: Run) -> dict[str, object]:
+    return {
+        "id": run.id,
+        "clusterId": run.cluster_id,
+        "when": run.when,
+        "what": run.what,
+        "files": [*run.files],
+        "undoes": run.undoes,
+        "outcome": run.outcome,
+        "values": [dict(zip(journal.COLUMNS, row, strict=True)) for row in journal.rows_of(run.record)],
+    }
+
+
+@click.command(cls=options.Tool, examples=EXAMPLES)
+@click.argument("entry", metavar="[ID]", required=False)
+@dry_run_option
+@yes_option
+@click.option("--prune", is_flag=True, help="Also delete topics that the run created and that have records now.")
+@with_pace_options
+@options.connection(opened=False)
+@options.output
+def undo(connection: Connection, entry: str | None, apply_options: ApplyOptions, **flags: bool) -> Report:
+    """Restore what the last run has changed, or the one with this id; and say what cannot be restored.
+
+    What others have changed since stays as it is.
+    """
+    mode = Mode(**flags, moves=apply_options)
+    with options.open_admin(connection) as admin:
+        target = applying.target_of(admin, connection)
+        run = _run_to_undo(entry, target.cluster_id)
+        if run is None:
+            data = render.plan_data(UNDO, target.cluster_id, Plan({}, ())) | render.result_data(DONE)
+            return Report(change_history.NOTHING_CHANGED, data)
+        options.print_notice(f"To be undone: {_line(run)}")
+        plan = applying.validated(admin, lambda: _plan(target, run, mode))
+        return applying.carry_out(target, Job(Task(UNDO, run.id, undoes=run.id), plan, {}, {}), mode)
+
+
+def _run_to_undo(entry: str | None, cluster_id: str | None) -> Run | None:
+    """An undo that has not reached its end is continued."""
+    last = JOURNAL.find(entry, cluster_id)
+    if entry is None and last.what == UNDO and last.outcome != DONE:
+        return JOURNAL.find(last.undoes, cluster_id)
+    return change_history.change_to_undo(JOURNAL, entry, cluster_id, _line)
+
+
+def _plan(target: Target, run: Run, mode: Mode) -> Plan:
+    plan = plan_undo(run.record, read_state(target.admin, run.record))
+    plan = preview.with_effects(target.admin, plan, target.principal)
+    return plan if mode.prune else without_losses(plan, run.id)

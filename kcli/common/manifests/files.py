@@ -1,0 +1,57 @@
+"""Read the files of a manifest, and the passwords that they refer to."""
+
+import os
+from collections.abc import Iterable, Sequence
+
+from kcli.command_line.printing import print_safely
+from kcli.common.manifests import render
+from kcli.common.manifests.plan import layers, reading
+from kcli.common.scram_credentials import new_credential
+from kcli.connection import properties
+from kcli.errors import Failure, Setup
+from kcli.files import yaml_nodes
+from kcli.formats.settings_catalog import catalog
+from kcli.model.manifests import Change, Manifest, Node, Severity, Step
+from kcli.model.quotas import NewScram
+
+
+def read(paths: Sequence[str]) -> Manifest:
+    """The manifest of files and folders, with its problems. Raises Setup: a file cannot be read, or is not YAML."""
+    sources = []
+    for path in paths:
+        documents = [document for file in yaml_nodes.files_of(path) for document in yaml_nodes.load(file)]
+        if not documents:  # what is left of `export > file` after a failure
+            raise Setup(f"{path} is empty", "'kcli manifest export' writes the manifest of a running cluster.")
+        sources.append(documents)
+    return reading.read_manifest(sources, os.environ, catalog())
+
+
+def load(paths: Sequence[str], refused_from: Severity = Severity.BROKEN_RULE) -> Manifest:
+    """The same; lesser problems are printed. Raises Setup: there are problems of this severity, or worse ones."""
+    manifest = read(paths)
+    if serious := [problem for problem in manifest.problems if problem.severity >= refused_from]:
+        raise Setup("\n".join(render.problems(serious)))
+    for line in render.problems(manifest.problems, as_warnings=True):
+        print_safely(line, err=True)
+    return manifest
+
+
+def credentials(manifest: Manifest, changes: Iterable[Change]) -> tuple[dict[str, list[NewScram]], list[str]]:
+    """The new credentials of each user, and a line for each password that cannot be read."""
+    by_user, errors = dict[str, list[NewScram]](), list[str]()
+    for change in changes:
+        for mechanism, iterations in change.new.items() if change.step == Step.SET_PASSWORDS else ():
+            user = change.resource.name
+            node = manifest.passwords[user, mechanism]
+            try:
+                by_user.setdefault(user, []).append(new_credential(mechanism, int(str(iterations)), _password(node)))
+            except (ValueError, Failure) as error:
+                errors.append(f"{node.file}, line {node.line}: users.{user}.{mechanism.lower()}: {error}")
+    return by_user, errors
+
+
+def _password(node: Node) -> str:
+    """Only the file can name a file: the value of a variable is the password itself, even if it begins with @."""
+    text = str(node.value)
+    expanded = layers.expand(text, os.environ)
+    return properties.read_secret(expanded) if text.startswith("@") else expanded

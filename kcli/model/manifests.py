@@ -1,0 +1,182 @@
+"""Manifests: what files say that a cluster should have, what it has, and the changes between the two.
+
+Both sides are a `State`: for each resource its fields, with exact values as text.
+
+section   name                        fields
+topics    the topic                   id (only in a cluster), partitions, replicas, and its own settings
+acls      a principal: User:billing   a sentence for each ACL, "read orders.*", with the value GRANTED
+users     the user                    its SCRAM mechanisms, with the number of iterations
+quotas    the entity: client-id=web   Kafka's names of quotas
+groups    the group                   its own settings
+brokers   an id, or ALL_BROKERS       its dynamic settings
+features  empty                       the level of each feature
+"""
+
+from collections.abc import Callable, Collection, Mapping
+from enum import IntEnum
+from typing import NamedTuple
+
+TOPICS, ACLS, USERS, QUOTAS = "topics", "acls", "users", "quotas"
+GROUPS, BROKERS, FEATURES = "groups", "brokers", "features"
+SECTIONS = (TOPICS, ACLS, USERS, QUOTAS, GROUPS, BROKERS, FEATURES)
+ID, PARTITIONS, REPLICAS = "id", "partitions", "replicas"
+GRANTED = "granted"
+UNSPECIFIED = ""  # the id of a topic that is yet to be created; iterations that a file does not name
+ALL_BROKERS = "default"
+RANGE = ".."  # between the fewest and the most replicas of a topic whose partitions differ: 2..3
+
+
+class Resource(NamedTuple):
+    section: str
+    name: str
+
+
+Values = Mapping[str, str]
+State = Mapping[Resource, Values]
+Edit = Mapping[str, str | None]  # None: the field is not set
+Edits = Mapping[Resource, Edit]
+
+
+class Node(NamedTuple):
+    """A value in a YAML file, with its place. Numbers and booleans stay text, as they were written."""
+
+    value: "str | tuple[Node, ...] | Mapping[str, Node] | None"
+    file: str
+    line: int
+
+
+class Severity(IntEnum):
+    """DOUBT: Apache Kafka of today would refuse it, but another cluster may not. `check` fails; a cluster decides."""
+
+    WARNING = 0
+    DOUBT = 1
+    BROKEN_RULE = 2
+    ERROR = 3
+
+
+class Problem(NamedTuple):
+    """Something to say about a place in a file. path: such as topics.orders.replicas"""
+
+    file: str
+    line: int
+    path: str
+    message: str
+    severity: Severity = Severity.ERROR
+
+
+class Catalog(NamedTuple):
+    """What Apache Kafka defines.
+
+    types     for topics, groups and brokers the type of each setting, in lower case: long, list, password
+    refusal   why a section's setting cannot have a value; None: it can
+    releases  the level of metadata.version for each release name, such as 4.1-IV1
+    """
+
+    types: Mapping[str, Mapping[str, str]]
+    refusal: Callable[[str, str, str], str | None]
+    releases: Mapping[str, int]
+
+
+Scope = Mapping[str, tuple[str, ...]]  # `manages`: patterns of names for topics, users, groups, quotas and brokers
+
+
+class Manifest(NamedTuple):
+    """What some files say together.
+
+    scope       None: they have no `manages`
+    passwords   for each user and mechanism what the file says; variables and files are read only to set a password
+    defaults    the fields that topics have unless they say otherwise; they are in `resources` already
+    cluster_id  the only cluster that the files are for
+    """
+
+    resources: State
+    scope: Scope | None = None
+    passwords: Mapping[tuple[str, str], Node] = {}
+    defaults: Mapping[str, str] = {}
+    cluster_id: str | None = None
+    problems: tuple[Problem, ...] = ()
+
+
+class Step(IntEnum):
+    """The kinds of changes, in the order in which they are made.
+
+    Settings come after new replicas and before fewer, so that min.insync.replicas can always be met. New partitions
+    get as many replicas as the old ones, so they come later. Limits and denials are in place before access is granted,
+    and a user can log in only after that. Nothing is taken away before all of this is done.
+    """
+
+    FEATURES = 1
+    BROKER_SETTINGS = 2
+    CREATE_TOPICS = 3
+    ADD_REPLICAS = 4
+    TOPIC_SETTINGS = 5
+    REMOVE_REPLICAS = 6
+    ADD_PARTITIONS = 7
+    GROUP_SETTINGS = 8
+    SET_QUOTAS = 9
+    DENY = 10
+    GRANT = 11
+    SET_PASSWORDS = 12
+    DELETE_PASSWORDS = 13
+    REVOKE = 14
+    REMOVE_DENIALS = 15
+    REMOVE_QUOTAS = 16
+    DELETE_TOPICS = 17
+
+
+class Change(NamedTuple):
+    """What one step does to one resource. `old` and `new` have the same fields."""
+
+    step: Step
+    resource: Resource
+    old: Edit
+    new: Edit
+
+    @property
+    def key(self) -> tuple[Step, Resource]:
+        return self.step, self.resource
+
+    def part(self, fields: Collection[str]) -> "Change":
+        """The change of only these fields."""
+        old, new = ({field: side[field] for field in fields} for side in (self.old, self.new))
+        return self._replace(old=old, new=new)
+
+
+class Cost(NamedTuple):
+    """What a change does besides changing values.
+
+    deletes_records  whether records are lost, or may be
+    records          how many at once; None: unknown
+    bytes_to_copy    between brokers; None: unknown, or no replicas change
+    groups           the groups whose members read the topic now
+    notes            all of it in sentences
+    """
+
+    deletes_records: bool = False
+    records: int | None = None
+    bytes_to_copy: int | None = None
+    groups: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+
+
+class Plan(NamedTuple):
+    """The way from the state of a cluster to another one.
+
+    seen      the state that the plan was made from
+    extras    deletions that --prune would add
+    unowned   deletions that it would not: of resources that the files name, outside `manages`
+    refusals  why the plan cannot be carried out
+    notes     what it leaves as it is, and why
+    warnings  which clients may stop working
+    inherited the values in effect for settings that a change sets for the first time
+    """
+
+    seen: State
+    changes: tuple[Change, ...]
+    extras: tuple[Change, ...] = ()
+    unowned: tuple[Change, ...] = ()
+    refusals: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
+    costs: Mapping[tuple[Step, Resource], Cost] = {}
+    inherited: Mapping[Resource, Values] = {}
