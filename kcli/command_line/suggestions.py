@@ -69,6 +69,15 @@ def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
         click.get_current_context().meta.setdefault(CLUSTER_OPTIONS, options)
 
 
+def use_cluster(address: str, config: str | None) -> None:
+    """Store which cluster a command works on that has started it, instead of connecting by its options."""
+    _context_data()[CLUSTER_OPTIONS] = (
+        "--bootstrap-server",
+        address,
+        *(("--command-config", config) if config else ()),
+    )
+
+
 def _is_temporary(value: str) -> bool:
     """Whether this is a file that a shell has made for one command: <(...)"""
     return value.startswith(("/dev/fd/", "/proc/self/"))

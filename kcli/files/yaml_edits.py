@@ -101,15 +101,16 @@ def _addition(text: str, mapping: Any, new: Mapping[str, Any]) -> _Edit:
         return _Edit(begin, begin, f", {pairs}" if mapping.value else pairs)
     first_key, last_item = mapping.value[0][0], mapping.value[-1]
     column, line_end = first_key.start_mark.column, _line_end(text)
-    pairs = "".join(f"{' ' * column}{line}{line_end}" for item in new.items() for line in _block_lines(*item))
     if column == 0:  # at the top level the last item is usually long: insert the new ones before it
         position = text.rfind("\n", 0, last_item[0].start_mark.index) + 1
-        return _Edit(position, position, pairs)
+        lines = (line for name, value in new.items() for line in _section_lines(name, value))
+        return _Edit(position, position, "".join(line + line_end for line in lines))
+    pairs = "".join(f"{' ' * column}{flow_text(name)}: {flow_text(value)}{line_end}" for name, value in new.items())
     return _new_lines(text, _end(last_item[1]), pairs)
 
 
-def _block_lines(name: str, value: Any) -> list[str]:
-    """A name with its value: in one line, but a mapping of collections with a line for each."""
+def _section_lines(name: str, value: Any) -> list[str]:
+    """A name at the top level with its value: in one line, but a mapping of collections with a line for each."""
     if isinstance(value, Mapping) and any(isinstance(item, Mapping | list) for item in value.values()):
         return [f"{flow_text(name)}:", *(f"  {flow_text(key)}: {flow_text(item)}" for key, item in value.items())]
     return [f"{flow_text(name)}: {flow_text(value)}"]

@@ -46,6 +46,13 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r"^Completed updating config for broker-logger 0\.$",
         ],
     },
+    "manifests": {
+        "docs/manifest.md": [
+            r"^\+ topic orders\.state \(partitions 12, replicas 3, ",
+            r"^~ topic orders\.created: retention\.ms 1d -> 7d$",
+            r"^The exit code is 2\.$",
+        ],
+    },
     "several clusters": {
         "docs/local-cluster.md": [
             r"^Balance: \d+ partitions to change",

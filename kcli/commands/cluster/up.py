@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 import click
 
@@ -15,15 +16,20 @@ from kcli.command_line import argparse4j, options
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
+from kcli.common.manifest_option import manifest_option
 from kcli.connection import contexts
 from kcli.errors import Failure
 from kcli.render.units import count_of
 from kcli.report import Report
 from kcli_protocol.properties import format_properties
 
+if TYPE_CHECKING:
+    from kcli.common.manifests.filling import Filling
+
 EXAMPLES = """
     kcli cluster up --brokers 4
     kcli cluster up --port 19092 --dir /tmp/other
+    kcli cluster up --manifest kafka.yaml
     kcli cluster up --from prod --topic orders --since -2h --group billing
 """
 
@@ -35,7 +41,7 @@ USUAL_PORT = -1  # --schema-registry without a value
     "--brokers",
     type=options.INT,
     metavar="N",
-    help="How many brokers. Default: 1. A cluster that has fewer gets more.",
+    help="How many brokers. Default: 1, or as many as --manifest needs. A cluster that has fewer gets more.",
 )
 @click.option(
     "--controllers",
@@ -86,6 +92,7 @@ USUAL_PORT = -1  # --schema-registry without a value
 @dir_option
 @cluster_folder.config_option
 @clone.clone_options
+@manifest_option
 @foreground_option
 @options.output
 def up(
@@ -100,6 +107,7 @@ def up(
     path: str | None,
     config: Sequence[str],
     clone_request: clone.Request | None,
+    filling: "Filling | None",
 ) -> Report:
     """Start the local cluster, and create it first if there is none. Returns when all nodes serve clients.
 
@@ -125,7 +133,8 @@ def up(
             _change(cluster, brokers, controllers, places, settings)
         else:
             free_port = local.port_allocator(host or node_settings.HOST)
-            nodes = node_settings.plan_nodes(1 if brokers is None else brokers, controllers, places, free_port)
+            needed = filling.brokers if filling else 1
+            nodes = node_settings.plan_nodes(needed if brokers is None else brokers, controllers, places, free_port)
             # Metrics need no password, so a secured cluster has them only if the user asks for them.
             metrics = {} if secure else {node_settings.METRICS: f"{node_settings.HOST}:0"}
             membership.create_cluster(cluster, nodes, metrics | settings, secure=secure)
@@ -149,8 +158,10 @@ def up(
         registry_urls=[*node_settings.registry_urls(nodes).values()],
     )
     if cloned:  # the commands that follow would otherwise go to the source, unnoticed
-        return clone.report(cluster, cloned, text + cluster_folder.other_target(bootstrap))
-    return cluster_folder.report(cluster, text)
+        report = clone.report(cluster, cloned, text + cluster_folder.other_target(bootstrap))
+    else:
+        report = cluster_folder.report(cluster, text)
+    return filling.fill_local(report, nodes, admin_properties) if filling else report
 
 
 def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:

@@ -1,22 +1,29 @@
 """kcli hosts up: set up the hosts as the description says."""
 
+from typing import TYPE_CHECKING
+
 import click
 
 from kcli.cluster.node_settings import bootstrap_servers
 from kcli.command_line import argparse4j, options
-from kcli.commands.hosts import apply_changes, render
+from kcli.commands.hosts import apply_changes, cluster_client, render
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import read_cluster
 from kcli.commands.hosts.sessions import connect
+from kcli.common.manifest_option import manifest_option
 from kcli.report import Report
+
+if TYPE_CHECKING:
+    from kcli.common.manifests.filling import Filling
 
 COMMAND = "kcli hosts up"
 
 
-@click.command(cls=argparse4j.Tool, examples="kcli hosts up --dry-run\nkcli hosts up --yes")
+@click.command(cls=argparse4j.Tool, examples="kcli hosts up --dry-run\nkcli hosts up --yes --manifest kafka.yaml")
 @change_options
+@manifest_option
 @options.output
-def up(dry_run: bool, yes: bool, timeout_s: int, path: str) -> Report:
+def up(dry_run: bool, yes: bool, timeout_s: int, path: str, filling: "Filling | None") -> Report:
     """Create the cluster on the hosts, or change it to what the description says now.
 
     It checks all hosts, and shows what would change. If you agree, it copies the program, writes settings, formats
@@ -36,4 +43,9 @@ def up(dry_run: bool, yes: bool, timeout_s: int, path: str) -> Report:
         with resumable(COMMAND):
             failures = apply_changes.apply(sessions, changes, timeout_s, COMMAND)
         bootstrap = bootstrap_servers(sessions.cluster.nodes)
-    return Report(f"The cluster is up.\n  brokers  {bootstrap}\n", changes.data, failures)
+    report = Report(f"The cluster is up.\n  brokers  {bootstrap}\n", changes.data, failures)
+    if filling is None:
+        return report
+    if failures:
+        return report._replace(advice="The manifest has not been applied.")
+    return filling.fill_hosts(report, cluster_client.connection(sessions.cluster), yes=yes)

@@ -10,9 +10,8 @@ from kcli.command_line.options import now_ms
 from kcli.common import authorizer
 from kcli.common.manifests import activity, render, replicas, requests
 from kcli.common.manifests.cluster_state import config_resource, moves_in_progress
-from kcli.common.manifests.plan import access, costs, values
+from kcli.common.manifests.plan import access, costs, diff, values
 from kcli.common.manifests.plan.access import Use
-from kcli.common.manifests.plan.diff import title
 from kcli.common.reassignments.plan.preview import copy_warnings, preview
 from kcli.common.record_counts import count_records_before
 from kcli.errors import Failure, Refused
@@ -55,7 +54,9 @@ class _Preview:
     def complete(self, principal: str | None) -> Plan:
         inherited = self._inherited()
         all_costs = self._retention_costs(inherited) | self._replica_costs(inherited) | self._disruption_costs()
+        all_costs |= {change.key: costs.of_broker_settings(change) for change in self._changes(Step.BROKER_SETTINGS)}
         self._warnings += [*self._access_warnings(), *access.own_losses(principal, self._plan.changes)]
+        self._warnings += access.unseen_losses(self._plan.seen, self._plan.changes)
         self._refuse_partitions_of_moving_topics()
         return self._plan._replace(
             costs=all_costs, inherited=inherited, warnings=tuple(self._warnings), refusals=tuple(self._refusals)
@@ -115,11 +116,11 @@ class _Preview:
         except Failure as failure:
             self._refusals.append(". ".join(failure.lines))
             return {}
-        new_settings = {change.resource: change.new for change in self._changes(Step.TOPIC_SETTINGS)}
+        settings_after = diff.outcome(self._changes(Step.TOPIC_SETTINGS), inherited)
         min_isr = {
-            resource.name: int(new_settings.get(resource, {}).get(MIN_ISR) or settings[MIN_ISR])
-            for resource, settings in inherited.items()
-            if resource.section == TOPICS and MIN_ISR in settings
+            resource.name: int(count)
+            for resource, settings in settings_after.items()
+            if resource.section == TOPICS and (count := settings.get(MIN_ISR))
         }
         effects = preview(current.layout, moves, min_isr=min_isr, disks=current.disks)
         self._warnings += [*effects.warnings, *copy_warnings(current.layout, moves)]
@@ -132,7 +133,7 @@ class _Preview:
         growing -= {change.resource for change in self._changes(*replicas.STEPS)}  # these wait for their moves
         moving = {Resource(TOPICS, topic) for topic, _ in moves_in_progress(self._admin)} if growing else set()
         self._refusals += [
-            f"{title(resource)} cannot get partitions before its reassignment has ended."
+            f"{diff.title(resource)} cannot get partitions before its reassignment has ended."
             for resource in sorted(growing & moving)
         ]
 

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kcli.common.manifests.plan import acl_sentences
 from kcli.common.manifests.plan.diff import shown, title
-from kcli.common.manifests.plan.values import short_field
+from kcli.common.manifests.plan.values import in_order, short_field
 from kcli.errors import Refused, few_lines, few_of
 from kcli.model.manifests import ACLS, ID, QUOTAS, USERS, Change, Cost, Plan, Problem, Severity, Step, Values
 from kcli.render.units import count_of
@@ -95,7 +95,7 @@ def _lines(change: Change, sign: str, inherited: Values) -> list[str]:
         return [f"{start}: {sentence}" for sentence in acl_sentences.join(change.new)]
     if change.step in (Step.CREATE_TOPICS, Step.DELETE_TOPICS):
         values = change.new if change.step == Step.CREATE_TOPICS else change.old
-        fields = ", ".join(f"{field} {shown(resource, field, value)}" for field, value in values.items() if field != ID)
+        fields = ", ".join(f"{field} {shown(resource, field, values[field])}" for field in in_order(values))
         return [f"{start} ({fields})" if fields else start]
     lines = []
     for field, new in change.new.items():

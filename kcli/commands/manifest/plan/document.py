@@ -10,7 +10,6 @@ from kcli.common.manifests.plan.layers import escape
 from kcli.model.manifests import (
     ACLS,
     FEATURES,
-    ID,
     PARTITIONS,
     RANGE,
     REPLICAS,
@@ -52,9 +51,7 @@ class Writer:
         defaults = self._defaults if resource.section == TOPICS else {}
         return {
             escape(values.short_field(resource.section, field)): self.field(resource, field)
-            for field in sorted(
-                {*fields, *defaults} - {ID}, key=lambda name: (name != PARTITIONS, name != REPLICAS, name)
-            )
+            for field in values.in_order([*fields, *defaults])
             if self.exact(resource, field) != defaults.get(field)
         }
 

@@ -80,7 +80,7 @@ class AccessChange:
         """The principals that may do this now, and not afterwards."""
         candidates = self.taken_away.principals(use.kind, use.name)
         if EVERYBODY in candidates:
-            candidates |= self.before.principals(use.kind, use.name)
+            candidates |= self.before.principals(use.kind, use.name) | self.before.principals("GROUP", use.group or "")
         return sorted(principal for principal in candidates if self._loses(principal, use))
 
     def _loses(self, principal: str, use: Use) -> bool:
@@ -138,6 +138,17 @@ def own_losses(principal: str | None, changes: Iterable[Change]) -> Iterator[str
             yield printable(
                 f"This command is logged in as {principal}, whose {what} it changes: it may lock itself out."
             )
+
+
+def unseen_losses(state: State, changes: Sequence[Change]) -> Iterator[str]:
+    """Warnings about clients that no request shows: super users, who have no ACLs, and the brokers themselves."""
+    if users := _users_without_passwords(state, changes):
+        yield printable(f"Can no longer log in by SCRAM: {few_of(users)}. Brokers do not report who is logged in.")
+    for change in changes:
+        is_taken = change.step in (Step.DENY, Step.REVOKE)
+        acls = acl_sentences.acls_of(change.resource.name, change.new) if is_taken else ()
+        if any(acl.pattern.kind == "CLUSTER" and acl.entry.operation in ("ALL", "CLUSTER_ACTION") for acl in acls):
+            yield printable(f"If brokers log in as {change.resource.name}, they can no longer replicate.")
 
 
 def _resource(use: Use) -> str:

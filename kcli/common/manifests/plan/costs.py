@@ -3,13 +3,14 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from kcli.common.manifests.plan.values import UNLIMITED, short_value
 from kcli.errors import few_of
 from kcli.model import Setting
-from kcli.model.manifests import Change, Cost, Step, Values
+from kcli.model.manifests import TOPICS, Change, Cost, Step, Values
 from kcli.model.moves import TopicPartition
 from kcli.model.replica_placement import ReplicaLayout, Replicas
 from kcli.plan.retention import RETENTION, RetentionLimits, shorter_limits
-from kcli.render.units import count_of, format_duration, format_size
+from kcli.render.units import count_of, format_size
 from kcli.report import printable
 
 POLICY, RETENTION_MS, RETENTION_BYTES = RETENTION
@@ -58,9 +59,8 @@ def of_retention(loss: RetentionLoss, expired: int | None) -> Cost:
     notes = []
     if loss.limits.ms is not None:
         count = "an unknown number" if expired is None else expired
-        notes.append(
-            f"brokers delete records that are older than {format_duration(loss.limits.ms / 1000)}: {count} now"
-        )
+        age = short_value(TOPICS, RETENTION_MS, str(loss.limits.ms))
+        notes.append(f"brokers delete records that are older than {age}: {count} now")
     if loss.limits.bytes is not None:
         notes.append(f"brokers delete the oldest records of partitions larger than {format_size(loss.limits.bytes)}")
     if loss.starts_compaction:
@@ -69,6 +69,18 @@ def of_retention(loss: RetentionLoss, expired: int | None) -> Cost:
         notes.append("the brokers' default applies, which is unknown: they may delete records")
     records = expired if loss == ((loss.limits.ms, None), False, False) else None
     return Cost(records != 0, records, notes=tuple(notes))
+
+
+def of_broker_settings(change: Change) -> Cost:
+    """Topics inherit their retention from the brokers."""
+
+    def keeps_records(name: str) -> bool:
+        old, new = change.old[name] or "", change.new[name] or ""
+        return new == UNLIMITED or (old.isdecimal() and new.isdecimal() and int(new) >= int(old))
+
+    if all(keeps_records(name) for name in change.new if name in BROKER_SOURCES):
+        return Cost()
+    return Cost(deletes_records=True, notes=("all topics without a retention of their own may lose records",))
 
 
 def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> dict[str, Cost]:

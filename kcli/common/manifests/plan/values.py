@@ -2,11 +2,11 @@
 
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from functools import lru_cache
 
-from kcli.model.manifests import ACLS, QUOTAS, USERS
+from kcli.model.manifests import ACLS, ID, PARTITIONS, QUOTAS, REPLICAS, USERS
 from kcli.plan.throttles import parse_rate
 
 MILLISECONDS = {"w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "min": 60_000, "ms": 1, "m": 60_000, "s": 1000}
@@ -87,6 +87,11 @@ def exact_quota(name: str, text: str) -> str:
 
 def quota_text(number: float) -> str:
     return str(int(number)) if number.is_integer() else repr(number)
+
+
+def in_order(fields: Iterable[str]) -> list[str]:
+    """The fields of a resource as kcli lists them: partitions and replicas first, and no id."""
+    return sorted({*fields} - {ID}, key=lambda field: (field != PARTITIONS, field != REPLICAS, field))
 
 
 def short_field(section: str, field: str) -> str:

@@ -75,7 +75,7 @@ def test_lists_with_dashes() -> None:
         h2={"roles": ["broker", "controller"]},
     )
     assert text == BLOCKS.replace("    - broker  # always\n", "    - broker  # always\n    - controller\n").replace(
-        "directories:\n      - /disk1\n      - /disk2", "directories: [/disk2]"
+        "      - /disk1\n", ""
     ).replace("      - broker", "      - broker\n      - controller\n")
 
 

@@ -1,0 +1,251 @@
+"""apply and undo while others change the cluster, while it refuses, and when kcli is killed."""
+
+import copy
+import io
+import shutil
+import sys
+
+import pytest
+
+from kcli.common.manifests import execution, journal
+from kcli.common.manifests.plan.access import AccessChange, Use, own_losses, warnings
+from kcli.common.manifests.plan.diff import make_plan
+from kcli.errors import Failure
+from tests.support.world import World
+from tests.unit.kcli.commands.manifest.conftest import Place
+from tests.unit.kcli.commands.manifest.test_reading import read
+
+BEFORE = """topic orders 1:1:1 2:2:2
+    set orders segment.ms=1000
+    topic old 1:1:1
+    acl TOPIC orders User:ann READ"""
+MANIFEST = """\
+manages: {topics: ["*"], users: ["*"]}
+topics:
+  orders: {replicas: 2, segment.ms: 2s}
+  new: {partitions: 2}
+acls:
+  ann: [read orders*, deny all old]
+users:
+  ann: {scram-sha-512: "${PASSWORD}"}
+quotas:
+  ann: {producer: 1MB/s}
+"""
+APPLY = ("apply", "kafka.yaml", "--prune", "--yes", "--interval", "1", "--throttle", "1MB")
+UNDO = ("undo", "--yes", "--interval", "1")
+WRITES = (
+    "create_topics",
+    "alter_partition_reassignments",
+    "incremental_alter_configs",
+    "create_acls",
+    "delete_acls",
+    "delete_topics",
+)
+
+
+@pytest.fixture(autouse=True)
+def _prepare(place, monkeypatch):
+    monkeypatch.setenv("PASSWORD", "sesame")
+    monkeypatch.setattr(execution, "FINAL_VISIBLE_S", 0)
+    place.script(BEFORE)
+    place.write(MANIFEST)
+
+
+def before_each_request(world, action):
+    """Let something else happen in the cluster; `action` gets the name of the request."""
+
+    def called(method):
+        World._called(world, method)
+        action(method)
+
+    world._called = called
+
+
+def when_creating_acls(place, lines):
+    """After topics and their settings, and before anything is deleted."""
+    before_each_request(place.world, lambda method: method == "create_acls" and place.script(lines))
+
+
+def after_the_plan(place, lines):
+    def action(method):
+        if method == "incremental_alter_configs":  # the last validation
+            del place.world._called
+            place.script(lines)
+
+    before_each_request(place.world, action)
+
+
+def test_changes_are_made_in_a_safe_order_and_are_one_entry(place):
+    result = place.data(*APPLY)
+    assert [change["step"] for change in result["made"]] == [
+        "create-topics",
+        "add-replicas",
+        "topic-settings",
+        "set-quotas",
+        "deny",
+        "grant",
+        "set-passwords",
+        "revoke",
+        "delete-topics",
+    ]
+    assert [(run["id"], run["outcome"]) for run in place.data("history")["changes"]] == [(result["journal"], "done")]
+    assert place.data("diff", "kafka.yaml")["equal"]
+
+
+def test_diff_and_a_dry_run_change_nothing(place):
+    before = place.manifest("export")
+    place.world.asked.clear()
+    assert place.manifest("diff", "kafka.yaml")[2] == 2
+    assert {*place.world.asked}.isdisjoint(WRITES)
+    assert place.data(*APPLY, "--dry-run")["outcome"] == "dry-run"
+    assert place.manifest("export") == before
+    assert place.data("history")["changes"] == []
+
+
+@pytest.mark.parametrize(
+    ("lines", "message"),
+    [
+        ("set orders segment.ms=5000", "topic orders: segment.ms was 1s, and is now 5s"),
+        ("topic new 1:1:1", "topic new was created"),
+        ("topic old 1:1:1", "topic old was deleted and created again"),
+        ("log old 0 0 1", "topic old was empty, and may have records now"),
+    ],
+)
+def test_a_run_stops_where_somebody_else_has_changed_the_same_thing(place, lines, message):
+    after_the_plan(place, lines)
+    _, error, code = place.manifest(*APPLY)
+    assert code == 1
+    assert f"Somebody else has changed the cluster since the plan was made:\n  {message}\n" in error
+    assert "old" in place.world.topics
+    assert place.manifest(*APPLY)[2] == 0
+
+
+def test_what_somebody_else_has_done_meanwhile_is_not_undone(place):
+    after_the_plan(place, "set orders segment.ms=2000 flush.ms=7")
+    assert "topic-settings" not in [change["step"] for change in place.data(*APPLY)["made"]]
+    assert place.manifest(*UNDO)[2] == 0
+    assert place.world.settings["orders"] == {"segment.ms": "2000", "flush.ms": "7"}
+
+
+def test_a_run_is_not_done_if_an_earlier_change_has_been_reverted(place):
+    when_creating_acls(place, "set orders segment.ms=1000")
+    _, error, code = place.manifest(*APPLY)
+    assert (code, "topic orders: segment.ms is 1s instead of 2s" in error) == (1, True)
+
+
+def test_nothing_is_revoked_after_a_grant_was_refused(place):
+    acls = {*place.world.acls}
+    place.script("refuse 31 create_acls")
+    assert place.data(*APPLY)["outcome"] == "stopped"
+    assert (place.world.acls, "old" in place.world.topics) == (acls, True)
+
+
+@pytest.mark.parametrize("command", [APPLY, UNDO], ids=["apply", "undo"])
+def test_the_same_command_continues_after_a_kill_at_any_change(place, tmp_path_factory, command):
+    """A kill leaves the cluster and the journal as they are at that moment; here: before and after each change."""
+    original = place.manifest("export")
+    if command == UNDO:
+        place.manifest(*APPLY)
+    moments = list[Place]()
+
+    def remember(method):
+        if method in WRITES or place.world.asked[-2] in WRITES:
+            moments.append(Place(tmp_path_factory.mktemp("killed")))
+            vars(moments[-1].world).update(
+                copy.deepcopy({k: v for k, v in vars(place.world).items() if k != "_called"})
+            )
+            shutil.copytree(place.home, moments[-1].home, dirs_exist_ok=True)
+
+    before_each_request(place.world, remember)
+    assert place.manifest(*command)[2] == 0
+    assert len(moments) >= 10
+    for killed in moments:
+        assert killed.manifest(*command)[2] == 0
+        assert not any("throttle" in name for settings in killed.world.settings.values() for name in settings)
+        if command == APPLY:
+            assert killed.manifest("diff", "kafka.yaml")[2] == 0
+            assert killed.manifest(*UNDO)[2] == 0
+        assert killed.manifest("export") == original
+        assert [run["outcome"] for run in killed.data("history")["changes"]] == ["done", "done"]
+
+
+def test_undo_keeps_later_changes_and_topics_with_records(place):
+    place.manifest(*APPLY)
+    entry = place.data("history")["changes"][0]["id"]
+    place.script("set orders segment.ms=9000\nlog new 0 0 42")
+    assert place.data(*UNDO)["notes"] == [
+        "Cannot be restored: topic orders: segment.ms has been changed again since, and stays 9s.",
+        "Cannot be restored: topic old: its records and the offsets of its groups are lost; it is created empty.",
+        f"Stays: topic new. 'undo {entry} --prune' deletes it; that deletes 42 records.",
+    ]
+    assert [change["name"] for change in place.data(*UNDO, entry, "--prune")["made"]] == ["new"]
+
+
+def test_undo_leaves_another_topic_of_the_same_name_alone(place):
+    place.manifest(*APPLY)
+    place.script("topic new 1:1:1\ntopic orders 1:12:12")
+    assert {"new", "orders"}.isdisjoint(change["name"] for change in place.data(*UNDO, "--prune")["made"])
+
+
+def test_passwords_are_set_only_if_missing_or_on_request_and_never_shown(place, monkeypatch):
+    outputs = [*place.manifest(*APPLY, "--output", "json")[:2], place.manifest("export")[0]]
+    monkeypatch.delenv("PASSWORD")
+    assert place.data(*APPLY)["changes"] == []
+    assert place.data(*APPLY, "--set-passwords")["refusals"] == [
+        "kafka.yaml, line 8: users.ann.scram-sha-512: the variable PASSWORD is not set"
+    ]
+    place.write("sesame\n", "secret")
+    place.write(MANIFEST.replace("${PASSWORD}", "@./secret"))
+    assert [change["step"] for change in place.data(*APPLY, "--set-passwords")["made"]] == ["set-passwords"]
+    outputs += [path.read_text() for path in place.home.glob("kcli-kafka/journal/*/*.json")]
+    assert "sesame" not in "".join(outputs)
+    assert "its former SCRAM-SHA-512 password" in place.data(*UNDO)["notes"][0]
+
+
+@pytest.mark.parametrize(("answers", "is_applied"), [("n\n", False), ("y\n\n", False), ("y\ny\n", True)])
+def test_deleting_records_takes_a_second_yes(place, monkeypatch, answers, is_applied):
+    class Keyboard(io.StringIO):
+        def isatty(self):
+            return True
+
+    place.script("log old 0 100 5330")
+    monkeypatch.setattr(sys, "stdin", Keyboard(answers))
+    _, error, _ = place.manifest("apply", "kafka.yaml", "--prune", "--interval", "1")
+    assert ("new" in place.world.topics, "old" not in place.world.topics) == (is_applied, is_applied)
+    assert ("This deletes 1 topic and 5230 records:\n  topic old: " in error) == answers.startswith("y")
+
+
+def test_two_runs_do_not_change_one_cluster_at_once(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    with journal.only_run("a"), journal.only_run("b"), pytest.raises(Failure, match="Another"), journal.only_run("a"):
+        pass
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [
+        ("{ann: [read orders, group g]}", "{ann: [group g]}", ["ann, can no longer read topic orders"]),
+        ("{ann: [read orders, group g]}", "{ann: [read ord*, group *]}", []),
+        ("{ann: [read orders, group other]}", "{ann: []}", []),
+        ("{ann: [all *, group g]}", "{ann: [all *, group g, deny read orders from 10.0.0.8]}", []),
+        (
+            "{ann: [all *, group g]}",
+            "{ann: [all *, group g, deny group g from 10.0.0.7]}",
+            ["ann, can no longer read group g"],
+        ),
+        ("{'*': [read orders], ann: [group g]}", "{ann: [group g]}", ["ann, can no longer read topic orders"]),
+    ],
+)
+def test_those_who_would_lose_access_are_named(before, after, expected):
+    state = read(f"acls: {before}").resources
+    plan = make_plan(read(f"manages: {{users: ['*']}}\nacls: {after}"), state, prune=True)
+    member = Use("READ", "GROUP", "g", "group g", frozenset({"10.0.0.7"}))
+    uses = [member, member._replace(kind="TOPIC", name="orders", group="g")]
+    lines = warnings(AccessChange(state, plan.changes), uses, may_allow_without_acl=False)
+    assert [*lines] == [f"group g, if logged in as {text}." for text in expected]
+
+
+def test_a_plan_warns_before_it_locks_out_its_own_user():
+    plan = make_plan(read("manages: {users: [ci]}"), read("acls: {ci: [alter cluster]}").resources, prune=True)
+    assert len([*own_losses("User:ci", plan.changes)]) == 1
+    assert [*own_losses("User:ann", plan.changes)] == []

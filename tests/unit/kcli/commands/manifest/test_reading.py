@@ -1,0 +1,203 @@
+"""What the files of a manifest mean, and how their mistakes are reported."""
+
+import json
+import re
+
+import jsonschema
+import pytest
+import yaml
+
+from kcli.common.manifests import render
+from kcli.common.manifests.plan import acl_sentences, names
+from kcli.common.manifests.plan.reading import read_manifest
+from kcli.errors import Setup
+from kcli.files import yaml_nodes
+from kcli.formats.settings_catalog import catalog
+from kcli.model.manifests import Resource
+from tests.unit.kcli.commands.manifest.conftest import SCHEMAS
+
+SCHEMA = jsonschema.Draft202012Validator(json.loads((SCHEMAS / "manifest.schema.json").read_text()))
+
+
+def read(*texts, **environment):
+    sources = [yaml_nodes.parse(text, f"{number}.yaml") for number, text in enumerate(texts, 1)]
+    return read_manifest(sources, environment, catalog())
+
+
+def topic(fields):
+    manifest = read(f"topics:\n  t: {fields}")
+    assert manifest.problems == ()
+    return manifest.resources["topics", "t"]
+
+
+@pytest.mark.parametrize(
+    ("written", "exact"),
+    [
+        ("retention.ms: 7d", {"retention.ms": "604800000"}),
+        ("retention.ms: 1h 30m", {"retention.ms": "5400000"}),
+        ("retention.ms: 1.5s", {"retention.ms": "1500"}),
+        ("retention.ms: forever", {"retention.ms": "-1"}),
+        ("retention.ms: 010", {"retention.ms": "10"}),
+        ("segment.bytes: 1GiB", {"segment.bytes": "1073741824"}),
+        ("retention.bytes: 1.5GB", {"retention.bytes": "1500000000"}),
+        ("min.cleanable.dirty.ratio: .50", {"min.cleanable.dirty.ratio": "0.5"}),
+        ("preallocate: TRUE", {"preallocate": "true"}),
+        ("cleanup.policy: [compact, delete]", {"cleanup.policy": "compact,delete"}),
+        ("cleanup.policy: 'compact, delete'", {"cleanup.policy": "compact,delete"}),
+        ("replication.factor: 3, num.partitions: '2'", {"replicas": "3", "partitions": "2"}),
+    ],
+)
+def test_a_value_has_one_exact_form(written, exact):
+    assert topic(f"{{{written}}}") == exact
+
+
+@pytest.mark.parametrize(
+    ("sentence", "parts"),
+    [
+        ("read orders", ("TOPIC", "orders", "LITERAL", "*", "READ", "ALLOW")),
+        ("DescribeConfigs Topic orders.*", ("TOPIC", "orders.", "PREFIXED", "*", "DESCRIBE_CONFIGS", "ALLOW")),
+        ("all *", ("TOPIC", "*", "LITERAL", "*", "ALL", "ALLOW")),
+        ("group billing-*", ("GROUP", "billing-", "PREFIXED", "*", "READ", "ALLOW")),
+        ("transactional-id shop", ("TRANSACTIONAL_ID", "shop", "LITERAL", "*", "WRITE", "ALLOW")),
+        ("deny alter cluster from 10.0.0.7", ("CLUSTER", "kafka-cluster", "LITERAL", "10.0.0.7", "ALTER", "DENY")),
+        ("read topic cluster", ("TOPIC", "cluster", "LITERAL", "*", "READ", "ALLOW")),
+        ("read from", ("TOPIC", "from", "LITERAL", "*", "READ", "ALLOW")),
+        ('group "a b"*', ("GROUP", "a b", "PREFIXED", "*", "READ", "ALLOW")),
+        ('group "a*"', ("GROUP", "a*", "LITERAL", "*", "READ", "ALLOW")),
+    ],
+)
+def test_a_sentence_is_an_acl(sentence, parts):
+    ((pattern, entry),) = acl_sentences.parse("User:ann", sentence)
+    assert (*pattern, *entry[1:]) == parts
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("topic: {}", "line 1: topic: unknown name. Did you mean topics?"),
+        ("topics: [a, b]", "line 1: topics: names with values are expected here"),
+        ("topics:\n  a b: {}", "line 2: topics.a b: a topic's name has up to 249"),
+        ("topics:\n  __consumer_offsets: {}", "belong to the brokers"),
+        ("topics:\n  a:\n    replicas: 0", "line 3: topics.a.replicas: a whole number from 1 to 32767"),
+        ("topics:\n  a: {retention.ms: 7x}", "topics.a.retention.ms: '7x' is not a duration"),
+        ("topics:\n  a: {retention.ms: -5}", "topics.a.retention.ms: Invalid value -5 for configuration"),
+        ("topics:\n  a: {partition: 3}", "Apache Kafka has no such setting. Did you mean partitions?"),
+        ("topics:\n  a: {config: {retention.ms: 1}}", "topics.a.config: a single value is expected here"),
+        ("topics:\n  a: {replicas: 1, replication.factor: 2}", "line 2 says that already"),
+        ("topics:\n  a: {replicas: '${N}'}", "topics.a.replicas: the variable N is not set"),
+        ("manages: {topics: ['${EMPTY}*']}", "manages.topics: the variable EMPTY is empty"),
+        ("manages: {topics: ['a|b']}", "'a|b' can match no topic"),
+        ("manages: {topics: [a*]}\ntopics: {b: {}}", "line 2: topics.b: b is outside of what this file manages"),
+        ("manages: {topics: [a*]}\nacls: {ann: [read a]}", "Add it to manages.users."),
+        (
+            "acls:\n  ann:\n    - read a\n    - raed b",
+            "line 4: acls.ann: 'raed' is not an operation. Did you mean read?",
+        ),
+        ("acls: {ann: [read a*b]}", "a star can only be at the end"),
+        ("acls: {ann: [read group]}", "lacks a name"),
+        ("acls: {ann: [read a from example.org]}", "warning: acls.ann: 'read a from example.org' has no effect"),
+        ("quotas: {ann: {connections: 5}}", "unknown quota. Known: consumer, mutations, producer, requests."),
+        ("quotas: {ip=1 user=a: {}}", "write a user's name, client-id=NAME"),
+        ("brokers: {default: {log.retention.mss: 1}}", "Did you mean log.retention.ms?"),
+        ("brokers: {1: {ssl.key.password: x}}", "brokers do not report secret settings"),
+        ("require: {replicas: '>= 3'}\ntopics:\n  a: {replicas: 2}", "it is 2, and 1.yaml, line 1 requires >= 3"),
+        ("require: {replicas: '>= 3'}\ntopics:\n  a:", "line 3: topics.a.replicas: it is not set"),
+        ("require: {retention.ms: <= 30d}\ntopics: {a: {retention.ms: -1}}", "it is forever"),
+        ("require: {name: team.*}\ntopics: {team.a: {}, b: {}}", "topics.b.name: it is b"),
+    ],
+)
+def test_a_mistake_is_named_with_its_file_line_and_path(text, message):
+    (line,) = render.problems(read(text, EMPTY="").problems)
+    assert line.startswith("1.yaml, line ")
+    assert message in line
+
+
+@pytest.mark.parametrize(
+    "user",
+    ["{scram-sha-512: sesame}", "{sesame}", "sesame", "{scram-sha-512: [sesame]}", "{scram-sha-512: {sesame: 1}}"],
+)
+def test_no_message_has_a_password(user):
+    lines = render.problems(read(f"users: {{ann: {user}}}").problems)
+    assert lines
+    assert "sesame" not in "".join(lines).lower()
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("topics:\n  a: {}\n  a: {}", "line 3: the name a occurs twice"),
+        ("users: {a: {scram-sha-512: @/run/a}}", "line 1: this is not YAML"),
+        ("manages:\n  topics:\n    - !old", "line 3: a value that begins with ! needs quotes"),
+        ("a: " + "[" * 5000, "nested too deeply"),
+        ("a: &a [*a]", "an alias has no anchor"),
+        ("\n".join(["a0: &a0 x", *(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}, *a{n}]" for n in range(30))]), "more than"),
+    ],
+    ids=range(6),
+)
+def test_a_file_that_is_not_usable_yaml_is_refused(text, message):
+    with pytest.raises(Setup, match=message):
+        read(text)
+
+
+def test_later_files_override_earlier_ones():
+    base = "defaults: {replicas: 1, retention.ms: 1d}\ntopics: {a: {partitions: 2, segment.ms: 1h}, no: }\n"
+    base += "acls: {ann: [read a]}"
+    prod = "defaults: {replication.factor: 3}\ntopics: {a: {retention.ms: null}, '${T}': }\nacls: {User:ann: [write a]}"
+    manifest = read(base, prod, T="007")
+    assert manifest.resources == {
+        ("topics", "a"): {"partitions": "2", "replicas": "3", "segment.ms": "3600000"},
+        ("topics", "no"): {"replicas": "3", "retention.ms": "86400000"},
+        ("topics", "007"): {"replicas": "3", "retention.ms": "86400000"},
+        ("acls", "User:ann"): {"write a": "granted"},
+    }
+    assert render.problems(manifest.problems) == [
+        "2.yaml, line 3: warning: acls.ann: this list replaces that of 1.yaml, line 3"
+    ]
+
+
+def test_the_lists_of_one_folder_add_up(place):
+    place.write("manages: {topics: [a], users: [ann]}\ntopics: {a: }\nacls: {ann: [read a]}", "teams/a.yaml")
+    place.write("manages: {topics: [b]}\ntopics: {b: }\nacls: {ann: [read b]}", "teams/b.yml")
+    place.write("not a manifest", "teams/README.md")
+    assert place.manifest("check", "teams") == ("Valid: 2 topics, 2 ACLs.\n", "", 0)
+
+
+def test_anchors_share_settings():
+    manifest = read(
+        "x-state: &state {cleanup.policy: compact, partitions: 1}\ntopics: {a: {<<: *state, partitions: 2}}"
+    )
+    assert manifest.resources == {("topics", "a"): {"cleanup.policy": "compact", "partitions": "2"}}
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
+def test_files_of_windows_are_read(place, encoding):
+    place.write("topics:\r\n  a: {replicas: 1}  \r\nacls:\r\n  jürgen:\r\n    - read a\r\n".encode(encoding))
+    assert place.manifest("check", "kafka.yaml") == ("Valid: 1 topic, 1 ACL.\n", "", 0)
+
+
+def test_an_empty_file_is_refused(place):
+    place.write("# nothing\n")
+    _, error, code = place.manifest("apply", "kafka.yaml", "--yes")
+    assert (error.splitlines()[0], code) == ("kafka.yaml is empty", 1)
+
+
+def test_check_reports_its_problems_as_data(place):
+    place.write("topics:\n  a: {replicas: x}")
+    (problem,) = place.data("check", "kafka.yaml")["problems"]
+    assert (problem["file"], problem["line"], problem["path"]) == ("kafka.yaml", 2, "topics.a.replicas")
+
+
+@pytest.mark.parametrize(
+    ("name", "is_managed"),
+    [("orders.a", True), ("orders_a", False), ("orders", False), ("orders.a-changelog", False), ("__a", False)],
+)
+def test_patterns_are_no_regular_expressions(name, is_managed):
+    scope = {"topics": ("orders.*", "!*-changelog", "_*")}
+    assert names.is_managed(scope, Resource("topics", name)) is is_managed
+
+
+def test_the_schema_accepts_the_example_of_the_manual_and_refuses_a_wrong_section():
+    example = re.search(r"```yaml\n(.*?)```", (SCHEMAS.parent / "docs/manifest.md").read_text(), re.DOTALL)[1]
+    SCHEMA.validate(yaml.safe_load(example))
+    assert read(example).problems == ()
+    assert not SCHEMA.is_valid({"topic": {}})
