@@ -26,6 +26,10 @@ _LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client's properties,
 Value = TypeVar("Value")
 
 
+class _UnknownPath(RegistryUnreachable):
+    """What answers has no such path: it is no registry, or one without this part of the interface."""
+
+
 class RegistryClient:
     """settings: those of a Connection, with schema.registry.url. Raises Setup: one of them is invalid.
 
@@ -82,9 +86,13 @@ class RegistryClient:
 
         version  compare it only with this one; None: with those that the subject's compatibility level requires
         """
-        versions = "versions" if version is None else f"versions/{_segment(version)}"
-        path = f"/compatibility/subjects/{_segment(subject)}/{versions}"
-        return self._read(_incompatibilities, "POST", path, schema.to_json(), verbose=True)
+        path = f"/compatibility/subjects/{_segment(subject)}/versions"
+        if version is None:
+            try:
+                return self._read(_incompatibilities, "POST", path, schema.to_json(), verbose=True)
+            except _UnknownPath:  # Karapace's; it applies the level to a check against the latest version
+                version = LATEST
+        return self._read(_incompatibilities, "POST", f"{path}/{_segment(version)}", schema.to_json(), verbose=True)
 
     def delete_subject(self, subject: str, *, permanent: bool = False) -> list[int]:
         """Returns the deleted versions. Only what was deleted before can be deleted permanently."""
@@ -191,7 +199,8 @@ class RegistryClient:
         if status in BUSY:
             return RegistryUnreachable(f"The schema registry at {self.url} is not available: HTTP status {status}")
         if not message:
-            return self._not_a_registry(f"HTTP status {status}")
+            failure = self._not_a_registry(f"HTTP status {status}")
+            return _UnknownPath(failure.message, failure.advice) if status in (NOT_FOUND, 405) else failure
         return RegistryRefused(status, code, message[:MAX_MESSAGE_CHARACTERS])
 
     def _not_a_registry(self, reason: str) -> RegistryUnreachable:

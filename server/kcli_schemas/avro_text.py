@@ -7,6 +7,7 @@ from typing import NamedTuple
 from kcli_schemas import InvalidSchema, json_text
 
 PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
+NO_NAMESPACE = "<none>."  # in the package avro, a name without a dot always gets the enclosing namespace
 _CONTENT_BY_TYPE = {"record": "fields", "error": "fields", "enum": "symbols", "fixed": "size"}  # of named types
 _ELEMENT_BY_TYPE = {"array": "items", "map": "values"}
 _TYPE_ATTRIBUTES = ("type", "name", "namespace", "doc", "aliases", "fields", "symbols", "size", "items", "values")
@@ -21,7 +22,7 @@ class Layout(NamedTuple):
 
     inlines_imports  an imported type is defined where it is first used
     sorts            properties and aliases are sorted
-    is_bare          only what decides compatibility is written, and aliases have their full names
+    is_bare          only what decides compatibility is written; all names are full ones, or begin with NO_NAMESPACE
     """
 
     inlines_imports: bool = False
@@ -73,8 +74,7 @@ class _Writer:
             if is_imported and self._layout.inlines_imports:
                 return self.write(self._imported_types[full_name], namespace)
             if is_imported or full_name in self.defined_types:
-                is_hidden = self._layout.is_bare and namespace and "." not in full_name
-                return f".{full_name}" if is_hidden else _relative_name(full_name, namespace)
+                return self._written_name(full_name, namespace)
         raise InvalidSchema(f'Undefined name: "{name}"')
 
     def _define(self, schema: Attributes, kind: str, outer_namespace: str) -> object:
@@ -86,16 +86,20 @@ class _Writer:
             raise InvalidSchema(f"Can't redefine: {full_name}")
         self.defined_types[full_name] = {**schema, "name": name, "namespace": namespace}
         written: dict[str, object] = {"type": kind, "name": _checked_name(name)}
-        if self._layout.is_bare:  # each name is written with a dot, so that no namespace is inherited
-            written = {"type": "record" if kind == "error" else kind, "name": f"{namespace}.{name}"}
+        if self._layout.is_bare:
+            written = {"type": "record" if kind == "error" else kind, "name": self._written_name(full_name, namespace)}
         elif namespace != outer_namespace:
             written["namespace"] = namespace
         written |= self._doc(schema) | self._content(schema, _CONTENT_BY_TYPE[kind], full_name)
         written |= self._properties(schema, (*_TYPE_ATTRIBUTES, "default") if kind == "enum" else _TYPE_ATTRIBUTES)
-        aliases = [_full_name(alias, namespace) for alias in self._aliases(schema)]
-        if not self._layout.is_bare:
-            aliases = [_relative_name(alias, namespace) for alias in aliases]
+        aliases = [self._written_name(_full_name(alias, namespace), namespace) for alias in self._aliases(schema)]
         return written | ({"aliases": aliases} if aliases else {})
+
+    def _written_name(self, full_name: str, namespace: str) -> str:
+        own_namespace, _, name = full_name.rpartition(".")
+        if self._layout.is_bare:
+            return full_name if own_namespace else NO_NAMESPACE + name
+        return name if own_namespace == namespace else full_name
 
     def _content(self, schema: Attributes, attribute: str, full_name: str) -> dict[str, object]:
         content = schema.get(attribute)
@@ -108,6 +112,8 @@ class _Writer:
         if attribute == "fields":
             return {"fields": [self._field(field, full_name) for field in content]}
         default = schema.get("default")
+        if default is not None and default not in content:
+            raise InvalidSchema(f"The default of {full_name} is not among its symbols: {default!r}")
         return {"symbols": [*map(_checked_name, content)]} | ({} if default is None else {"default": default})
 
     def _field(self, field: object, record_name: str) -> object:
@@ -155,8 +161,3 @@ def _checked_name(name: object) -> str:
 
 def _full_name(name: str, namespace: str) -> str:
     return name.removeprefix(".") if "." in name or not namespace else f"{namespace}.{name}"
-
-
-def _relative_name(full_name: str, namespace: str) -> str:
-    own_namespace, _, name = full_name.rpartition(".")
-    return name if own_namespace == namespace else full_name

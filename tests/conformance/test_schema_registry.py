@@ -99,8 +99,10 @@ def test_protobuf_with_an_import_and_a_nested_message(new_client):
     pool = compile_schema(ORDER_PROTO, {"shop/customer.proto": CUSTOMER_PROTO}, "shop/order.proto").pool
     line_class = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Order.Line"))
     line = line_class(customer={"name": "Ann"}, at={"seconds": 5}, count=0)
-    data = ProtobufSerializer(line_class, new_client())(line, value_of("protobuf"))
-    assert ProtobufDeserializer(line_class, {}, new_client())(data, value_of("protobuf")) == line
+    writing_client = new_client()
+    data = ProtobufSerializer(line_class, writing_client)(line, value_of("protobuf"))
+    for client in (new_client(), writing_client):
+        assert ProtobufDeserializer(line_class, {}, client)(data, value_of("protobuf")) == line
     order_class = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Order"))
     for conf in ({"auto.register.schemas": False}, {"auto.register.schemas": False, "use.latest.version": True}):
         serializer = ProtobufSerializer(order_class, new_client(), conf)
@@ -117,7 +119,7 @@ def test_versions_and_compatibility(new_client):
     assert not client.test_compatibility_all_versions("numbers", avro("string"))
     with pytest.raises(SchemaRegistryError) as refusal:
         client.register_schema("numbers", avro("string"))
-    assert (refusal.value.http_status_code, refusal.value.error_code) == (409, 40901)
+    assert (refusal.value.http_status_code, refusal.value.error_code) == (409, 409)
     client.set_compatibility("numbers", "NONE")
     assert client.get_compatibility("numbers") == "NONE"
     assert client.register_schema_full_response("numbers", avro("string")).version == 2

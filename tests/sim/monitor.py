@@ -5,6 +5,7 @@ Scrape(page.body).value("kafka_server_brokertopicmetrics_bytesin_total", topic="
 """
 
 import asyncio
+from collections.abc import Mapping
 from typing import NamedTuple
 
 import h11
@@ -37,13 +38,24 @@ class _Connection(asyncio.Protocol):
         self.ended.set()
 
 
-async def get(network: Network, host: str, path: str, method: str = "GET") -> Page:
-    connection = await network.dial(_Connection, host, PORT)
+async def get(
+    network: Network,
+    host: str,
+    path: str,
+    method: str = "GET",
+    port: int = PORT,
+    content: bytes = b"",
+    headers: Mapping[str, str] = {},
+) -> Page:
+    """Raises OSError, h11.RemoteProtocolError: the node is down, or ends before it has answered."""
+    connection = await network.dial(_Connection, host, port)
     http = connection.received
-    head = h11.Request(method=method, target=path, headers=[("Host", host), ("Connection", "close")])
-    connection.transport.write((http.send(head) or b"") + (http.send(h11.EndOfMessage()) or b""))
+    fields = {"Host": host, "Connection": "close", "Content-Length": str(len(content)), **headers}
+    events = h11.Request(method=method, target=path, headers=[*fields.items()]), h11.Data(content), h11.EndOfMessage()
+    connection.transport.write(b"".join(http.send(event) or b"" for event in events))
     async with asyncio.timeout(60):
         await connection.ended.wait()
+    http.receive_data(b"")
     answer, body = http.next_event(), b""
     assert isinstance(answer, h11.Response)
     while isinstance(event := http.next_event(), h11.Data):

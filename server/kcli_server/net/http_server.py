@@ -19,6 +19,7 @@ log = logging.getLogger(__name__)
 
 MAX_HEADER_BYTES = 16 * 1024
 IDLE_SECONDS = 75  # longer than the usual interval between two scrapes of the metrics
+LINGER_SECONDS = 2  # after a refusal: a client that is still sending would get a reset instead of the reason
 
 
 class HttpRequest(NamedTuple):
@@ -77,6 +78,7 @@ class HttpConnection(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._response_task: asyncio.Task[None] | None = None
         self._body = bytearray()
+        self._is_refused = False
         self._early_bytes = 0  # received while a request is answered
         self._writable = asyncio.Event()
         self._idle_timer: asyncio.TimerHandle | None = None
@@ -108,6 +110,8 @@ class HttpConnection(asyncio.Protocol):
         self._writable.set()
 
     def data_received(self, data: bytes) -> None:
+        if self._is_refused:
+            return
         self._restart_timer()
         self._early_bytes = 0 if self._response_task is None else self._early_bytes + len(data)
         if self._early_bytes > MAX_HEADER_BYTES + self._server.max_body_bytes:
@@ -128,13 +132,13 @@ class HttpConnection(asyncio.Protocol):
         if self._transport is not None:
             self._transport.abort()
 
-    def _restart_timer(self) -> None:
-        """Close the connection after IDLE_SECONDS from now, as the client is active."""
+    def _restart_timer(self, seconds: float = IDLE_SECONDS) -> None:
+        """Close the connection after so many seconds from now."""
         self._server.connections.pop(self, None)
         self._server.connections[self] = None
         if self._idle_timer is not None:
             self._idle_timer.cancel()
-        self._idle_timer = self._loop.call_later(IDLE_SECONDS, self.close)
+        self._idle_timer = self._loop.call_later(seconds, self.close)
 
     def _read_requests(self) -> None:
         """Read requests until one must be answered first. Raises RemoteProtocolError."""
@@ -211,7 +215,8 @@ class HttpConnection(asyncio.Protocol):
             self._send(h11.Response(status_code=status, reason=HTTPStatus(status).phrase, headers=headers))
             self._send(h11.Data(data=f"{error}\n".encode()))
             self._send(h11.EndOfMessage())
-            self._transport.close()
+            self._is_refused = True
+            self._restart_timer(LINGER_SECONDS)
         else:
             self.close()
 

@@ -64,7 +64,7 @@ def look_up(call: Call) -> Decision:
     if schema.text.strip():
         schema = _canonical(call, schema, deleted_references=True)
         if version := _find(call, versions, schema, _with_inherited_contract(call, schema)):
-            return Decision(in_requested_format(call, version).to_json())
+            return Decision(in_requested_format(call, version, call.fields().text("schema") or "").to_json())
     raise errors.schema_not_found()
 
 
@@ -213,5 +213,5 @@ def _records_of(call: Call, version: Version) -> list[Entry]:
 
 
 def _registered(call: Call, version: Version, entries: Sequence[Entry] = ()) -> Decision:
-    text = in_requested_format(call, version).schema.to_json()
+    text = in_requested_format(call, version, call.fields().text("schema") or "").schema.to_json()
     return Decision({"id": version.id, "version": version.version, "guid": version.guid} | text, entries)

@@ -1,5 +1,6 @@
 """A schema together with the schemas that it refers to, and its text in other styles."""
 
+import re
 from dataclasses import replace
 
 from kcli_server.schema_registry.core.call import Call
@@ -10,6 +11,7 @@ from kcli_server.schema_registry.formats import AVRO, PROTOBUF, TYPES, Source, S
 from kcli_server.schema_registry.formats.examinations import Rewrite
 
 MAX_IMPORTS = 500  # of one schema, directly or not
+_BASE64 = re.compile(r"[A-Za-z0-9+/]+=*")
 _STYLES_BY_FORMAT = {(AVRO, "resolved"): Style.RESOLVED, (PROTOBUF, "serialized"): Style.SERIALIZED}
 
 
@@ -55,9 +57,13 @@ def rewrite(call: Call, source: Source, style: Style) -> str:
     return finding.text
 
 
-def in_requested_format(call: Call, version: Version) -> Version:
-    """With the text that the parameter `format` asks for. Unknown formats give the stored text."""
-    style = _STYLES_BY_FORMAT.get((version.schema.type, call.parameter("format").lower()))
+def in_requested_format(call: Call, version: Version, sent_text: str = "") -> Version:
+    """With the text that the parameter `format` asks for. Unknown formats give the stored text.
+
+    sent_text  of the request. A client that sends a descriptor caches the response, and expects a descriptor there
+    """
+    default_format = "serialized" if _BASE64.fullmatch(sent_text) else ""
+    style = _STYLES_BY_FORMAT.get((version.schema.type, call.parameter("format", default_format).lower()))
     if style is None:
         return version
     text = rewrite(call, source_of(call.state, version.subject, version.schema), style)

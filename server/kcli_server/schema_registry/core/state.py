@@ -81,7 +81,7 @@ class RegistryState:
     def replay(self, entry: Entry, timestamp_ms: int) -> None:
         """Apply a record; one of an unknown type has no effect. Raises ValueError: it is malformed, and has none."""
         key = Fields.parse(entry.key, "The key")
-        value = None if entry.value is None else Fields.parse(entry.value, "The value")
+        value = Fields.parse(entry.value, "The value") if entry.value else None  # Karapace's tombstones are empty
         scope = key.text("subject") or ""
         match key.text("keytype"), value:
             case records.SCHEMA, None:

@@ -9,7 +9,7 @@ from avro.compatibility import ReaderWriterCompatibilityChecker, SchemaCompatibi
 from avro.schema import ArraySchema, EnumSchema, FixedSchema, MapSchema, RecordSchema, Schema, UnionSchema
 
 from kcli_schemas import InvalidSchema
-from kcli_schemas.avro_text import Layout, rewritten
+from kcli_schemas.avro_text import NO_NAMESPACE, Layout, rewritten
 from kcli_server.schema_registry.formats import Incompatibility, Source, Style
 
 _LAYOUTS = {
@@ -38,7 +38,10 @@ def _parse(source: Source) -> Schema:
         bare = rewritten(source.text, dict(source.imports).values(), Layout(inlines_imports=True, is_bare=True))
         return avro.schema.make_avsc_object(bare, validate_enum_symbols=False, validate_names=False)
     except avro.errors.AvroException as error:
-        raise InvalidSchema(str(error)) from error
+        cause: BaseException = error
+        while isinstance(cause.__context__, avro.errors.AvroException):  # each outer message quotes its whole type
+            cause = cause.__context__
+        raise InvalidSchema(str(cause).replace(NO_NAMESPACE, "")) from error
 
 
 def _check_defaults(schema: Schema, checked_records: set[str]) -> None:
@@ -117,7 +120,7 @@ def _describe(reader: Schema, writer: Schema, messages: set[str], path: str) -> 
     path = path.rstrip("/")
     if f"expected: {writer.fullname}" in messages:
         description = f"The name of the schema has changed (path '{path}/name')"
-        yield Incompatibility("NAME_MISMATCH", f"{description}: {reader.fullname} cannot read {writer.fullname}")
+        yield Incompatibility("NAME_MISMATCH", f"{description}: {reader.name} cannot read {writer.name}")
     if isinstance(reader, FixedSchema) and isinstance(writer, FixedSchema) and reader.size != writer.size:
         description = f"The size of FIXED type field at path '{path}/size' in the {{reader}} schema does not match"
         yield Incompatibility("FIXED_SIZE_MISMATCH", f"{description} with the {{writer}} schema")

@@ -5,7 +5,7 @@ without `"additionalProperties": false` may have had any property with any value
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from fractions import Fraction
 from itertools import islice
 from typing import NamedTuple
@@ -265,12 +265,19 @@ def _values(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
         yield Conflict(f"PATTERN_{'CHANGED' if 'pattern' in writer.keywords else 'ADDED'}", ("pattern",), ONLY_READER)
     elif reader.kind in ("number", "integer"):
         yield from _steps(reader, writer)
-    elif reader.kind == "const" and reader.keywords["const"] != writer.keywords["const"]:
+    elif reader.kind == "const" and _hashable(reader.keywords["const"]) != _hashable(writer.keywords["const"]):
         yield Conflict("ENUM_ARRAY_CHANGED", ("const",), STRICTER)
     elif reader.kind == "enum":
-        values, former_values = {*map(repr, reader.array("enum"))}, {*map(repr, writer.array("enum"))}
+        values, former_values = {*map(_hashable, reader.array("enum"))}, {*map(_hashable, writer.array("enum"))}
         if not values >= former_values:
             yield Conflict(f"ENUM_ARRAY_{'NARROWED' if values < former_values else 'CHANGED'}", ("enum",), STRICTER)
+
+
+def _hashable(value: object) -> Hashable:
+    """Equal for equal JSON values: 1 is 1.0, but not true."""
+    if isinstance(value, dict):
+        return frozenset((name, _hashable(part)) for name, part in value.items())
+    return tuple(map(_hashable, value)) if isinstance(value, list) else (type(value), value)
 
 
 def _steps(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:

@@ -1,0 +1,117 @@
+"""The schema registries of several brokers, which share the topic `_schemas`."""
+
+import asyncio
+import json
+
+import h11
+import pytest
+
+from kcli_protocol.messages import create_topics, delete_topics
+from tests.sim.client import CREATE_TOPICS
+from tests.sim.registry import Registries
+
+DELETE_TOPICS = 20
+
+
+def fixed(size: int) -> object:
+    return {"type": "fixed", "name": "F", "size": size}
+
+
+async def started(seed: int = 0, count: int = 3, **properties: str) -> Registries:
+    registries = Registries(seed, count, {name.replace("_", "."): value for name, value in properties.items()})
+    await registries.nodes.up()
+    return registries
+
+
+async def test_of_writes_that_compete_each_sees_the_others() -> None:
+    registries = await started()
+    await registries.call("PUT", "/config", {"compatibility": "NONE"})
+    responses = await asyncio.gather(*(registries.register("s", fixed(n), node=n % 3) for n in range(12)))
+    assert sorted((response["id"], response["version"]) for response in responses) == [(n, n) for n in range(1, 13)]
+    same = await asyncio.gather(*(registries.register("same", "int", node) for node in range(3)))
+    assert [(response["id"], response["version"]) for response in same] == [(13, 1)] * 3
+
+
+async def test_only_one_of_two_schemas_that_exclude_each_other_is_registered() -> None:
+    registries = await started()
+    await asyncio.gather(*(registries.call("GET", "/subjects", node=node) for node in range(3)))
+    responses = await asyncio.gather(*(registries.register("s", fixed(node), node) for node in range(3)))
+    assert sorted(response.get("error_code", 200) for response in responses) == [200, 409, 409]
+
+
+async def test_each_node_sees_a_change_as_soon_as_another_has_confirmed_it() -> None:
+    registries = await started()
+    for node in range(3):
+        schema_id = (await registries.register("s", "int", node))["id"]
+        assert (await registries.call("GET", f"/schemas/ids/{schema_id}", node=(node + 1) % 3))["schema"] == '"int"'
+        await registries.call("DELETE", "/subjects/s", node=(node + 1) % 3)
+        assert await registries.call("GET", "/subjects", node=(node + 2) % 3) == []
+
+
+@pytest.mark.parametrize("seed", range(2))
+async def test_confirmed_schemas_keep_their_ids_while_leaders_are_killed(seed: int) -> None:
+    registries, confirmed = await started(seed, min_insync_replicas="2"), {}
+    nodes = registries.nodes
+
+    async def register_some(node: int) -> None:
+        for size in range(node * 100, node * 100 + 15):
+            try:
+                response = await registries.register(f"s{size}", fixed(size), node)
+            except (OSError, h11.RemoteProtocolError):
+                await nodes.ready(node)
+            else:
+                confirmed[size] = response["id"]
+            await asyncio.sleep(nodes.rng.uniform(0, 0.02))
+
+    await registries.call("GET", "/subjects")
+    clients = asyncio.gather(*map(register_some, range(3)))
+    for _ in range(2):
+        await asyncio.sleep(nodes.rng.uniform(0, 0.15))
+        leader = await registries.leader()
+        nodes.crash(leader)
+        nodes.launch(leader)
+        await nodes.ready(leader)
+    await clients
+    assert len({*confirmed.values()}) == len(confirmed) > 35
+    for node in range(3):
+        schemas = {row["id"]: json.loads(row["schema"]) for row in await registries.call("GET", "/schemas", node=node)}
+        assert {size: schemas[schema_id] for size, schema_id in confirmed.items()} == {n: fixed(n) for n in confirmed}
+
+
+async def test_without_a_leader_known_ids_are_served_and_nothing_is_called_missing() -> None:
+    registries = await started(offsets_topic_replication_factor="1")
+    await registries.register("s", "int")
+    leader = await registries.leader()
+    other = (leader + 1) % 3
+    await registries.call("GET", "/subjects", node=other)
+    registries.nodes.crash(leader)
+    assert (await registries.call("GET", "/schemas/ids/1", node=other))["schema"] == '"int"'
+    assert await registries.call("GET", "/schemas/ids/2", node=other) == {
+        "error_code": 50002,
+        "message": "The topic _schemas is not available: LEADER_NOT_AVAILABLE: It has no leader",
+    }
+
+
+async def test_a_topic_that_would_lose_schemas_is_not_written_and_a_new_one_is_empty() -> None:
+    registries = await started(count=1)
+    client = registries.nodes.client(0)
+    client.use_newest(CREATE_TOPICS)
+    client.use_newest(DELETE_TOPICS)
+    deletion = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState("_schemas")], timeout_ms=5000)
+    await client.call(
+        CREATE_TOPICS, create_topics.CreateTopicsRequest([create_topics.CreatableTopic("_schemas", 1, 1)])
+    )
+    assert "its cleanup.policy is not compact" in (await registries.register("s", "int"))["message"]
+    for _ in range(2):
+        await client.call(DELETE_TOPICS, deletion)
+        assert await registries.call("GET", "/subjects") == []
+        assert (await registries.register("s", "int"))["id"] == 1
+
+
+async def test_requests_that_are_too_large_or_not_json_are_refused() -> None:
+    registries = await started(count=1, message_max_bytes="1000")
+    assert (await registries.register("s", {"type": "int", "note": "n" * 1000}))["error_code"] == 42209
+    assert (await registries.send("POST", "/subjects/s/versions", bytes(5 << 20)))[0] == 413
+    body = b'{"schema": "\\"int\\""}'
+    assert (await registries.send("POST", "/subjects/s/versions", body, Content_Type="text/plain"))[0] == 415
+    assert (await registries.send("POST", "/subjects/s/versions", body))[0] == 200

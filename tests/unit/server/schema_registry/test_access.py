@@ -1,0 +1,52 @@
+"""Who may use the schema registry of a cluster whose listeners require a log-in."""
+
+import base64
+
+import pytest
+
+from kcli_server.node import CannotStart
+from tests.sim.monitor import get
+from tests.support.one_node import OneNode
+
+PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="secret:1" user_bob="other";'
+PROPERTIES = f"""
+listeners=PLAINTEXT://node:9092,USERS://node:9094,CONTROLLER://node:9093
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
+sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
+listener.name.users.plain.sasl.jaas.config={PLAIN}
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:ANONYMOUS;User:ann
+offsets.topic.replication.factor=1
+schema.registry.listener=node:8081
+"""
+
+
+def basic(credentials: str) -> str:
+    return f"Basic {base64.b64encode(credentials.encode()).decode()}"
+
+
+def bearer(user: str) -> str:
+    parts = ('{"alg":"none"}', f'{{"sub":"{user}","exp":4000000000}}', "")
+    return "Bearer " + ".".join(base64.urlsafe_b64encode(part.encode()).decode().rstrip("=") for part in parts)
+
+
+async def status(world: OneNode, authorization: str | None = None) -> int:
+    headers = {} if authorization is None else {"Authorization": authorization}
+    return (await get(world.network.host("client"), "node", "/subjects", port=8081, headers=headers)).status
+
+
+async def test_the_first_listener_with_a_login_protects_it() -> None:
+    world = OneNode(properties=PROPERTIES)
+    await world.start()
+    assert [await status(world, login) for login in (basic("ann:secret:1"), bearer("ann"))] == [200, 200]
+    assert [await status(world, login) for login in (basic("bob:other"), bearer("bob"))] == [403, 403]
+    for login in (None, basic("ann:other"), basic("ann:"), basic("nobody:other"), "Basic ?", "Bearer x", "Digest"):
+        assert await status(world, login) == 401
+
+
+async def test_a_setting_names_another_listener() -> None:
+    world = OneNode(properties=f"{PROPERTIES}schema.registry.security.listener.name=plaintext\n")
+    await world.start()
+    assert await status(world) == 200
+    with pytest.raises(CannotStart, match="no such listener\nIt has PLAINTEXT, USERS"):
+        await OneNode(properties=f"{PROPERTIES}schema.registry.security.listener.name=CONTROLLER\n").start()
