@@ -1,5 +1,5 @@
 # Two commands on a fresh machine: `make demo` shows the main job, `make test` the tests. What takes longer is asked for by name.
-.PHONY: demo test lint fmt sim sim-mutants chaos conformance hosts containers bench cluster rewrite
+.PHONY: demo test lint fmt sim sim-mutants chaos conformance browser hosts containers bench cluster rewrite
 # Python's own work takes up to 1.4 times as long in one built without --enable-optimizations, as pyenv does it: then it
 # is the system's, if that is there and new enough. 'make PYTHON=...' chooses another.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -30,6 +30,7 @@ sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) 
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
 chaos: $(READY)        ; $(BIN)/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 conformance: $(READY)  ; $(BIN)/python -m tests.conformance
+browser: $(READY)      ; $(BIN)/pytest tests/browser $(if $(KAFKA),--kafka)
 hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers
 bench: $(READY)        ; $(BIN)/python -m tests.perf $(BENCH)

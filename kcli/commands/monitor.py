@@ -26,7 +26,8 @@ EXAMPLES = """
     kcli monitor --terminal
     kcli monitor --once
     kcli monitor --once --output json
-    kcli monitor --hash-password > monitor.password
+    kcli monitor --hash-password --role viewer > monitor.password
+    kcli monitor --hash-password --role editor >> monitor.password
     kcli monitor --host 0.0.0.0 --password-file monitor.password --tls-certificate tls.crt --tls-key tls.key
 """
 PORT = 8642
@@ -50,6 +51,8 @@ def check_options(given: Given) -> None:
             given.forbid(action, *SERVER_OPTIONS)
     if given.has("terminal") and not (sys.stdin.isatty() and sys.stdout.isatty()):
         raise Usage("--terminal needs a terminal", "kcli monitor --once prints the state once.")
+    if given.has("role") and not given.has("hash-password"):
+        raise Usage("--role goes with --hash-password")
     if given.has("output") and not given.has("once"):
         raise Usage("--output goes with --once")
     if given.has("tls-certificate") != given.has("tls-key"):
@@ -65,12 +68,12 @@ def check_options(given: Given) -> None:
 @click.option(
     "--allow-changes",
     is_flag=True,
-    help="Allow users who open the printed address to move partitions, reset offsets, and fix problems.",
+    help="Allow changes from the page: for editors, or else for users who open the printed address.",
 )
 @click.option(
     "--alerts", "alert_file", metavar="FILE", help="Rules for alerts, and where to send them (docs/monitor.md)."
 )
-@click.option("--terminal", is_flag=True, help="Show the overview and the groups in this terminal, live.")
+@click.option("--terminal", is_flag=True, help="Show brokers, topics, groups, findings and records here, live.")
 @click.option("--once", is_flag=True, help="Print the present state, and end.")
 @click.option(
     "--interval",
@@ -86,8 +89,9 @@ def check_options(given: Given) -> None:
     shell_complete=contexts.complete_name,
     help="Another cluster that the page can show; can be repeated.",
 )
-@click.option("--password-file", metavar="FILE", help="Require a password; the file has its hash.")
-@click.option("--hash-password", is_flag=True, help="Ask for a password, and print the text for that file.")
+@click.option("--password-file", metavar="FILE", help="Require a password; the file has a hash for each role.")
+@click.option("--hash-password", is_flag=True, help="Ask for a password, and print a line for that file.")
+@click.option("--role", type=click.Choice(["viewer", "editor"]), help="With --hash-password: whose password it is.")
 @click.option("--tls-certificate", metavar="FILE", help="Use TLS with this certificate (PEM).")
 @click.option("--tls-key", metavar="FILE", help="The key of the certificate (PEM).")
 @options.connection(opened=False)
@@ -105,6 +109,7 @@ def command(
     also: Sequence[str],
     password_file: str | None,
     hash_password: bool,
+    role: str | None,
     tls_certificate: str | None,
     tls_key: str | None,
 ) -> Report:
@@ -117,7 +122,7 @@ def command(
         from kcli.monitor import passwords
 
         password = click.prompt("Password", hide_input=True, confirmation_prompt=True, err=True)
-        return Report(f"{passwords.hash_password(password)}\n", None)
+        return Report(f"{passwords.hash_password(password, role)}\n", None)
     clusters = _monitored_clusters(connection, also)
     if once:
         return _current_state(clusters[0], ONCE_INTERVAL_S if interval is None else interval)

@@ -1,11 +1,20 @@
-"""The settings of the brokers' authorizer, which decide in addition to ACLs."""
+"""The brokers' authorizer: its settings, which decide in addition to ACLs, and its answers."""
 
 from collections.abc import Iterable
 
 from kcli.client import Admin
 from kcli.errors import Refused
 from kcli.model import ConfigResource
-from kcli.model.acls import ALLOW_IF_NO_ACL, AUTHORIZER, SUPER_USERS, Acl, AuthorizerSettings
+from kcli.model.acls import (
+    ALLOW_IF_NO_ACL,
+    AUTHORIZER,
+    SUPER_USERS,
+    AccessQuestion,
+    AccessVerdict,
+    Acl,
+    AuthorizerSettings,
+    ResourcePattern,
+)
 from kcli.plan import rights
 from kcli_protocol.address_ranges import is_range
 
@@ -32,3 +41,18 @@ def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
         return []
     levels = {feature.name: feature.highest for feature in admin.describe_features().features}
     return [] if levels.get("metadata.version", 0) >= RANGES_SINCE else ranges
+
+
+def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:
+    """The answer that brokers would give. Raises Refused."""
+    verdict = _check_access(admin, question, authorizer)
+    alternative = rights.alternative_right(question)
+    if verdict.allowed or alternative is None:
+        return verdict
+    other_verdict = _check_access(admin, alternative, authorizer)
+    return other_verdict if other_verdict.allowed else verdict
+
+
+def _check_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:
+    acls = admin.describe_acls(ResourcePattern(question.kind, question.name, "MATCH"))
+    return rights.check_access(acls, question, authorizer, ignored_ranges(admin, acls))

@@ -108,7 +108,7 @@ class Journal(Generic[EntryType]):
     @property
     def folder(self) -> str:
         """The folder of the entries."""
-        return os.path.join(user_folders.state_folder(), "journal", self.tool)
+        return _folder(self.tool)
 
     def add(self, cluster_id: str | None, what: str, **rest: object) -> str | None:
         """Write an entry for a change that is about to be made; returns its id, or None as `write` does."""
@@ -222,7 +222,7 @@ class Journal(Generic[EntryType]):
         return document
 
     def _path(self, entry: str) -> str:
-        return os.path.join(self.folder, entry + SUFFIX)
+        return entry_path(self.tool, entry)
 
     def _new_file(self, text: str) -> str:
         stamp = time.strftime("%Y%m%d-%H%M%S", time.gmtime())
@@ -236,6 +236,15 @@ class Journal(Generic[EntryType]):
 
     def _warn(self, error: OSError) -> None:
         click.echo(f"The journal in {self.folder} cannot be written: {error.strerror}.", err=True)
+
+
+def _folder(tool: str) -> str:
+    return os.path.join(user_folders.state_folder(), "journal", tool)
+
+
+def entry_path(tool: str, entry: str) -> str:
+    """The file of an entry."""
+    return os.path.join(_folder(tool), entry + SUFFIX)
 
 
 def entry_data(change: Entry) -> Document:

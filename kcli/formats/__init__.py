@@ -10,6 +10,7 @@ from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING
 
 from kcli.errors import Failure
+from kcli.model import SettingManual
 from kcli.names.spelling import did_you_mean
 
 if TYPE_CHECKING:
@@ -113,6 +114,25 @@ def group_settings() -> Collection[str]:
     from kcli_server.model.settings.group import GROUP
 
     return _listed(GROUP)
+
+
+def setting_manuals(kind: str) -> dict[str, SettingManual]:
+    """What the settings of a topic or of a broker mean, by name; empty for other kinds."""
+    from kcli_server.model.settings.broker import BROKER
+    from kcli_server.model.settings.definition import REQUIRED, Type, text_of
+    from kcli_server.model.settings.topic import TOPIC
+    from kcli_server.model.settings.validators import OneOf
+
+    manuals = {}
+    for name, setting in {"topic": TOPIC, "broker": BROKER}.get(kind, {}).items():
+        words = setting.valid.words if isinstance(setting.valid, OneOf) else ()
+        manuals[name] = SettingManual(
+            setting.doc,
+            None if setting.default is REQUIRED else text_of(setting.default),
+            ("true", "false") if setting.type is Type.BOOLEAN else words,
+            dict(setting.synonyms),
+        )
+    return manuals
 
 
 def _listed(table: "Table") -> Collection[str]:

@@ -139,6 +139,18 @@ class TopicDescription(NamedTuple):
         return len(partition.replicas) - len(move.adding)
 
 
+class SettingManual(NamedTuple):
+    """What a setting means. choices: all its values, if they are few
+
+    factors  the broker settings that it takes its default from, each with the factor from their unit to its own
+    """
+
+    about: str | None
+    default: str | None
+    choices: tuple[str, ...] = ()
+    factors: Mapping[str, int] = {}
+
+
 class SettingChange(NamedTuple):
     """A change of a setting. operation: set, delete, append or subtract"""
 

@@ -1,16 +1,16 @@
-"""Requests of the page to run kcli commands: show the command of a form, run it, answer its question, stop it."""
+"""Requests of the page about changes: show the command of a form, run it, answer its question, stop it, list them."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+import secrets
+from typing import Any, NamedTuple
 
 from kcli.errors import Failure, Usage
-from kcli.monitor.command_runner import CommandRunner
-from kcli.monitor.doctor_loop import DoctorLoop
-from kcli.monitor.form_commands import fix_command, form_command
+from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
+from kcli.monitor.command_runner import Change, CommandRunner
+from kcli.monitor.forms import fix_command, form_command
+from kcli.monitor.forms.command import Fields, FormCommand
 from kcli.monitor.monitored_cluster import MonitoredCluster
-from kcli.render.shell_commands import line
+from kcli.monitor.poll_loop import PollLoop
 
-Fields = Mapping[str, str]
 Row = dict[str, Any]
 
 
@@ -18,61 +18,79 @@ class ChangesNotAllowed(Failure):
     """The sender of the request may not change anything."""
 
 
-class CommandRequests:
-    def __init__(self, runner: CommandRunner | None, doctor_loop: DoctorLoop, cluster: MonitoredCluster) -> None:
-        """runner: None if changes are not allowed."""
-        self._runner, self._doctor_loop, self._cluster = runner, doctor_loop, cluster
+class Editor(NamedTuple):
+    """Somebody who may change the cluster, and the address that the request came from."""
 
-    @property
-    def are_allowed(self) -> bool:
-        return self._runner is not None
+    name: str
+    address: str
+
+
+class CommandRequests:
+    def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, log: AuditLog) -> None:
+        self.runner = CommandRunner(log, poll_loop.poll_now)
+        self._poll_loop, self._original_cluster, self._log = poll_loop, cluster, log
 
     def show_command(self, fields: Fields) -> Row:
         """The command for a form, or what is missing in the form."""
         try:
-            return {"line": self._line(form_command(fields)), "missing": None}
+            return {"line": self._command(fields).line(self._cluster.cluster_options), "missing": None}
         except Usage as usage:
             return {"line": None, "missing": usage.message}
 
-    def status(self, fields: Fields) -> Row:
-        """The last command with its output; null: none has run."""
-        status = self._runner.status if self._runner else None
-        if status is None:
-            return {"line": None}
-        return {
-            "line": status.line,
-            "output": status.output,
-            "asks": status.asks_question,
-            "exitCode": status.exit_code,
-        }
+    def changes(self, fields: Fields) -> Row:
+        """The commands of the audit log. `started` stays the last event of one whose monitor was killed."""
+        rows = self._log.commands(self._cluster_id)
+        for row in rows:
+            change = self.runner.get(row["id"])
+            row["hasOutput"] = change is not None
+            row["event"] = change.status.state if change and row["event"] == STARTED else row["event"]
+        return {"rows": rows, "file": self._log.path}
 
-    def run(self, fields: Fields) -> Row:
-        """Run the command for a form, or one that the overview shows for a finding."""
-        if "line" in fields:
-            result = self._doctor_loop.result
-            words = fix_command(result.findings if result else (), fields["line"], self._working.cluster_options)
-        else:
-            words = form_command(fields)
-        self._require_runner().start(words, self._line(words), self._working.connection)
-        return self.status(fields)
+    def run(self, fields: Fields, editor: Editor) -> Row:
+        """Begin with the preview of a form's command."""
+        command, cluster = self._command(fields), self._cluster
+        if command.secret == "":
+            raise Usage("Enter the password")
+        line = command._replace(stdin=None).line(cluster.cluster_options)  # records stay out of the audit log
+        audited = AuditedCommand(secrets.token_hex(8), editor.name, editor.address, self._cluster_id, line)
+        return _status(self.runner.start(command, audited, cluster.connection))
 
-    def answer(self, fields: Fields) -> Row:
-        """Answer the question of the command."""
-        self._require_runner().answer(yes=fields.get("yes") == "true")
-        return self.status(fields)
+    def status(self, fields: Fields, editor: Editor) -> Row:
+        """Only for editors: the output may have a secret, such as that of a new token."""
+        return _status(self._change(fields))
 
-    def stop(self, fields: Fields) -> Row:
-        self._require_runner().interrupt()
-        return self.status(fields)
+    def answer(self, fields: Fields, editor: Editor) -> Row:
+        change = self._change(fields)
+        if change.audited.user != editor.name:
+            raise ChangesNotAllowed(f"Only {change.audited.user} can answer this question", "You can stop the command.")
+        change.answer(yes=fields.get("yes") == "true")
+        return _status(change)
+
+    def stop(self, fields: Fields, editor: Editor) -> Row:
+        change = self._change(fields)
+        change.stop()
+        return _status(change)
 
     @property
-    def _working(self) -> MonitoredCluster:
-        return self._cluster.with_working_address(self._doctor_loop.snapshot)
+    def _cluster(self) -> MonitoredCluster:
+        return self._original_cluster.with_working_address(self._poll_loop.doctor_loop.snapshot)
 
-    def _require_runner(self) -> CommandRunner:
-        if self._runner is None:
-            raise ChangesNotAllowed("This monitor does not allow changes", "Start it with --allow-changes.")
-        return self._runner
+    @property
+    def _cluster_id(self) -> str:
+        return self._poll_loop.current_state().poll.cluster.id or self._original_cluster.name
 
-    def _line(self, words: Sequence[str]) -> str:
-        return line(words, self._working.cluster_options)
+    def _command(self, fields: Fields) -> FormCommand:
+        if fields.get("form") != "fix":
+            return form_command(fields)
+        result = self._poll_loop.doctor_loop.result
+        return fix_command(result.findings if result else (), fields.get("line", ""), self._cluster.cluster_options)
+
+    def _change(self, fields: Fields) -> Change:
+        change = self.runner.get(fields.get("id", ""))
+        if change is None:
+            raise Usage("The monitor does not know this command", "It may have been started again since.")
+        return change
+
+
+def _status(change: Change) -> Row:
+    return {"id": change.audited.id, "line": change.audited.command, **change.status._asdict()}

@@ -1,141 +1,170 @@
-"""Runs kcli commands for the page, one at a time, each in a pseudo-terminal.
+"""Carries out the changes of the page: the preview, the question, the command, and the lines in the audit log."""
 
-So a command behaves as it does for a person: it shows its plan, asks, reports its progress, and stops cleanly when it
-is interrupted. The page shows the terminal's output and answers the question.
-"""
-
-import errno
 import os
-import pty
-import re
-import signal
-import subprocess
-import sys
-import tempfile
-import termios
 import threading
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from typing import NamedTuple
+import time
+from collections.abc import Callable
+from typing import IO, NamedTuple
 
 from kcli.connection import Connection
 from kcli.errors import Failure
+from kcli.files.journal import entry_path
+from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
+from kcli.monitor.command_process import CommandProcess, unnamed_file
+from kcli.monitor.forms.cluster import UNDO_COMMANDS
+from kcli.monitor.forms.command import FormCommand
 
-MAX_OUTPUT = 256 * 1024  # bytes; only the last ones are kept
-LINES, COLUMNS = 50, 100
-STOP_TIMEOUT_S = 10  # for a command that is interrupted because the monitor ends
-ESCAPE_SEQUENCE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
-QUESTION = re.compile(r"\[[yY]/[nN]\]: $")
+MAX_RUNNING, MAX_REMEMBERED = 10, 50
+QUESTION_TIMEOUT_S = 600.0  # a preview that is older may no longer be true
+STOP_TIMEOUT_S = 10  # for commands that are interrupted because the monitor ends
+RUNNING, ASKING = "running", "asking"
+DONE, FAILED, DECLINED, STOPPED = "done", "failed", "declined", "stopped"
 
 
-class CommandIsRunning(Failure):
-    """Another command is running."""
+class TooManyCommands(Failure):
+    """MAX_RUNNING commands are running."""
 
 
-class RunningCommand(NamedTuple):
-    """A command and the output of its terminal. `exit_code` None: it is still running."""
+class ChangeStatus(NamedTuple):
+    """undo: the fields of the form that reverts the change; None: there is nothing that can be undone"""
 
-    line: str
+    state: str
     output: str
-    asks_question: bool
-    exit_code: int | None
+    question: str | None
+    undo: dict[str, str] | None
 
 
-class _CommandProcess:
-    """The process of a command, with its terminal."""
+class Change:
+    """One command from its preview to its end, in a thread of its own."""
 
-    def __init__(self, words: Sequence[str], line: str, connection: Connection) -> None:
-        self.line, self._output = line, b""
-        self.terminal, process_end = pty.openpty()
-        termios.tcsetwinsize(process_end, (LINES, COLUMNS))
-        with tempfile.TemporaryFile() as settings:  # it has no name, so other users cannot read the passwords in it
-            settings.write(_properties(connection.settings))
-            settings.seek(0)
-            cluster = ("--bootstrap-server", connection.named, "--command-config", f"/dev/fd/{settings.fileno()}")
-            try:
-                self.process = subprocess.Popen(
-                    [sys.executable, "-P", "-m", "kcli", *words, *cluster],
-                    stdin=process_end,
-                    stdout=process_end,
-                    stderr=process_end,
-                    pass_fds=[settings.fileno()],
-                    start_new_session=True,
-                    env={**os.environ, "TERM": "dumb"},
-                )
-            except OSError as error:
-                os.close(self.terminal)
-                raise Failure(f"kcli cannot be started: {error.strerror}") from error
-            finally:
-                os.close(process_end)
-        threading.Thread(target=self._read_output, daemon=True).start()
+    def __init__(self, command: FormCommand, audited: AuditedCommand, connection: Connection, log: AuditLog) -> None:
+        self.audited = audited
+        self.thread = threading.Thread(target=self._run, daemon=True)
+        self.after_command: Callable[[], None] = lambda: None
+        self._command, self._connection, self._log = command, connection, log
+        self._lock, self._answered = threading.Lock(), threading.Event()
+        self._process: CommandProcess | None = None
+        self._question: str | None = None
+        self._undo: dict[str, str] | None = None
+        self._state, self._error = RUNNING, ""
+        self._is_confirmed = self._is_stopped = False
 
     @property
-    def status(self) -> RunningCommand:
-        exit_code, output = self.process.poll(), visible_text(self._output)
-        asks_question = exit_code is None and bool(QUESTION.search(output))
-        return RunningCommand(self.line, output, asks_question, exit_code)
+    def status(self) -> ChangeStatus:
+        state = self._state  # first: the output of a command that has ended is complete
+        output, question = self._process.screen if self._process else ("", None)
+        question = self._question or question
+        return ChangeStatus(ASKING if question else state, output + self._error, question, self._undo)
 
-    def _read_output(self) -> None:
-        """Read until all processes that use the terminal have ended."""
+    def answer(self, *, yes: bool) -> None:
+        with self._lock:
+            if self._question:
+                self._question, self._is_confirmed = None, yes
+                self._answered.set()
+            elif self._process:
+                self._process.answer(yes=yes)
+
+    def stop(self) -> None:
+        """Decline the question, or do what Ctrl-C does."""
+        if self.status.state == ASKING:
+            self.answer(yes=False)
+            return
+        with self._lock:
+            self._is_stopped = True
+            self._answered.set()
+            if self._process:
+                self._process.interrupt()
+
+    def _run(self) -> None:
+        state = FAILED
         try:
-            while data := os.read(self.terminal, 1 << 16):
-                self._output = (self._output + data)[-MAX_OUTPUT:]
+            with unnamed_file("") as receipts:
+                state = self._preview(receipts) or self._change(receipts)
+        except Failure as failure:
+            self._error = "".join(f"{line}\n" for line in failure.lines)
         except OSError as error:
-            if error.errno != errno.EIO:  # the end of the output, on Linux
-                raise
+            self._error = f"A temporary file cannot be written: {error.strerror}\n"
+        finally:
+            self._command = self._command._replace(secret=None)
+            self._question, self._state = None, state
+
+    def _preview(self, receipts: IO[bytes]) -> str | None:
+        """The final state, if the change ends with its preview or its question."""
+        command = self._command
+        if command.dry_run and (state := self._execute("--dry-run", receipts=receipts)) != DONE:
+            return state
+        if command.question is None:
+            return None
+        self._question = command.question
+        self._answered.wait(QUESTION_TIMEOUT_S)
+        with self._lock:
+            self._question = None
+            return None if self._is_confirmed else DECLINED
+
+    def _change(self, receipts: IO[bytes]) -> str:
+        self._log.add(self.audited, STARTED)  # if this fails, nothing is changed
+        state = FAILED
+        try:
+            state = self._execute(*self._command.confirmed, receipts=receipts)
+            self._undo = _undo_form(receipts) if self._command.can_undo else None
+        finally:
+            self._log.add(self.audited, state, undo=self._undo)
+        if state != DECLINED:
+            self.after_command()
+        return state
+
+    def _execute(self, *options: str, receipts: IO[bytes]) -> str:
+        command = self._command._replace(words=(*self._command.words, *options))
+        with self._lock:
+            if self._is_stopped:
+                return STOPPED
+            process = self._process = CommandProcess(command, self._connection, receipts)
+        exit_code = process.wait(QUESTION_TIMEOUT_S)
+        if process.was_declined:
+            return DECLINED
+        return DONE if exit_code == 0 else STOPPED if self._is_stopped else FAILED
+
+
+def _undo_form(receipts: IO[bytes]) -> dict[str, str] | None:
+    """For the last entry that the command has written to a journal, unless it removed it because it was refused."""
+    receipts.seek(0)
+    for line in reversed(receipts.read().decode().splitlines()):
+        journal, _, entry = line.partition(" ")
+        if journal in UNDO_COMMANDS and os.path.exists(entry_path(journal, entry)):
+            return {"form": "undo", "journal": journal, "entry": entry}
+    return None
 
 
 class CommandRunner:
-    def __init__(self) -> None:
+    """The changes of one cluster. after_command: called before a command counts as ended, to poll the cluster"""
+
+    def __init__(self, log: AuditLog, after_command: Callable[[], None]) -> None:
+        self._log, self._after_command = log, after_command
         self._lock = threading.Lock()
-        self._current: _CommandProcess | None = None
+        self._changes: dict[str, Change] = {}
 
-    @property
-    def status(self) -> RunningCommand | None:
-        """The last command; None: none has run."""
-        return self._current.status if self._current else None
+    def get(self, change_id: str) -> Change | None:
+        return self._changes.get(change_id)
 
-    def start(self, words: Sequence[str], line: str, connection: Connection) -> None:
-        """Run a command. Raises CommandIsRunning.
-
-        line        the command as the page shows it
-        connection  the monitor's own, so that a changed context cannot lead to another cluster
-        """
+    def start(self, command: FormCommand, audited: AuditedCommand, connection: Connection) -> Change:
+        """Raises TooManyCommands."""
         with self._lock:
-            if self._current and self._current.process.poll() is None:
-                raise CommandIsRunning("Another change is still running", "Wait for it, or stop it.")
-            if self._current:
-                os.close(self._current.terminal)
-            self._current = _CommandProcess(words, line, connection)
-
-    def answer(self, *, yes: bool) -> None:
-        """Answer the question of the command."""
-        with self._lock:
-            if self._current and self._current.status.asks_question:
-                os.write(self._current.terminal, b"y\n" if yes else b"n\n")
-
-    def interrupt(self) -> None:
-        """Do what Ctrl-C does."""
-        if self._current and self._current.process.poll() is None:
-            self._current.process.send_signal(signal.SIGINT)
+            ended = [change_id for change_id, change in self._changes.items() if not change.thread.is_alive()]
+            if len(self._changes) - len(ended) >= MAX_RUNNING:
+                raise TooManyCommands(f"{MAX_RUNNING} changes are running", "Wait for one, or stop one.")
+            for change_id in ended[:-MAX_REMEMBERED]:
+                del self._changes[change_id]
+            change = self._changes[audited.id] = Change(command, audited, connection, self._log)
+            change.after_command = self._after_command
+            change.thread.start()
+        return change
 
     def stop(self) -> None:
-        """Interrupt the command, and wait a while until it has cleaned up; then it continues on its own."""
-        self.interrupt()
-        if self._current:
-            with suppress(subprocess.TimeoutExpired):
-                self._current.process.wait(STOP_TIMEOUT_S)
-
-
-def visible_text(output: bytes) -> str:
-    """The text that a terminal shows: a carriage return replaces the line before it."""
-    text = ESCAPE_SEQUENCE.sub("", output.decode(errors="replace")).replace("\r\n", "\n")
-    return "\n".join(line.rstrip("\r").rpartition("\r")[2] for line in text.split("\n"))
-
-
-def _properties(settings: Mapping[str, str]) -> bytes:
-    """Settings in the format of a properties file."""
-    escaped = {
-        name: value.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r") for name, value in settings.items()
-    }
-    return "".join(f"{name}={value}\n" for name, value in escaped.items()).encode()
+        """Interrupt all commands, and wait a while until they have cleaned up; then they continue on their own."""
+        with self._lock:
+            changes = [change for change in self._changes.values() if change.thread.is_alive()]
+        for change in changes:
+            change.stop()
+        deadline_s = time.monotonic() + STOP_TIMEOUT_S
+        for change in changes:
+            change.thread.join(max(0.0, deadline_s - time.monotonic()))

@@ -11,7 +11,7 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.responses import PlainTextResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from kcli.monitor.passwords import Password, TooManyPasswordChecks
+from kcli.monitor.passwords import Passwords, TooManyPasswordChecks
 
 LOOPBACK = frozenset({"localhost", "127.0.0.1", "[::1]"})
 SECURITY_HEADERS = {
@@ -53,10 +53,10 @@ def refusal(path: str, headers: Mapping[str, str], hosts: Collection[str] | None
 
 
 class Guard:
-    """Refuses requests that are not allowed, and adds security headers to all responses."""
+    """Refuses requests that are not allowed, and adds security headers to all responses. Sets `user` of the scope."""
 
-    def __init__(self, app: ASGIApp, hosts: Collection[str] | None, password: Password | None) -> None:
-        self._app, self._hosts, self._password = app, hosts, password
+    def __init__(self, app: ASGIApp, hosts: Collection[str] | None, passwords: Passwords | None) -> None:
+        self._app, self._hosts, self._passwords = app, hosts, passwords
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         async def send_with_security_headers(message: Message) -> None:
@@ -64,19 +64,25 @@ class Guard:
                 MutableHeaders(scope=message).update(SECURITY_HEADERS)
             await send(message)
 
-        refused = await self._refuse(scope["path"], Headers(scope=scope))
+        refused = await self._refuse(scope)
         await (refused or self._app)(scope, receive, send_with_security_headers)
 
-    async def _refuse(self, path: str, headers: Headers) -> Response | None:
+    async def _refuse(self, scope: Scope) -> Response | None:
         """The response to a request that is not allowed; None: it is."""
-        reason = refusal(path, headers, self._hosts)
+        headers = Headers(scope=scope)
+        reason = refusal(scope["path"], headers, self._hosts)
         if reason:
             return PlainTextResponse(f"{reason}\n", 403)
-        if self._password is None:
+        if self._passwords is None:
             return None
         try:
-            if await self._password.is_in(headers.get("authorization", "")):
-                return None
+            scope["user"] = await self._passwords.user(headers.get("authorization", ""))
         except TooManyPasswordChecks:
             return PlainTextResponse("Too many passwords are being checked. Try again.\n", 429, {"retry-after": "1"})
-        return PlainTextResponse("A password is required.\n", 401, {"www-authenticate": 'Basic realm="kcli monitor"'})
+        return None if scope["user"] else password_request()
+
+
+def password_request() -> Response:
+    """The response that lets a browser ask for a name and a password."""
+    challenge = {"www-authenticate": 'Basic realm="kcli monitor", charset="UTF-8"'}
+    return PlainTextResponse("Your name and a password are required.\n", 401, challenge)

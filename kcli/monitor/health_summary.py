@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from kcli.errors import few_of
 from kcli.model import Partition
 from kcli.model.health import NOTE, Finding
 from kcli.monitor.state import ClusterState, Poll
@@ -15,10 +16,11 @@ def problems(findings: Sequence[Finding]) -> list[Finding]:
 
 
 def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
-    """The most serious problem, or that all is well. `findings` None: the checks have not ended yet."""
+    """Brokers that are down, else the most serious problem, or that all is well. `findings` None: not known yet."""
+    if sentence := outage(state.poll):
+        return sentence
     if findings and (serious := problems(findings)):
-        others = f" And {count_of(len(serious) - 1, 'more problem')}." if len(serious) > 1 else ""
-        return f"{format_message(serious[0].message, serious[0].facts)}{others}"
+        return format_message(serious[0].message, serious[0].facts)
     brokers = len(state.poll.alive)
     brokers_up = f"{brokers} brokers are up" if brokers > 1 else "The broker is up"
     if findings is None:
@@ -28,6 +30,32 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
     if any(group.lag and group.rate_out is None for group in state.groups):
         return f"{brokers_up}, and all replicas are in sync."
     return f"{brokers_up}, all replicas are in sync, and all groups keep up."
+
+
+def outage(poll: Poll) -> str | None:
+    """The brokers that are down, and then what follows from that; None: all are up."""
+    down = sorted(poll.broker_ids.difference(poll.alive))
+    if not down:
+        return None
+    silent = [broker for broker in down if broker in poll.not_answering]
+    causes = (
+        _brokers([broker for broker in down if broker not in silent], "is down", "are down"),
+        _brokers(silent, "does not answer", "do not answer"),
+    )
+    cause = ", ".join(filter(None, causes))
+    partitions = poll.partitions
+    effects = {
+        "without a leader": sum(partition.leader is None for partition in partitions),
+        "out of sync": sum(map(is_out_of_sync, partitions)),
+    }
+    counts = ", ".join(f"{count_of(count, 'partition')} {effect}" for effect, count in effects.items() if count)
+    return f"Brokers up {len(poll.alive)} of {len(poll.broker_ids)}: {cause}.{f' {counts}.' if counts else ''}"
+
+
+def _brokers(ids: Sequence[int], singular: str, plural: str) -> str | None:
+    if not ids:
+        return None
+    return f"broker {ids[0]} {singular}" if len(ids) == 1 else f"brokers {few_of(ids)} {plural}"
 
 
 def is_out_of_sync(partition: Partition) -> bool:

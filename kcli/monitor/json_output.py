@@ -6,10 +6,12 @@ Names are as the cluster has them: whatever shows them escapes them. Unknown val
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from kcli.model import Broker, Partition, Quorum, Setting, Topic
+from kcli.errors import Failure
+from kcli.model import Broker, Partition, Quorum, Reassignment, Topic
 from kcli.model.groups import GroupLag
 from kcli.model.health import Finding
-from kcli.monitor import health_summary, rates, samples, traffic
+from kcli.model.transactions import ActiveProducer, TransactionListing
+from kcli.monitor import health_summary, rates, samples, sentences, traffic
 from kcli.monitor.alert_rules import ActiveAlert, Alert, AlertNews, AlertRule
 from kcli.monitor.changes import ClusterChange
 from kcli.monitor.rates import total
@@ -24,11 +26,7 @@ from kcli.render.shell_commands import line
 Row = dict[str, Any]
 PAGE_SIZE = 100  # rows that a page gets at a time
 OVERVIEW_GROUPS = 8
-PER_BROKER_SETTINGS = {  # that every broker needs to have for itself
-    *("node.id", "broker.id", "broker.rack", "process.roles", "listeners", "advertised.listeners", "metrics.listener"),
-    *("log.dir", "log.dirs", "metadata.log.dir"),
-}
-MAX_MOVES = 200  # partitions that are listed
+MAX_MOVES = MAX_PRODUCERS = 1_000  # that are listed
 MAX_ERRORS = 20  # that the overview lists
 
 
@@ -90,6 +88,12 @@ def finding_row(finding: Finding, cluster_options: Sequence[str]) -> Row:
     }
 
 
+def page_finding(finding: Finding, cluster_options: Sequence[str]) -> Row:
+    """A finding for the page, which marks the names in its message."""
+    message = doctor.format_message(finding.message, finding.facts, sentences.marked)
+    return {**finding_row(finding, cluster_options), "sentence": sentences.parts(message)}
+
+
 def brokers(state: ClusterState) -> list[Row]:
     poll = state.poll
     led: dict[int, int] = {}
@@ -140,20 +144,6 @@ def _broker_traffic(rates: TrafficRates | None) -> Row:
         "requestsPerSecond": rates.requests if rates else None,
         "loopDelayMs": rates.delay_ms if rates else None,
     }
-
-
-def differing_settings(settings: Mapping[int, Iterable[Setting]]) -> list[Row]:
-    """The settings that differ between brokers, without those that every broker has for itself."""
-    values: dict[str, dict[int, str | None]] = {}
-    for broker, rows in settings.items():
-        for setting in rows:
-            if setting.name not in PER_BROKER_SETTINGS and not setting.sensitive:
-                values.setdefault(setting.name, {})[broker] = setting.value
-    return [
-        {"name": name, "values": [{"broker": broker, "value": value} for broker, value in by_broker.items()]}
-        for name, by_broker in sorted(values.items())
-        if len({*by_broker.values()}) > 1
-    ]
 
 
 def quorum(quorum: Quorum | None) -> Row | None:
@@ -210,11 +200,41 @@ def moves(poll: Poll) -> Row:
                 "adding": move.adding,
                 "removing": move.removing,
                 "bytes": poll.sizes.get((move.topic, move.partition)),
+                "progress": _progress(move, poll),
             }
             for move in poll.moves[:MAX_MOVES]
         ],
         "total": len(poll.moves or ()),
     }
+
+
+def _progress(move: Reassignment, poll: Poll) -> float | None:
+    """The share of the bytes that the new replicas have."""
+    key = (move.topic, move.partition)
+    size, copied = poll.sizes.get(key), total(poll.copied.get((key, broker)) for broker in move.adding)
+    return min(1.0, copied / (size * len(move.adding))) if size and copied is not None and move.adding else None
+
+
+def producer_rows(
+    by_partition: Mapping[int, Iterable[ActiveProducer]], transactions: Iterable[TransactionListing]
+) -> list[Row]:
+    """A row for each producer of a topic, the most recent first."""
+    transactional_ids = {transaction.producer_id: transaction.id for transaction in transactions}
+    states: dict[int, list[ActiveProducer]] = {}
+    for producers in by_partition.values():
+        for producer in producers:
+            states.setdefault(producer.producer_id, []).append(producer)
+    rows: list[Row] = [
+        {
+            "producer": str(producer_id),
+            "transactionalId": transactional_ids.get(producer_id),
+            "partitions": len(producers),
+            "lastWrite": max(producer.last_timestamp_ms for producer in producers),
+            "inTransaction": any(producer.start is not None for producer in producers),
+        }
+        for producer_id, producers in states.items()
+    ]
+    return sorted(rows, key=lambda row: row["lastWrite"], reverse=True)[:MAX_PRODUCERS]
 
 
 def topic_row(topic: Topic, state: ClusterState) -> Row:
@@ -240,22 +260,16 @@ def topic_row(topic: Topic, state: ClusterState) -> Row:
 
 
 def topic_details(topic: Topic, state: ClusterState, earlier: Sample, cluster_options: Sequence[str]) -> Row:
-    """A topic with its partitions, the settings that were changed, and its groups."""
+    """A topic with its partitions and its groups."""
     groups = [group for group in state.groups if any(row.topic == topic.name for row in group.partitions or ())]
     commands = {
         "describe": ("topics", "--describe", "--topic", topic.name),
-        "settings": ("configs", "--describe", "--topic", topic.name),
         "records": ("console-consumer", "--topic", topic.name, "--offset", "-10", "--until", "latest"),
     }
     return {
         **topic_row(topic, state),
         "rows": [_partition(topic.name, partition, state.poll) for partition in topic.partitions],
-        "settings": [
-            {"name": setting.name, "value": setting.value, "source": setting.source}
-            for setting in state.poll.settings.get(topic.name, ())
-            if not setting.default
-        ],
-        "groups": [group_row(group, earlier) for group in groups[:PAGE_SIZE]],
+        "groups": [group_row(group, earlier) for group in groups],
         "commands": {name: line(words, cluster_options) for name, words in commands.items()},
     }
 
@@ -296,6 +310,10 @@ def group_details(lag: GroupLag, state: ClusterState, earlier: Sample, cluster_o
         ],
         "commands": {name: line(words, cluster_options) for name, words in commands.items()},
     }
+
+
+def failure_row(failure: Failure | None) -> Row | None:
+    return {"message": failure.message, "advice": failure.advice} if failure else None
 
 
 def changes(changes: Iterable[ClusterChange]) -> list[Row]:

@@ -19,6 +19,11 @@ class MonitoredCluster(NamedTuple):
     cluster_options: Sequence[str]
     client: Callable[[Connection], Admin]
 
+    @property
+    def title(self) -> str:
+        """Its context, even if that was not named because it is the current one; else its addresses."""
+        return dict(zip(self.cluster_options[::2], self.cluster_options[1::2], strict=True)).get("--context", self.name)
+
     def connect(self, addresses: Sequence[Address] = ()) -> Admin:
         """addresses: brokers to connect to instead of those that the user named."""
         return self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))

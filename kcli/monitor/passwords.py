@@ -1,10 +1,14 @@
-"""The password of the monitor's pages: a file has its hash, and browsers send it with each request (RFC 7617)."""
+"""The passwords of the monitor's pages: a file has their hashes, and browsers send one with each request (RFC 7617).
+
+A line of the file is `viewer:HASH`, `editor:HASH`, or a hash alone, whose users need the monitor's key for changes.
+"""
 
 import asyncio
 import base64
 import hashlib
 import hmac
 import os
+from typing import NamedTuple
 
 from kcli.errors import Setup
 
@@ -12,64 +16,107 @@ FORMAT = "scrypt-15-8-1"  # log2 of the cost, the block size, the threads: each 
 COST, BLOCK, THREADS, MEMORY = 1 << 15, 8, 1, 64 << 20
 SALT_BYTES = 16
 MAX_WAITING = 20  # requests whose passwords have not been checked yet
+MAX_NAME = 100  # characters
+VIEWER, EDITOR = "viewer", "editor"
+BOM = "\ufeff"  # each `>>` of Windows' shells may add one
+ADVICE = "Create one with: kcli monitor --hash-password"
 
 
 class TooManyPasswordChecks(Exception):
     """Too many passwords are waiting to be checked."""
 
 
-def hash_password(password: str) -> str:
-    """The text of a password file."""
+class User(NamedTuple):
+    """name: as it was typed with the password. role: None if the password has none"""
+
+    name: str
+    role: str | None
+
+
+class _Hash(NamedTuple):
+    salt: bytes
+    digest: bytes
+
+
+def hash_password(password: str, role: str | None = None) -> str:
+    """A line of a password file."""
     salt = os.urandom(SALT_BYTES)
-    return f"{FORMAT}:{salt.hex()}:{_digest(password.encode(), salt).hex()}"
+    return ":".join([*([role] if role else []), FORMAT, salt.hex(), _digest(password.encode(), salt).hex()])
 
 
-class Password:
-    """The right password, from its hash. Raises Setup: the text is not from `hash_password`."""
+class Passwords:
+    """The right passwords, from their hashes. Raises Setup: the lines are not from `hash_password`."""
 
     def __init__(self, text: str) -> None:
-        format_, _, rest = text.strip().partition(":")
-        salt, _, digest = rest.partition(":")
-        try:
-            self._salt, self._hash = bytes.fromhex(salt), bytes.fromhex(digest)
-        except ValueError:
-            format_ = ""
-        if format_ != FORMAT or not self._hash:
-            raise Setup("The password file has no hash from kcli", "Create one with: kcli monitor --hash-password")
+        self._hashes: dict[str | None, _Hash] = {}
+        lines = [
+            line.strip()
+            for line in text.replace(BOM, "").splitlines()
+            if line.strip() and not line.lstrip().startswith("#")
+        ]
+        for role, password_hash in map(_parse_line, lines or [""]):
+            if role in self._hashes:
+                raise Setup(f"The password file has two passwords for the role {role or 'none'}", "Remove the old one.")
+            self._hashes[role] = password_hash
         # Guesses are checked one after another, so that they cannot overload the monitor.
         self._lock, self._waiting = asyncio.Lock(), 0
-        self._key, self._known_digest = os.urandom(32), b""  # a fast digest of the right password, once it was sent
+        self._key = os.urandom(32)
+        self._known: dict[bytes, str | None] = {}  # the roles of right passwords that were sent, by a fast digest
 
-    async def is_in(self, header: str) -> bool:
-        """Whether this Authorization header has the password; any user name is accepted. Raises
-        TooManyPasswordChecks."""
+    @property
+    def roles(self) -> frozenset[str | None]:
+        return frozenset(self._hashes)
+
+    async def user(self, header: str) -> User | None:
+        """Who an Authorization header belongs to; None: its password is wrong. Raises TooManyPasswordChecks."""
         scheme, _, credentials = header.partition(" ")
         if scheme.lower() != "basic":
-            return False
+            return None
         try:
-            _, _, password = base64.b64decode(credentials, validate=True).partition(b":")
+            name, _, password = base64.b64decode(credentials, validate=True).partition(b":")
         except ValueError:  # not base64, or not ASCII
-            return False
-        if self._is_known(password):
-            return True
+            return None
+        fast_digest = hmac.digest(self._key, password, "sha256")
+        if fast_digest not in self._known:
+            await self._check_in_turn(password, fast_digest)
+        if fast_digest not in self._known:
+            return None
+        user = User(name.decode(errors="replace").strip()[:MAX_NAME], self._known[fast_digest])
+        return user if user.name or user.role != EDITOR else None  # the audit log needs the name
+
+    async def _check_in_turn(self, password: bytes, fast_digest: bytes) -> None:
         if self._waiting >= MAX_WAITING:
             raise TooManyPasswordChecks
         self._waiting += 1
         try:
             async with self._lock:
                 # A page sends several requests at once: the first one may have proved the password right by now.
-                return self._is_known(password) or await asyncio.to_thread(self._is_right, password)
+                if fast_digest not in self._known:
+                    await asyncio.to_thread(self._check, password, fast_digest)
         finally:
             self._waiting -= 1
 
-    def _is_known(self, password: bytes) -> bool:
-        return hmac.compare_digest(hmac.digest(self._key, password, "sha256"), self._known_digest)
+    def _check(self, password: bytes, fast_digest: bytes) -> None:
+        for role in (VIEWER, None, EDITOR):  # a password that two roles share gives the lesser one
+            right = self._hashes.get(role)
+            if right and hmac.compare_digest(_digest(password, right.salt), right.digest):
+                self._known[fast_digest] = role
+                return
 
-    def _is_right(self, password: bytes) -> bool:
-        is_right = hmac.compare_digest(_digest(password, self._salt), self._hash)
-        if is_right:
-            self._known_digest = hmac.digest(self._key, password, "sha256")
-        return is_right
+
+def _parse_line(line: str) -> tuple[str | None, _Hash]:
+    parts = [part.strip() for part in line.split(":")]
+    role = parts.pop(0) if len(parts) == 4 else None
+    if role not in (None, VIEWER, EDITOR):
+        raise Setup("The password file has a role other than viewer and editor", f"{ADVICE} --role viewer")
+    try:
+        format_, salt, digest = parts
+        password_hash = _Hash(bytes.fromhex(salt), bytes.fromhex(digest))
+    except ValueError:
+        raise Setup("The password file has no hash from kcli", ADVICE) from None
+    if format_ != FORMAT or not password_hash.digest:
+        raise Setup("The password file has no hash from kcli", ADVICE)
+    return role, password_hash
 
 
 def _digest(password: bytes, salt: bytes) -> bytes:

@@ -4,6 +4,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
+from queue import SimpleQueue
 from typing import NamedTuple
 
 from kcli.client import Admin
@@ -21,6 +22,7 @@ from kcli.render.units import format_duration
 # Rates are averages over this window, because consumers commit only every 5 s. A poll takes 10 MB for 10,000
 # partitions, so only some polls of the window are kept.
 RATE_WINDOW_MS, KEEP_INTERVAL_MS = 30_000, 10_000
+POLL_NOW_TIMEOUT_S = 5.0
 OVERDUE_S = 60.0  # after the interval: a poll that takes longer is reported
 
 
@@ -78,7 +80,8 @@ class PollLoop:
         self._avoided_brokers = frozenset[int]()
         self._polls: deque[Poll] = deque()
         self._previous: Poll | None = None
-        self._stopped = threading.Event()
+        self._stopped, self._poll_requested = threading.Event(), threading.Event()
+        self._waiting: SimpleQueue[threading.Event] = SimpleQueue()  # callers of poll_now
         self._last_poll_ended_s = time.monotonic()
 
     @property
@@ -88,6 +91,22 @@ class PollLoop:
         if self.status.error is None and overdue_s > OVERDUE_S:
             return Failure(f"The current poll has been running for {format_duration(overdue_s)}")
         return self.status.error
+
+    def current_state(self) -> ClusterState:
+        """The state of the last poll that has succeeded. Raises Failure: there is none."""
+        status = self.status
+        if status.state is None:
+            raise status.error or Failure("The first poll of the cluster has not ended yet")
+        return status.state
+
+    def poll_now(self) -> None:
+        """Wait a while for a new poll of everything, because the cluster was changed."""
+        has_polled = threading.Event()
+        self._waiting.put(has_polled)
+        self._poll_requested.set()
+        if not self._stopped.is_set():
+            has_polled.wait(POLL_NOW_TIMEOUT_S)
+        self.doctor_loop.run_soon()
 
     def start(self, on_end: Callable[[], object]) -> None:
         """Poll, run the checks and deliver alerts, each in a thread of its own.
@@ -110,11 +129,18 @@ class PollLoop:
     def run(self) -> None:
         while not self._stopped.is_set():
             started_s = time.monotonic()
+            self._poll_requested.clear()
+            waiting = [self._waiting.get() for _ in range(self._waiting.qsize())]
+            if waiting:
+                self._poller.forget_slow_values()
             self.run_once()
-            self._stopped.wait(max(0.0, self.interval_s - (time.monotonic() - started_s)))
+            for has_polled in waiting:
+                has_polled.set()
+            self._poll_requested.wait(max(0.0, self.interval_s - (time.monotonic() - started_s)))
 
     def stop(self) -> None:
         self._stopped.set()
+        self._poll_requested.set()
         self.doctor_loop.stop()
         for delivery in self.alerting.deliveries if self.alerting else ():
             delivery.stop()

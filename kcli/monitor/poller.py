@@ -45,6 +45,10 @@ class Poller:
         with self._admin.within(REQUEST_TIMEOUT_MS):
             return self._poll(self._admin, {})
 
+    def forget_slow_values(self) -> None:
+        """Let the next poll request settings and log starts, too."""
+        self._slow_poll_at = None
+
     def _poll(self, admin: Admin, failed: Failed) -> Poll:
         started_ms = _clock_ms()
         cluster = admin.describe_cluster(fenced=True)
@@ -58,7 +62,8 @@ class Poller:
         ends = _offsets(admin, led, LATEST, failed)
         self._refresh_slow_values(admin, topics, led, ends, clock_ms, failed)
         quorum, quorum_unavailable = _quorum(admin)
-        disks, sizes = _disks(admin, [broker.id for broker in live_brokers], topics, failed)
+        moves = _moves(admin)
+        disks, sizes, copied = _disks(admin, [broker.id for broker in live_brokers], topics, moves or (), failed)
         return Poll(
             at_ms=time.time_ns() // 1_000_000,
             clock_ms=clock_ms,
@@ -73,7 +78,8 @@ class Poller:
             committed=committed,
             disks=disks,
             sizes=sizes,
-            moves=_moves(admin),
+            moves=moves,
+            copied=copied,
             settings=self._settings,
             traffic=wait_for_traffic(),
             failed=failed,
@@ -177,10 +183,12 @@ def _settings(admin: Admin, topics: Iterable[Topic]) -> dict[str, tuple[Setting,
 
 
 def _disks(
-    admin: Admin, brokers: Iterable[int], topics: Iterable[Topic], failed: Failed
-) -> tuple[dict[int, tuple[Disk, ...]], dict[TopicPartition, int]]:
+    admin: Admin, brokers: Iterable[int], topics: Iterable[Topic], moves: Iterable[Reassignment], failed: Failed
+) -> tuple[dict[int, tuple[Disk, ...]], dict[TopicPartition, int], dict[tuple[TopicPartition, int], int]]:
+    """The disks of the brokers, the sizes of the leaders' replicas, and those of replicas that are being added."""
+    adding = {((move.topic, move.partition), broker) for move in moves for broker in move.adding}
     leaders = {(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
-    disks, sizes = {}, {}
+    disks, sizes, copied = {}, {}, {}
     for broker in brokers:
         try:
             with admin.within(SHORT_TIMEOUT_MS):
@@ -194,7 +202,9 @@ def _disks(
             partition = (replica.topic, replica.partition)
             if leaders.get(partition) == broker and not replica.future:
                 sizes[partition] = replica.size
-    return disks, sizes
+            if (partition, broker) in adding and not replica.future:
+                copied[partition, broker] = replica.size
+    return disks, sizes, copied
 
 
 def _disk(directory: LogDirectory) -> Disk:

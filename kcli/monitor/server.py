@@ -19,18 +19,20 @@ import uvicorn
 from starlette.types import ASGIApp
 
 from kcli.errors import Setup
-from kcli.files import user_folders
+from kcli.files import documents, user_folders
 from kcli.monitor.alerting import Alerting, load_settings
-from kcli.monitor.command_runner import CommandRunner
+from kcli.monitor.application import Access, create_application
+from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.connections import MAX_CONNECTIONS, ClosableConnection
 from kcli.monitor.doctor_loop import DoctorLoop
-from kcli.monitor.endpoints import Endpoints, create_application
+from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.guard import LOOPBACK, Guard, is_loopback
 from kcli.monitor.monitored_cluster import MonitoredCluster
-from kcli.monitor.passwords import Password
+from kcli.monitor.passwords import EDITOR, Passwords
 from kcli.monitor.poll_loop import PollLoop
 
 MAX_OPEN_FILES = 65_536  # so that idle connections, even before the TLS handshake, do not use them up
+MAX_PASSWORD_FILE_BYTES = 1 << 16
 SHUTDOWN_TIMEOUT_S = 1  # for responses that are being sent when the monitor ends
 
 
@@ -59,9 +61,10 @@ def serve(
 ) -> None:
     """Serve the pages until Ctrl-C. Raises Setup: the address cannot be used, or would not be safe.
 
-    allow_changes  whether users who open the printed URL may change the clusters
+    allow_changes  whether editors, and users who open the printed URL, may change the clusters
     """
-    password = _load_password(address)
+    passwords = _load_passwords(address)
+    access = _access(passwords, allow_changes=allow_changes)
     _check_certificate(address)
     _raise_file_limit()
     alert_settings = load_settings(alert_file) if alert_file else None
@@ -77,14 +80,13 @@ def serve(
                 connect=cluster.connect,
             )
             resources.callback(poll_loop.stop)
-            runner = CommandRunner() if allow_changes else None
-            if runner:
-                resources.callback(runner.stop)
-            endpoints[cluster.name] = Endpoints(poll_loop, cluster, runner)
-        hosts = {*LOOPBACK, address.host.lower(), f"[{address.host.lower()}]"} if password is None else None
-        key = secrets.token_urlsafe() if allow_changes else None
-        server = uvicorn.Server(server_settings(Guard(create_application(endpoints, key), hosts, password), address))
-        url = address.url(listener.getsockname()[1]) + (f"#key={key}" if key else "")
+            endpoints[cluster.name] = Endpoints(poll_loop, cluster, AuditLog(user_folders.state_folder()))
+            resources.callback(endpoints[cluster.name].commands.runner.stop)
+        hosts = {*LOOPBACK, address.host.lower(), f"[{address.host.lower()}]"} if passwords is None else None
+        server = uvicorn.Server(
+            server_settings(Guard(create_application(endpoints, access), hosts, passwords), address)
+        )
+        url = address.url(listener.getsockname()[1]) + (f"#key={access.key}" if access.key else "")
         click.echo(f"{url}\nPress Ctrl-C to end the monitor.")
         poll_loops = [cluster_endpoints.poll_loop for cluster_endpoints in endpoints.values()]
         for poll_loop in poll_loops:
@@ -140,7 +142,18 @@ def _listen(address: ListenAddress) -> socket.socket:
         ) from error
 
 
-def _load_password(address: ListenAddress) -> Password | None:
+def _access(passwords: Passwords | None, *, allow_changes: bool) -> Access:
+    """A key is needed unless the roles say who may change something. Raises Setup: nobody could."""
+    roles = passwords.roles if passwords else {None}
+    if allow_changes and not {None, EDITOR} & roles:
+        raise Setup(
+            "--allow-changes: the password file has no password for editors",
+            "Add the line that this prints: kcli monitor --hash-password --role editor",
+        )
+    return Access(allow_changes, secrets.token_urlsafe() if allow_changes and None in roles else None)
+
+
+def _load_passwords(address: ListenAddress) -> Passwords | None:
     """Raises Setup: other machines can connect, but there is no password, or no TLS to protect it."""
     if not is_loopback(address.host) and not (address.password_file and address.certificate):
         raise Setup(
@@ -150,9 +163,9 @@ def _load_password(address: ListenAddress) -> Password | None:
     if address.password_file is None:
         return None
     try:
-        with open(address.password_file, encoding="utf-8") as file:
-            return Password(file.read())
-    except (OSError, UnicodeDecodeError) as error:
+        with open(address.password_file, "rb") as file:
+            return Passwords(documents.decode_text(file.read(MAX_PASSWORD_FILE_BYTES))[0])
+    except (OSError, ValueError) as error:
         raise Setup(f"The password file cannot be read: {error}") from error
 
 

@@ -34,6 +34,7 @@ class Poll(NamedTuple):
     disks               by broker, if it answered
     sizes               the bytes of the leader's replica, by partition, if the leader answered
     moves               the reassignments in progress; None: this user may not see them
+    copied              the bytes of the replicas that they add, by partition and broker, if the broker answered
     settings            of topics: those that were changed, and min.insync.replicas in any case
     traffic             by broker, if it offers metrics
     failed              requests that failed, with the errors
@@ -53,6 +54,7 @@ class Poll(NamedTuple):
     disks: Mapping[int, tuple[Disk, ...]]
     sizes: Mapping[TopicPartition, int]
     moves: tuple[Reassignment, ...] | None
+    copied: Mapping[tuple[TopicPartition, int], int]
     settings: Mapping[str, tuple[Setting, ...]]
     traffic: Mapping[int, TrafficCounters]
     failed: Mapping[FailedItem, Refused]
@@ -63,6 +65,12 @@ class Poll(NamedTuple):
         return tuple(
             broker.id for broker in self.cluster.brokers if not broker.fenced and broker.id not in self.not_answering
         )
+
+    @property
+    def broker_ids(self) -> frozenset[int]:
+        """The brokers that are registered, or have replicas: older clusters do not list those that are down."""
+        replicas = (broker for topic in self.topics for row in topic.partitions for broker in row.replicas)
+        return frozenset(broker.id for broker in self.cluster.brokers).union(replicas)
 
     @property
     def not_answering(self) -> frozenset[int]:
@@ -77,6 +85,11 @@ class Poll(NamedTuple):
     def partitions(self) -> list[Partition]:
         """The partitions of all topics."""
         return [partition for topic in self.topics for partition in topic.partitions]
+
+    def leaderless(self, name: str) -> frozenset[int]:
+        """The partitions of a topic that have no leader."""
+        partitions = (row for topic in self.topics if topic.name == name for row in topic.partitions)
+        return frozenset(row.id for row in partitions if row.leader is None)
 
 
 class TopicRates(NamedTuple):

@@ -16,16 +16,10 @@ MAX_GROUPS = 10
 UNITS = ("B", "kB", "MB", "GB", "TB", "PB")
 
 
-def state_text(
-    state: ClusterState,
-    doctor_result: DoctorResult | None,
-    cluster_options: Sequence[str],
-    window: Window | None = None,
-) -> str:
+def state_text(state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str]) -> str:
     """The most serious problem with its commands, the numbers, the groups that lag the most, and other problems.
 
     doctor_result  None: the checks have not ended yet
-    window         the terminal to fit the text to; None: do not shorten or wrap anything
     """
     findings = doctor_result.findings if doctor_result else ()
     problems = health_summary.problems(findings)
@@ -37,25 +31,31 @@ def state_text(
     details = [line for finding in others for line in doctor.finding_lines(finding, cluster_options)]
     lagging = [group for group in state.groups if group.lag or not group.is_complete][:MAX_GROUPS]
     parts = [
-        _wrapped(headline, window),
+        headline,
         _numbers(state),
-        groups_table(lagging, window).splitlines() if lagging else [],
-        _wrapped(details, window),
+        groups_table(lagging).splitlines() if lagging else [],
+        details,
     ]
     return "\n\n".join("\n".join(part) for part in parts if part) + "\n"
 
 
 def _numbers(state: ClusterState) -> list[str]:
     poll = state.poll
-    about = "" if state.traffic else "about "
-    records_in = total(topic.records_in for topic in state.topics.values())
     return [
         f"brokers     {len(poll.alive)} up, controller: {_controller(poll)}",
         f"topics      {len(poll.topics):,} with {len(poll.partitions):,} partitions",
+        *traffic_lines(state),
+        f"groups      {len(state.groups):,}",
+    ]
+
+
+def traffic_lines(state: ClusterState) -> list[str]:
+    about = "" if state.traffic else "about "
+    records_in = total(topic.records_in for topic in state.topics.values())
+    return [
         f"in          {_flow(records_in, rates.bytes_in(state), about)}",
         f"out         {_flow(rates.records_out(state), rates.bytes_out(state), about)}",
         *([_requests(state.traffic)] if state.traffic else []),
-        f"groups      {len(state.groups):,}",
     ]
 
 
@@ -65,9 +65,7 @@ def _controller(poll: Poll) -> str:
     return "none" if poll.quorum_unavailable else "unknown"
 
 
-def _wrapped(lines: Sequence[str], window: Window | None) -> list[str]:
-    if window is None:
-        return [*lines]
+def wrapped(lines: Sequence[str], window: Window) -> list[str]:
     return [
         part
         for line in lines

@@ -5,7 +5,7 @@ would obey them.
 """
 
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.connection import Connection
 from kcli.errors import few_of
@@ -51,12 +51,16 @@ def has_working_address(snapshot: Snapshot) -> bool:
     return works or not snapshot.reachable_addresses
 
 
-def format_message(text: str, facts: Mapping[str, Fact]) -> str:
-    """Replace the placeholders of a finding's message or advice by its facts."""
-    return PLACEHOLDER.sub(lambda placeholder: _format_fact(facts[placeholder[1]], placeholder[2]), text)
+def _quoted(name: str) -> str:
+    return f"'{printable(name)}'"
 
 
-def _format_fact(fact: Fact, noun: str | None) -> str:
+def format_message(text: str, facts: Mapping[str, Fact], mark: Callable[[str], str] = _quoted) -> str:
+    """Replace the placeholders of a finding's message or advice by its facts. mark: writes a Name"""
+    return PLACEHOLDER.sub(lambda placeholder: _format_fact(facts[placeholder[1]], placeholder[2], mark), text)
+
+
+def _format_fact(fact: Fact, noun: str | None, mark: Callable[[str], str]) -> str:
     if isinstance(fact, ByteSize):
         return format_size(fact)
     if isinstance(fact, Duration):
@@ -66,13 +70,13 @@ def _format_fact(fact: Fact, noun: str | None) -> str:
     if isinstance(fact, int):
         return count_of(fact, noun) if noun else str(fact)
     if isinstance(fact, str):
-        return _quoted(fact)
+        return _format_value(fact, mark)
     prefix = f"{noun}{'s' if len(fact) > 1 else ''} " if noun else ""
-    return f"{prefix}{few_of([_quoted(value) for value in fact])}"
+    return f"{prefix}{few_of([_format_value(value, mark) for value in fact])}"
 
 
-def _quoted(value: str | int) -> str:
-    return f"'{printable(value)}'" if isinstance(value, Name) else printable(str(value))
+def _format_value(value: str | int, mark: Callable[[str], str]) -> str:
+    return mark(value) if isinstance(value, Name) else printable(str(value))
 
 
 def text(

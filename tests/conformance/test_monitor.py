@@ -1,39 +1,38 @@
-"""The pages of kcli monitor in a browser, for a cluster with problems and with names that contain HTML.
+"""The page of kcli monitor in a browser, for a cluster with problems and with names that contain HTML.
 
-`--kafka`: of Apache Kafka.
+`--kafka`: of Apache Kafka. tests/browser has every task of the page.
 """
 
 import json
 import subprocess
 import sys
 import termios
-import urllib.request
+import threading
 from collections.abc import Iterator
 from contextlib import closing
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any
-from urllib.error import URLError
-from urllib.parse import quote
 
 import confluent_kafka
 import pytest
+from playwright.sync_api import Browser, expect
 
-from kcli.client import connect
+from kcli.client import Admin, connect
 from kcli.connection import Connection, properties
 from kcli.model.groups import CommittedOffset
 from kcli.monitor.poller import Poller
 from kcli.monitor.rates import compute_state
 from kcli.monitor.state import Poll
 from tests.support.broker import ROOT, Broker
-from tests.support.browser import Page, show
+from tests.support.browser import launch, open_tab
 from tests.support.clients import create_topic
 from tests.support.cluster import Cluster
-from tests.support.nodes import Node
+from tests.support.monitor_page import SHOWN, TRAP, MonitorPage, response_text, running_monitor
+from tests.support.nodes import HOST, Node
 from tests.support.terminal import Terminal
 from tests.support.waiting import free_port, until
 
-TRAP = "<img src=x onerror=\"document.title='caught'\">=1+1\u202egnp\x1b[31m"
-SHOWN = "<img src=x onerror=\"document.title='caught'\">=1+1\\u202egnp\\u001b[31m"
 WAIT_S = 30
 pytestmark = pytest.mark.timeout(300)
 
@@ -67,99 +66,149 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -
 
 @pytest.fixture(scope="module")
 def monitor(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """The address of the page."""
-    line = ["monitor", "--port", "0", "--interval", "1", "--allow-changes", "--bootstrap-server", cluster.bootstrap]
-    folder = str(tmp_path_factory.mktemp("state"))
-    with subprocess.Popen(
-        [sys.executable, "-m", "kcli", *line],
-        stdout=subprocess.PIPE,
-        text=True,
-        env={"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": folder, "HOME": folder, "PYTHONUNBUFFERED": "1"},
-    ) as process:
-        try:
-            assert process.stdout
-            url = process.stdout.readline().strip()
-            until(lambda: "Broker 2 is not alive" in _findings(url), WAIT_S, "the look that finds a broker down")
-            yield url
-        finally:
-            process.terminate()
+    """The address of the page, with its key."""
+    options = ("--interval", "2", "--allow-changes", "--bootstrap-server", cluster.bootstrap)
+    with running_monitor(tmp_path_factory.mktemp("state"), *options) as url:
+        until(lambda: "Broker 2 is not alive" in response_text(url, "overview"), 2 * WAIT_S, "the finding")
+        yield url
 
 
-def _findings(url: str) -> str:
-    try:
-        return " ".join(one["message"] for one in _asked(url, "overview")["health"]["findings"])
-    except URLError:  # the first look has not ended
-        return ""
+@pytest.fixture(scope="module")
+def browser() -> Iterator[Browser]:
+    with launch() as browser:
+        yield browser
 
 
-def _asked(url: str, what: str, method: str = "GET") -> dict[str, Any]:
-    """With the key that the address has, as the page sends it."""
-    home, _, key = url.partition("#key=")
-    request = urllib.request.Request(f"{home}api/{what}", method=method, headers={"x-kcli-key": key})
-    with urllib.request.urlopen(request) as answer:
-        return dict(json.load(answer))
+@pytest.fixture(scope="module")
+def editor(browser: Browser, monitor: str) -> Iterator[MonitorPage]:
+    with open_tab(browser, monitor) as page:
+        yield MonitorPage(page)
+
+
+@pytest.fixture
+def admin(cluster: Cluster) -> Iterator[Admin]:
+    with connect(Connection(properties.parse_addresses(cluster.bootstrap), {})) as admin:
+        yield admin
 
 
 @pytest.mark.parametrize(
-    ("view", "told"),
+    ("view", "name", "texts"),
     [
-        ("", ["Broker 2 is not alive", "2 of 3", "kcli reassign drain 2 --bootstrap-server", SHOWN]),
-        ("topics", ["orders", "2 out of sync", "1\u20132 of 2"]),
-        ("topic?name=orders&read=yes", ["2 not in sync", f"{SHOWN}: {SHOWN}"]),
-        ("groups", [SHOWN, "Stable"]),
-        (f"group?name={quote(TRAP)}", [SHOWN, "orders-0, orders-1", "kcli lag --group"]),
-        ("brokers", ["down", "active", "follower", "4.4-IV2"]),
-        ("alerts", ["kcli monitor --alerts alerts.yaml"]),
-        ("moves", ["No partition is moving", "kcli reassign balance --execute", "This page is read-only"]),
+        ("", "", ["Brokers up 2 of 3: broker 2 is down.", "kcli reassign drain 2 --bootstrap-server", SHOWN]),
+        ("topics", "", ["orders", "2 out of sync"]),
+        ("topic", "orders", ["2 not in sync", SHOWN, "The age at which a segment is deleted"]),
+        ("records", "orders", [SHOWN, "2 records; there are no more"]),
+        ("groups", "", [SHOWN, "Stable"]),
+        ("group", TRAP, [SHOWN, "orders-0, orders-1", "kcli lag --group"]),
+        ("brokers", "", ["down", "4.4-IV2"]),
+        ("broker", "2", ["down", "Broker 2 does not answer."]),
+        ("cluster", "", ["No partition is moving", "active", "follower", "metadata.version"]),
+        ("security", "", ["No user has a SCRAM password.", "There are no quotas."]),
+        ("alerts", "", ["kcli monitor --alerts alerts.yaml"]),
+        ("topic", "order", ["There is no topic order. Did you mean orders?"]),
+        ("constructor", "", ["This page does not exist."]),
     ],
 )
-def test_a_view_tells_the_trouble_and_takes_names_for_text(
-    monitor: str, tmp_path: Path, view: str, told: list[str]
-) -> None:
-    def shown() -> Page | None:
-        """What a busy machine brings about for a moment, as an election, is on the page, too."""
-        page = show(f"{monitor.partition('#')[0]}#/{view}", tmp_path)
-        return page if all(each in page.text for each in told) else None
-
-    page = until(shown, WAIT_S, f"a page with {told}")
-    assert "img" not in page.tags
-    assert page.title.endswith("kcli monitor")
-    assert page.complaints == ()
+def test_a_view_shows_the_trouble_and_takes_names_for_text(editor: MonitorPage, view, name, texts) -> None:
+    editor.go(view, name=name)
+    editor.shows(*texts)
+    assert editor.page.locator("img").count() == 0
+    assert editor.page.title().endswith("kcli monitor")
 
 
-def test_records_are_searched_for_a_text(monitor: str) -> None:
-    for text, count in (("ONERROR", 2), ("nothing", 0)):
-        assert len(_asked(monitor, f"records?name=orders&find={text}")["records"]) == count
+def test_filter_and_order_survive_a_reload_and_back(editor: MonitorPage) -> None:
+    editor.go("topics")
+    editor.press("Size")
+    editor.page.keyboard.press("/")
+    editor.page.keyboard.type("ord")
+    expect(editor.main.get_by_role("rowheader")).to_have_text(["orders"])
+    editor.page.keyboard.press("Enter")
+    expect(editor.main.get_by_role("heading", level=1)).to_have_text("orders")
+    editor.page.go_back()
+    editor.page.reload()
+    expect(editor.main.get_by_role("rowheader")).to_have_text(["orders"])
+    expect(editor.main.get_by_role("columnheader", name="Size")).to_have_attribute("aria-sort", "descending")
 
 
-def test_a_terminal_shows_the_same(cluster: Cluster, tmp_path: Path) -> None:
+def test_a_record_is_found_and_copied(editor: MonitorPage) -> None:
+    editor.go("records", name="orders")
+    editor.fill({"Text": "ONERROR", "Partition": "1"})
+    editor.press("Search")
+    editor.shows("Searched all 1 record: 1 matches.")
+    editor.main.locator(".records summary").click()
+    editor.shows(f"{SHOWN}: {SHOWN}")
+    editor.press("Copy as JSON")
+    editor.shows("Copied")
+    assert json.loads(editor.clipboard())["headers"] == [{"key": TRAP, "value": TRAP}]
+
+
+def test_a_topic_is_created_after_its_preview_and_that_is_undone(editor: MonitorPage, admin: Admin) -> None:
+    editor.go("topics")
+    dialog = editor.preview("Create topic", {"Name": "payments", "Partitions": "4", "Keep records for": "2d"})
+    expect(dialog).to_contain_text("--partitions 4 --config retention.ms=172800000 --bootstrap-server")
+    expect(dialog).to_contain_text("Would create topic payments: 4 partitions")
+    assert admin.describe_topics(["payments"]) == ()
+    editor.confirm()
+    expect(editor.row("Settings", "2d (172800000)")).to_contain_text("default: 7d")
+    editor.undo_last("delete payments, which has no records")
+    expect(editor.main.get_by_role("row").filter(has_text="kcli topics undo")).to_contain_text("operator")
+    until(lambda: admin.describe_topics(["payments"]) == (), WAIT_S, "the deletion")
+
+
+def test_offsets_are_reset_when_somebody_has_seen_what_that_skips(editor: MonitorPage, admin: Admin) -> None:
+    admin.alter_group_offsets("idle", {("orders", 0): CommittedOffset(0)})
+    editor.go("group", name="idle")
+    editor.shows("Empty")
+    expect(editor.preview("Reset offsets", {"the end": True})).to_contain_text("orders-0: 0 -> 1, skips 1 record(s)")
+    editor.press("Cancel")
+    expect(editor.dialog.get_by_role("button", name="Preview")).to_be_visible()
+    assert admin.list_group_offsets(["idle"])["idle"]["orders", 0].offset == 0
+    editor.change("Preview")
+    assert admin.list_group_offsets(["idle"])["idle"]["orders", 0].offset == 1
+
+
+def test_without_the_key_a_dialog_has_only_the_line_to_copy(browser: Browser, monitor: str) -> None:
+    with open_tab(browser, f"{monitor.partition('#')[0]}#/topic?name=orders") as page:
+        reader = MonitorPage(page)
+        expect(page.get_by_role("banner")).to_contain_text("read-only")
+        reader.press("Delete topic")
+        expect(reader.dialog).to_contain_text("kcli topics --delete --topic orders --bootstrap-server")
+        expect(reader.dialog.get_by_role("button")).to_have_text(["Copy", "Close"])
+
+
+def test_a_page_of_another_origin_can_change_nothing(browser: Browser, monitor: str, tmp_path: Path) -> None:
+    """Not even if it knows the key."""
+    home, _, key = monitor.partition("#key=")
+    send = """async ([url, key]) => {
+        const body = JSON.stringify({ form: "delete-topic", topic: "orders" });
+        const headers = { "content-type": "application/json", "x-kcli-key": key };
+        const results = ["cors", "no-cors"].map((mode) => fetch(url, { method: "POST", mode, headers, body }));
+        return (await Promise.allSettled(results)).map((result) => result.status);
+    }"""
+    with ThreadingHTTPServer((HOST, 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)) as other:
+        threading.Thread(target=other.serve_forever, daemon=True).start()
+        with browser.new_page() as page:
+            page.goto(f"http://{HOST}:{other.server_port}/")
+            assert page.evaluate(send, [f"{home}api/run", key]) == ["rejected", "rejected"]
+        other.shutdown()
+    assert "--delete" not in response_text(monitor, "changes")
+
+
+def test_a_small_terminal_shows_the_same_and_records(cluster: Cluster, tmp_path: Path) -> None:
     line = [sys.executable, "-m", "kcli", "monitor", "--terminal", "--bootstrap-server", cluster.bootstrap]
     surroundings = {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(tmp_path), "HOME": str(tmp_path), "TERM": "xterm"}
     screen = Terminal()
-    termios.tcsetwinsize(screen.theirs, (50, 200))
+    termios.tcsetwinsize(screen.theirs, (24, 80))
     ends = dict.fromkeys(("stdin", "stdout", "stderr"), screen.theirs)
     with closing(screen), subprocess.Popen(line, env=surroundings, start_new_session=True, **ends) as process:
         try:
-            screen.shows(b"Broker 2 is not alive")
-            screen.type(b"\t")
-            screen.shows(b"Groups")
+            screen.shows(b"(controller)")
+            screen.type(b"3/orders\r\r")
+            screen.shows(b"PLACE")
             screen.type(b"q")
             assert process.wait(WAIT_S) == 0
         finally:
             process.kill()
-
-
-def test_offsets_are_reset_when_somebody_has_seen_what_that_skips(cluster: Cluster, monitor: str) -> None:
-    with connect(Connection(properties.parse_addresses(cluster.bootstrap), {})) as admin:
-        admin.alter_group_offsets("idle", {("orders", 0): CommittedOffset(0)})
-        for answer, exit_code, offset in (("false", 1, 0), ("true", 0, 1)):
-            _asked(monitor, "run?order=reset&group=idle&to=end", "POST")
-            until(lambda: _asked(monitor, "running")["asks"], WAIT_S, "the question")
-            assert "orders-0: 0 -> 1, skips 1 record(s)" in _asked(monitor, "running")["output"]
-            _asked(monitor, f"answer?yes={answer}", "POST")
-            until(lambda: _asked(monitor, "running")["exitCode"] is not None, WAIT_S, "the end")
-            assert _asked(monitor, "running")["exitCode"] == exit_code
-            assert admin.list_group_offsets(["idle"])["idle"]["orders", 0].offset == offset
 
 
 def test_bytes_are_those_that_a_broker_counts_where_it_offers_metrics(tmp_path: Path) -> None:

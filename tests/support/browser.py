@@ -1,16 +1,15 @@
-"""A headless browser: the contents of a page after its scripts have run."""
+"""A headless browser, driven by Playwright: the chromium of this machine, which is never downloaded."""
 
-import os
 import shutil
-import subprocess
-from html.parser import HTMLParser
-from pathlib import Path
-from typing import NamedTuple
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
 
 import pytest
+from playwright.sync_api import Browser, Page, expect, sync_playwright
 
 NAMES = ("chromium", "chromium-browser", "google-chrome")
-LOADED_MS, ENDED_S = 2_500, 60
+WAIT_MS = 45_000
 # It looks for nothing but the page: no updates, no accounts, no services of its maker.
 ALONE = (
     *("--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"),
@@ -18,46 +17,28 @@ ALONE = (
 )
 
 
-class Page(NamedTuple):
-    """complaints: messages in the browser's console."""
-
-    text: str
-    tags: frozenset[str]
-    title: str
-    complaints: tuple[str, ...]
-
-
-def show(url: str, folder: Path) -> Page:
-    """Open a page. Skips the test if there is no browser."""
-    browser = next(filter(None, map(shutil.which, NAMES)), None)
-    if browser is None:
+@contextmanager
+def launch() -> Iterator[Browser]:
+    """Skips the test if there is no browser. Meanwhile this thread has an event loop, so asyncio.run fails."""
+    path = next(filter(None, map(shutil.which, NAMES)), None)
+    if path is None:
         pytest.skip("There is no chromium here")
-    line = [
-        *(browser, "--headless", "--disable-gpu", "--enable-logging=stderr", f"--user-data-dir={folder}", *ALONE),
-        *(["--no-sandbox"] if os.geteuid() == 0 else []),
-        *(f"--virtual-time-budget={LOADED_MS}", "--dump-dom", url),
-    ]
-    result = subprocess.run(line, capture_output=True, text=True, timeout=ENDED_S, check=True)
-    reader = _Reader()
-    reader.feed(result.stdout)
-    complaints = tuple(splitline for splitline in result.stderr.splitlines() if ":CONSOLE" in splitline)
-    return Page(" ".join(reader.texts), frozenset(reader.tags), reader.title, complaints)
+    expect.set_options(timeout=WAIT_MS)
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=path, args=["--disable-gpu", *ALONE])
 
 
-class _Reader(HTMLParser):
-    def __init__(self) -> None:
-        super().__init__()
-        self.tags: set[str] = set()
-        self.texts: list[str] = []
-        self.title = ""
-        self._last = ""
-
-    def handle_starttag(self, tag: str, attributes: object) -> None:
-        self.tags.add(tag)
-        self._last = tag
-
-    def handle_data(self, data: str) -> None:
-        if self._last == "title" and not self.title:
-            self.title = data
-        elif data.strip():
-            self.texts.append(data.strip())
+@contextmanager
+def open_tab(browser: Browser, url: str, **context_options: Any) -> Iterator[Page]:
+    """A tab with storage of its own. It must end without errors of scripts, and without requests to other origins."""
+    origin = "/".join(url.split("/")[:3])
+    complaints: list[str] = []
+    with browser.new_context(permissions=["clipboard-read", "clipboard-write"], **context_options) as context:
+        context.set_default_timeout(WAIT_MS)
+        page = context.new_page()
+        page.on("pageerror", lambda error: complaints.append(error.stack or error.message))
+        page.on("console", lambda line: line.text.startswith("Failed to load resource") or complaints.append(line.text))
+        page.on("request", lambda request: request.url.startswith(origin) or complaints.append(request.url))
+        page.goto(url)
+        yield page
+    assert complaints == []

@@ -13,9 +13,6 @@ from kcli.model.acls import (
     EVERY,
     OPERATIONS,
     AccessQuestion,
-    AccessVerdict,
-    AuthorizerSettings,
-    ResourcePattern,
 )
 from kcli.plan import rights
 from kcli.plan.principals import address
@@ -57,7 +54,7 @@ def check(admin: Admin, principal: str, operation: tuple[str, ...], host: str, *
             if name not in ("ALL", *OPERATIONS[pattern.kind]):
                 raise Failure(f"There is no operation {word} on {pattern.kind}", _choose(pattern.kind))
             question = AccessQuestion(parsed_principal, _address(host), name, pattern.kind, pattern.name)
-            verdicts.append((question, _judge(admin, question, settings)))
+            verdicts.append((question, authorizer.judge_access(admin, question, settings)))
     code = 0 if all(verdict.allowed for _, verdict in verdicts) else NOT_ALLOWED
     data = {"checks": [render.verdict_data(question, verdict) for question, verdict in verdicts]}
     text = "".join(
@@ -65,20 +62,6 @@ def check(admin: Admin, principal: str, operation: tuple[str, ...], host: str, *
         for question, verdict in verdicts
     )
     return Report(text, data, exit_code=code)
-
-
-def _judge(admin: Admin, question: AccessQuestion, settings: AuthorizerSettings) -> AccessVerdict:
-    verdict = _check_access(admin, question, settings)
-    alternative = rights.alternative_right(question)
-    if verdict.allowed or alternative is None:
-        return verdict
-    other_verdict = _check_access(admin, alternative, settings)
-    return other_verdict if other_verdict.allowed else verdict
-
-
-def _check_access(admin: Admin, question: AccessQuestion, settings: AuthorizerSettings) -> AccessVerdict:
-    acls = admin.describe_acls(ResourcePattern(question.kind, question.name, "MATCH"))
-    return rights.check_access(acls, question, settings, authorizer.ignored_ranges(admin, acls))
 
 
 def _address(host: str) -> str:

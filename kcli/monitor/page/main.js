@@ -1,103 +1,153 @@
-// Shows the view that the address names, and refreshes it after each poll.
-import { currentCluster, el, fetchJson, formatTimeOfDay, visibleText } from "./common.js";
-import { alerts } from "./alerts.js";
-import { brokers } from "./brokers.js";
-import { storeKey } from "./commands.js";
-import { group, groups } from "./groups.js";
-import { moves } from "./moves.js";
-import { healthBanner, overview } from "./overview.js";
-import { topic, topics } from "./topics.js";
+// Shows the view that the address names, and refreshes it after each poll and after each change.
+import { addressOf, currentCluster, currentView, parameter } from "./shared/address.js";
+import { CHANGED } from "./shared/change.js";
+import { el, show, visibleText } from "./shared/dom.js";
+import { formatTimeOfDay } from "./shared/format.js";
+import { RequestError, failureText, getJson, session, storeKey } from "./shared/requests.js";
+import { badge, heading } from "./shared/widgets.js";
+import { alerts } from "./views/alerts.js";
+import { broker } from "./views/broker.js";
+import { brokers } from "./views/brokers.js";
+import { changes } from "./views/changes.js";
+import { cluster } from "./views/cluster.js";
+import { group } from "./views/group.js";
+import { groups } from "./views/groups.js";
+import { healthBanner, overview } from "./views/overview.js";
+import { records } from "./views/records.js";
+import { security } from "./views/security.js";
+import { sql } from "./views/sql.js";
+import { topic } from "./views/topic.js";
+import { topics } from "./views/topics.js";
 
-// Each view adds its elements to a root element, and returns a function that loads and shows the data.
-const VIEWS = { "": overview, topics, topic, groups, group, brokers, moves, alerts };
-const MENU_ENTRY = { topic: "topics", group: "groups" };
+// A view adds its elements to a root element, and returns some of these functions:
+//   update  shows the last poll; it gets the state of the overview
+//   load    asks the cluster for more: at the start, and after a change
+//   close   ends what it has started
+const VIEWS = new Map(Object.entries({ "": overview, topics, topic, records, groups, group, brokers, broker, cluster, security, sql, changes, alerts, moves: cluster }));
+const MENU_ENTRY = { topic: "topics", records: "topics", group: "groups", broker: "brokers", moves: "cluster" };
 const RETRY_S = 1; // until the first poll has ended
-const viewElement = document.getElementById("view");
-const errorElement = document.getElementById("trouble");
+const NOT_FOUND = 404;
+const byId = (id) => document.getElementById(id);
 
-let updateView = async () => {};
+let view = {};
 let timer = 0;
 let refreshCount = 0;
 let hasState = false; // whether a poll has succeeded
-let viewIsReplaced = false; // whether findings are shown in place of the view
+let isLoaded = false;
+let replacedBy = null; // "findings" or "missing", while that is shown in place of the view
 
 function showView() {
-  const [path, query] = location.hash.replace(/^#\//, "").split("?");
-  for (const menuLink of document.querySelectorAll("nav a")) {
-    if (menuLink.hash === `#/${MENU_ENTRY[path] ?? path}`) menuLink.setAttribute("aria-current", "page");
+  const name = currentView();
+  for (const menuLink of document.querySelectorAll("header nav a")) {
+    if (menuLink.hash === addressOf(MENU_ENTRY[name] ?? name)) menuLink.setAttribute("aria-current", "page");
     else menuLink.removeAttribute("aria-current");
   }
+  view.close?.();
   const root = el("div", { class: "view" });
-  viewIsReplaced = false;
-  viewElement.replaceChildren(root);
-  updateView = (VIEWS[path] ?? notFound)(root, new URLSearchParams(query));
+  byId("view").replaceChildren(root);
+  replacedBy = null;
+  isLoaded = false;
+  view = VIEWS.get(name)?.(root) ?? {};
+  if (!VIEWS.has(name)) root.append(...missing("This page does not exist."));
   refresh();
 }
 
-function notFound(root) {
-  root.append(el("h1", {}, "This page does not exist."), el("a", { href: "#/" }, "Go to the overview"));
-  return async () => {};
-}
+const missing = (message) => [heading(message), el("a", { href: "#/" }, "Go to the overview")];
 
 async function refresh() {
   clearTimeout(timer);
   const thisRefresh = ++refreshCount;
   let waitS = RETRY_S;
   try {
-    const state = await fetchJson("overview");
+    const state = await getJson("overview");
     if (thisRefresh !== refreshCount) return;
     hasState = true;
-    if (viewIsReplaced) return showView();
+    if (replacedBy === "findings") return showView();
     waitS = state.intervalSeconds;
     showStatus(state);
-    await updateView(state);
+    if (!isLoaded) view.load?.();
+    isLoaded = true;
+    await view.update?.(state);
+    if (thisRefresh === refreshCount && replacedBy === "missing") return showView();
   } catch (error) {
     if (thisRefresh !== refreshCount) return;
-    if (error instanceof TypeError) showError("The monitor does not answer. If it has ended, start it again with kcli monitor.");
-    else await showFailure(error);
+    if (error instanceof RequestError) await showFailure(error);
+    else reportError(error);
   }
-  if (thisRefresh === refreshCount) {
-    viewElement.dataset.ready = "yes";
-    timer = setTimeout(refresh, 1000 * Math.max(RETRY_S, waitS));
-  }
+  if (thisRefresh === refreshCount && !document.hidden) timer = setTimeout(refresh, 1000 * Math.max(RETRY_S, waitS));
 }
 
-// If no poll has ever succeeded, the findings of kcli doctor say why.
 async function showFailure(error) {
-  const { findings, doctor } = hasState ? { findings: [] } : await fetchJson("findings").catch(() => ({ findings: [] }));
-  if (!findings.length) return showError(error.message);
-  errorElement.hidden = viewIsReplaced = true;
-  const health = { level: "critical", sentence: "The cluster does not answer.", findings };
-  viewElement.replaceChildren(healthBanner({ health, doctor }, null));
+  if (error.status === NOT_FOUND) return replaceView("missing", missing(error.message));
+  // If no poll has ever succeeded, the findings of kcli doctor say why.
+  const checks = hasState || !error.status ? null : await getJson("findings").catch(() => null);
+  if (!checks?.findings.length) return showError(error.message);
+  replaceView("findings", healthBanner({ ...checks, health: { level: "critical" }, outage: "The cluster does not answer." }));
+}
+
+function replaceView(reason, content) {
+  if (replacedBy !== reason) byId("view").replaceChildren();
+  replacedBy = reason;
+  byId("trouble").hidden = true;
+  show(byId("view"), content);
 }
 
 function showStatus(state) {
   const { health, trouble, notKept, notTold } = state;
-  document.getElementById("light").className = `light ${trouble ? "critical" : health.level}`;
-  document.getElementById("looked").textContent = `${formatTimeOfDay(state.time)}, every ${state.intervalSeconds} s`;
-  document.title = `${health.level === "good" && !trouble ? "" : "⚠ "}kcli monitor`;
+  const level = trouble ? "critical" : health.level;
+  byId("light").className = `light ${level}`;
+  byId("light").ariaLabel = `Health: ${level}`;
+  byId("looked").textContent = `${formatTimeOfDay(state.time)}, every ${state.intervalSeconds} s`;
+  const subject = parameter("name") || document.querySelector("header [aria-current]")?.textContent;
+  document.title = visibleText(`${level === "good" ? "" : "⚠ "}${subject ? `${subject} · ` : ""}kcli monitor`);
   if (trouble) showError(`The cluster has not answered since ${formatTimeOfDay(state.troubleSince)}: ${trouble.message}. The data below is older.`);
   else if (notKept) showError(`The history cannot be written: ${notKept.message}`);
   else if (notTold) showError(notTold.message);
-  else errorElement.hidden = true;
+  else byId("trouble").hidden = true;
 }
 
 function showError(text) {
-  errorElement.textContent = visibleText(text);
-  errorElement.hidden = false;
+  show(byId("trouble"), text);
+  byId("trouble").hidden = false;
 }
 
-// A menu, if the monitor shows several clusters.
-async function showClusterMenu() {
-  const names = await fetchJson("clusters");
-  const menu = document.getElementById("clusters");
-  menu.append(...names.map((name) => el("option", { value: name, selected: name === currentCluster }, name)));
-  menu.hidden = names.length < 2;
-  menu.addEventListener("change", () => location.assign(`/?${new URLSearchParams({ cluster: names[menu.selectedIndex] })}`));
+// The cluster, with a menu if the monitor shows several, and what the user may do.
+async function showSession() {
+  try {
+    Object.assign(session, await getJson("session"));
+  } catch {
+    return setTimeout(showSession, 1000 * RETRY_S); // `refresh` shows why
+  }
+  const { clusters, user, readOnly, canSignIn } = session;
+  const switchCluster = ({ target }) =>
+    location.assign(`/?${new URLSearchParams({ cluster: target.value })}${addressOf(MENU_ENTRY[currentView()] ?? currentView())}`);
+  const options = clusters.map(({ name, title }) => el("option", { value: name, selected: name === currentCluster }, title));
+  byId("session").replaceChildren(
+    clusters.length > 1 ? el("select", { "aria-label": "Cluster", onchange: switchCluster }, options) : el("b", { class: "name" }, clusters[0].title),
+    el("span", { title: readOnly && failureText(readOnly) }, user?.name, " ", readOnly && badge("neutral", "read-only")),
+    canSignIn ? el("a", { href: "/sign-in" }, "Sign in as editor") : "",
+  );
 }
 
-addEventListener("hashchange", showView);
+function focusFilter(event) {
+  if (event.key !== "/" || event.target.closest("input, textarea, select, dialog")) return;
+  event.preventDefault();
+  document.querySelector("main input:not([hidden])")?.focus();
+}
+
+addEventListener("hashchange", () => {
+  if (location.hash.startsWith("#key=")) return location.reload();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  showView();
+  byId("view").querySelector("h1")?.focus({ preventScroll: true }); // screen readers announce the new view
+});
+addEventListener("keydown", focusFilter);
+document.addEventListener(CHANGED, () => {
+  isLoaded = false;
+  refresh();
+});
 document.addEventListener("visibilitychange", () => (document.hidden ? clearTimeout(timer) : refresh()));
+byId("skip").onclick = () => byId("view").focus();
 storeKey();
+showSession();
 showView();
-showClusterMenu();

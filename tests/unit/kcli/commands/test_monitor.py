@@ -59,6 +59,8 @@ def test_names_give_a_terminal_no_orders(tmp_path: Path) -> None:
         ("--password-file nowhere", "The password file cannot be read: "),
         ("--password-file notes", "The password file has no hash from kcli"),
         ("--tls-certificate notes --tls-key notes", "The certificate cannot be used: "),
+        ("--allow-changes --password-file viewers", "--allow-changes: the password file has no password for editors"),
+        ("--role editor", "--role goes with --hash-password"),
         ("--tls-key notes", "--tls-certificate and --tls-key go together"),
         ("--output json", "--output goes with --once"),
         ("--once --open", 'Option "[once]" can\'t be used with option "[open]"'),
@@ -67,6 +69,7 @@ def test_names_give_a_terminal_no_orders(tmp_path: Path) -> None:
 )
 def test_a_page_that_would_not_be_safe_is_not_served(tmp_path: Path, line: str, told: str) -> None:
     (tmp_path / "notes").write_text("sesame")
+    (tmp_path / "viewers").write_text("viewer:scrypt-15-8-1:00:00\r\n", encoding="utf-16")
     out, err, code = run(["monitor", *line.split()], World(), tmp_path)
     assert err.startswith(told)
     assert (out, code) == ("", 1)

@@ -15,14 +15,15 @@ class Answer(NamedTuple):
         return json.loads(self.body)
 
 
-def get(application, path: str, method: str = "GET", **headers: str) -> Answer:
-    """Send a request. Underscores in header names become hyphens."""
+def get(application, path: str, form: object = None, **headers: str) -> Answer:
+    """Send a request; with a form, as a POST of JSON. Underscores in header names become hyphens."""
+    headers = headers if form is None else {"content_type": "application/json", **headers}
     path, _, query = path.partition("?")
     all_headers = {"host": "127.0.0.1:1", **{name.replace("_", "-"): value for name, value in headers.items()}}
     scope = {
         "type": "http",
         "asgi": {"version": "3.0", "spec_version": "2.4"},
-        "method": method,
+        "method": "GET" if form is None else "POST",
         "path": path,
         "raw_path": path.encode(),
         "query_string": query.encode(),
@@ -33,7 +34,7 @@ def get(application, path: str, method: str = "GET", **headers: str) -> Answer:
     sent: list[dict[str, Any]] = []
 
     async def receive() -> dict[str, Any]:
-        return {"type": "http.request", "body": b"", "more_body": False}
+        return {"type": "http.request", "body": json.dumps(form).encode(), "more_body": False}
 
     async def send(message: dict[str, Any]) -> None:
         sent.append(message)

@@ -9,13 +9,16 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from kcli.connection import Connection
 from kcli.errors import Unreachable
-from kcli.model import Setting
-from kcli.monitor.command_runner import CommandRunner
+from kcli.formats import setting_manuals
+from kcli.model import Setting, Synonym
+from kcli.monitor.application import Access, create_application
+from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.doctor_loop import DoctorLoop
-from kcli.monitor.endpoints import Endpoints, create_application
-from kcli.monitor.json_output import differing_settings
+from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.monitored_cluster import MonitoredCluster
+from kcli.monitor.passwords import User
 from kcli.monitor.poll_loop import PollLoop
+from kcli.monitor.setting_rows import differing_settings, settings
 from tests.support.world import Script, World
 from tests.unit.kcli.monitor.asgi import get
 
@@ -34,9 +37,14 @@ commit "{EVIL}" orders 0 13
 
 
 @pytest.fixture
-def world(tmp_path) -> World:
+def script(tmp_path) -> Script:
     script = Script(tmp_path)
     script(TEXT)
+    return script
+
+
+@pytest.fixture
+def world(script: Script) -> World:
     return script.world
 
 
@@ -51,8 +59,13 @@ def poll_loop(tmp_path, world: World, cluster: MonitoredCluster) -> PollLoop:
 
 
 @pytest.fixture
-def fetch(poll_loop: PollLoop, cluster: MonitoredCluster):
-    return partial(get, create_application({"x": Endpoints(poll_loop, cluster)}))
+def endpoints(poll_loop: PollLoop, cluster: MonitoredCluster, tmp_path) -> Endpoints:
+    return Endpoints(poll_loop, cluster, AuditLog(str(tmp_path)))
+
+
+@pytest.fixture
+def fetch(endpoints: Endpoints):
+    return partial(get, create_application({"x": endpoints}, Access()))
 
 
 def test_before_the_first_poll_there_are_no_values(fetch) -> None:
@@ -79,9 +92,9 @@ def test_the_overview_shows_problems_and_changes(poll_loop: PollLoop, world: Wor
     assert result["worst"][0]["group"] == EVIL
     assert result["health"]["level"] == "unknown"
     poll_loop.doctor_loop.run_once()
-    health = fetch("/api/overview").data["health"]
-    assert health["sentence"].endswith("And 1 more problem.")
-    assert health["findings"][1]["lines"] == ["kcli reassign set-rf --topic 'a\\.b|orders' 2 --context x"]
+    findings = fetch("/api/overview").data["findings"]
+    assert findings[1]["sentence"][1::2] == ["a.b", "orders"]
+    assert findings[1]["lines"] == ["kcli reassign set-rf --topic 'a\\.b|orders' 2 --context x"]
 
 
 def test_the_last_state_of_an_unreachable_cluster_is_shown_with_a_note(
@@ -123,7 +136,7 @@ def test_a_list_can_be_filtered_sorted_and_paged(poll_loop: PollLoop, fetch) -> 
     assert names("from=1") == ["orders"]
 
 
-def test_a_topic_has_its_partitions_settings_groups_and_records(poll_loop: PollLoop, fetch) -> None:
+def test_a_topic_has_its_partitions_settings_and_groups(poll_loop: PollLoop, fetch) -> None:
     poll_loop.run_once()
     result = fetch("/api/topic?name=orders").data
     assert [(row["leader"], row["replicas"], row["isr"]) for row in result["rows"]] == [
@@ -131,7 +144,7 @@ def test_a_topic_has_its_partitions_settings_groups_and_records(poll_loop: PollL
         (2, [2, 1], [2]),
     ]
     assert [group["group"] for group in result["groups"]] == [EVIL]
-    assert fetch("/api/topic?name=a.b").data["settings"][0]["name"] == "retention.ms"
+    assert fetch("/api/settings?kind=topic&name=a.b").data["rows"][0]["name"] == "retention.ms"
     assert result["commands"]["describe"] == "kcli topics --describe --topic orders --context x"
 
 
@@ -146,13 +159,7 @@ def test_settings_that_differ_between_brokers_are_listed() -> None:
     assert result == [{"name": "num.io.threads", "values": values}]
 
 
-@pytest.mark.parametrize(
-    "path",
-    [
-        *("topic?name=none", "group?name=none", "records?name=none", "topic"),
-        *("records?name=orders&partition=2", f"records?name=orders&partition={'9' * 5000}"),
-    ],
-)
+@pytest.mark.parametrize("path", ["topic?name=none", "group?name=none", "topic", "nothing"])
 def test_an_unknown_name_is_reported(poll_loop: PollLoop, fetch, path: str) -> None:
     poll_loop.run_once()
     response = fetch(f"/api/{path}")
@@ -189,25 +196,76 @@ def test_prometheus_reads_lag_under_kafka_exporters_names(poll_loop: PollLoop, f
     assert not [key for key in values if key[0].startswith("kafka_consumergroup") and ("topic", "a.b") in key]
 
 
-@pytest.mark.parametrize("order", ["run?order=balance", "answer?yes=true", "stop"])
-def test_changes_need_the_option_and_the_key(poll_loop: PollLoop, cluster: MonitoredCluster, fetch, order: str) -> None:
-    assert fetch("/api/overview").status == 503
-    refused = fetch(f"/api/{order}", "POST")
-    assert (refused.status, refused.data["advice"]) == (403, "Start it with --allow-changes.")
-    fetch_with_key = partial(get, create_application({"x": Endpoints(poll_loop, cluster, CommandRunner())}, "secret"))
-    for headers in ({}, {"x_kcli_key": "Secret"}):
-        assert fetch_with_key(f"/api/{order}", "POST", **headers).status == 403
-    assert fetch_with_key(f"/api/{order}", x_kcli_key="secret").status == 404
-    assert fetch_with_key("/api/stop", "POST", x_kcli_key="secret").status == 200
+@pytest.mark.parametrize("endpoint", ["run", "status", "answer", "stop"])
+@pytest.mark.parametrize(
+    ("access", "role", "key", "advice"),
+    [
+        (Access(), None, "", "Start it with --allow-changes."),
+        (Access(), "editor", "", "Start it with --allow-changes."),
+        (Access(True, "secret"), None, "Secret", "Open the address that kcli monitor has printed."),
+        (Access(True), None, "", "Open the address that kcli monitor has printed."),
+        (Access(True, "secret"), "viewer", "secret", "Sign in with the editor's password."),
+        (Access(True, "secret"), None, "secret", None),
+        (Access(True), "editor", "", None),
+    ],
+)
+def test_changes_need_the_option_and_the_key_or_the_role(endpoints, endpoint, access, role, key, advice) -> None:
+    application = create_application({"x": endpoints}, access)
+
+    async def signed_in(scope, receive, send) -> None:
+        await application({**scope, "user": User("ann", role)}, receive, send)
+
+    response = get(signed_in, f"/api/{endpoint}", {}, x_kcli_key=key)
+    if advice:
+        assert (response.status, response.data["advice"]) == (403, advice)
+    else:  # the empty form is wrong
+        assert response.status == 400
+    assert get(signed_in, f"/api/{endpoint}", x_kcli_key=key).status == 404
+    assert get(signed_in, f"/api/{endpoint}", {}, x_kcli_key=key, content_type="text/plain").status == 403
+    assert bool(get(signed_in, "/api/session", x_kcli_key=key).data["readOnly"]) == bool(advice)
+
+
+@pytest.mark.parametrize("form", [[], {"form": 1}, {"topic": "x" * (5 << 20)}], ids=["list", "number", "large"])
+def test_a_form_is_a_small_object_of_texts(fetch, form: object) -> None:
+    assert fetch("/api/line", form).status == 400
+
+
+def test_acls_are_sentences_and_answer_questions(fetch, script: Script) -> None:
+    script("acl TOPIC orders User:ann READ\nacl TOPIC orders User:ann DESCRIBE_CONFIGS\nacl GROUP * User:* READ")
+    assert [row["sentence"] for row in fetch("/api/acls").data["rows"]] == [
+        ["Everybody may consume in any group."],
+        ["", "User:ann", " may see the settings of and read the topic ", "orders", "."],
+    ]
+    assert len(fetch("/api/acls?kind=TOPIC&name=orders").data["rows"]) == 1
+    answer = fetch("/api/access?principal=ann&kind=TOPIC&name=orders&operation=DESCRIBE").data
+    assert answer["allowed"] is True
+    assert "".join(answer["sentence"]).endswith("This ACL decides: User:ann may read the topic orders.")
+    assert answer["line"] == "kcli acls check --principal User:ann --operation Describe --topic orders --context x"
+
+
+def test_a_table_that_brokers_refuse_says_why(fetch, script: Script) -> None:
+    script("refuse 54 describe_acls")
+    response = fetch("/api/acls").data
+    assert (response["rows"], response["refused"]) == (None, "Security features are disabled.")
+
+
+def test_a_changed_setting_has_the_default_that_a_reset_gives_it() -> None:
+    levels = (Synonym("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG"), Synonym("log.retention.hours", "2", "STATIC"))
+    changed = Setting("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG", synonyms=levels)
+    first, second = settings(
+        "topic", [Setting("preallocate", "false", "DEFAULT_CONFIG"), changed], setting_manuals("topic")
+    )
+    assert (first["name"], first["source"], first["default"]) == ("retention.ms", "this topic", "7200000")
+    assert (second["changed"], second["choices"]) == (False, ("true", "false"))
 
 
 def test_each_cluster_has_its_own_data(poll_loop: PollLoop, cluster: MonitoredCluster, tmp_path) -> None:
     poll_loop.run_once()
     other = PollLoop(World(), str(tmp_path), 10, doctor_loop=poll_loop.doctor_loop)
-    fetch = partial(
-        get, create_application({"here": Endpoints(poll_loop, cluster), "there": Endpoints(other, cluster)})
-    )
-    assert fetch("/api/clusters").data == ["here", "there"]
+    log = AuditLog(str(tmp_path))
+    clusters = {"here": Endpoints(poll_loop, cluster, log), "there": Endpoints(other, cluster, log)}
+    fetch = partial(get, create_application(clusters, Access()))
+    assert [row["name"] for row in fetch("/api/session").data["clusters"]] == ["here", "there"]
     assert fetch("/api/overview").data == fetch("/api/overview?cluster=here").data
     assert (fetch("/api/overview?cluster=there").status, fetch("/api/overview?cluster=none").status) == (503, 404)
 

@@ -6,7 +6,7 @@ from starlette.responses import PlainTextResponse
 
 from kcli.errors import Setup
 from kcli.monitor.guard import LOOPBACK, Guard, is_loopback
-from kcli.monitor.passwords import MAX_WAITING, Password, TooManyPasswordChecks, hash_password
+from kcli.monitor.passwords import MAX_WAITING, Passwords, TooManyPasswordChecks, User, hash_password
 from tests.unit.kcli.monitor.asgi import get
 
 PAGE = PlainTextResponse("the page")
@@ -40,7 +40,7 @@ def test_requests_from_other_sites_and_host_names_are_refused(path: str, headers
 
 
 def test_the_page_requires_the_password() -> None:
-    guard = Guard(PAGE, None, Password(hash_password("sesame: open")))
+    guard = Guard(PAGE, None, Passwords(hash_password("sesame: open")))
 
     def status(authorization: str) -> int:
         return get(guard, "/", host="any.example", authorization=authorization).status
@@ -64,22 +64,22 @@ def basic(text: str) -> str:
 
 def test_many_logins_with_the_correct_password_succeed() -> None:
     """Each page sends several requests at once, and each person uses another user name."""
-    password = Password(hash_password("sesame"))
+    password = Passwords(hash_password("sesame"))
 
-    async def check_passwords() -> list[bool]:
-        return await asyncio.gather(*(password.is_in(basic(f"{user}:sesame")) for user in ("ann", "bob") * 8))
+    async def check_passwords() -> list[User | None]:
+        return await asyncio.gather(*(password.user(basic(f"{user}:sesame")) for user in ("ann", "bob") * 8))
 
-    assert asyncio.run(check_passwords()) == [True] * 16
+    assert asyncio.run(check_passwords()) == [User("ann", None), User("bob", None)] * 8
 
 
 def test_the_correct_password_is_accepted_during_many_wrong_attempts() -> None:
-    password = Password(hash_password("sesame"))
+    password = Passwords(hash_password("sesame"))
 
-    async def check_passwords() -> bool:
-        assert await password.is_in(basic("ann:sesame"))
-        guesses = [asyncio.create_task(password.is_in(basic(f"eve:{number}"))) for number in range(MAX_WAITING + 1)]
+    async def check_passwords() -> User | None:
+        assert await password.user(basic("ann:sesame"))
+        guesses = [asyncio.create_task(password.user(basic(f"eve:{number}"))) for number in range(MAX_WAITING + 1)]
         await asyncio.sleep(0)  # let all of them begin
-        accepted = await password.is_in(basic("ann:sesame"))
+        accepted = await password.user(basic("ann:sesame"))
         for guess in guesses:
             guess.cancel()
         refused = await asyncio.gather(*guesses, return_exceptions=True)
@@ -87,6 +87,29 @@ def test_the_correct_password_is_accepted_during_many_wrong_attempts() -> None:
         return accepted
 
     assert asyncio.run(check_passwords())
+
+
+def test_the_password_decides_the_role_and_an_editor_needs_a_name() -> None:
+    passwords = Passwords(
+        f"# the team\r\n{hash_password('look', 'viewer')}\r\n\r\n {hash_password('touch', 'editor')} "
+    )
+
+    async def users() -> list[User | None]:
+        return [await passwords.user(basic(login)) for login in ("bob:look", "zoë:touch", ":touch", "eve:guess")]
+
+    assert asyncio.run(users()) == [User("bob", "viewer"), User("zoë", "editor"), None, None]
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("admin:scrypt-15-8-1:00:00", "a role other than viewer and editor"),
+        ("editor:scrypt-15-8-1:00:00\neditor:scrypt-15-8-1:11:11", "two passwords for the role editor"),
+    ],
+)
+def test_a_file_with_wrong_roles_is_refused(text: str, message: str) -> None:
+    with pytest.raises(Setup, match=message):
+        Passwords(text)
 
 
 def test_the_password_file_contains_only_a_hash() -> None:
@@ -97,7 +120,7 @@ def test_the_password_file_contains_only_a_hash() -> None:
 @pytest.mark.parametrize("text", ["", "sesame", "scrypt-15-8-1:00:", "scrypt-15-8-1:00:xyz", "scrypt-1-1-1:00:00"])
 def test_an_invalid_hash_accepts_no_password(text: str) -> None:
     with pytest.raises(Setup, match="no hash"):
-        Password(text)
+        Passwords(text)
 
 
 def test_loopback_addresses_are_recognized() -> None:

@@ -14,12 +14,17 @@ WRONG_LEADER = Finding("leaders", NOTE, "Led by another.")
         ("", (), "2 brokers are up, all replicas are in sync, and all groups keep up."),
         ("", (WRONG_LEADER,), "2 brokers are up, all replicas are in sync, and all groups keep up."),
         ("", None, "2 brokers are up. The other checks are still running."),
-        ("mute 2", (), "The broker is up, but some requests failed."),
+        ("mute 2", (), "Brokers up 1 of 2: broker 2 does not answer."),
         ("", (LOST,), "No leader: orders-0."),
-        ("", (LOST, LOST, WRONG_LEADER), "No leader: orders-0. And 1 more problem."),
+        ("", (LOST, LOST, WRONG_LEADER), "No leader: orders-0."),
+        (
+            "topic pays -:3:3 1:13:1",
+            (LOST,),
+            "Brokers up 2 of 3: broker 3 is down. 1 partition without a leader, 1 partition out of sync.",
+        ),
     ],
 )
-def test_the_summary_names_the_worst_problem(
+def test_the_summary_names_brokers_that_are_down_or_else_the_worst_problem(
     tmp_path, then: str, findings: tuple[Finding, ...] | None, text: str
 ) -> None:
     cluster = f"broker 1 2\ntopic orders 1:12:12 2:21:21\n{then}"

@@ -1,80 +1,133 @@
-"""The newest records of a topic, and the search for a text in them."""
+"""The records of the page: their order, the pages of a search, and its account of what was searched."""
 
-import struct
-from collections.abc import Mapping
+import random
+from collections.abc import Iterator
+from contextlib import closing
 
 import pytest
 
-from kcli.model.moves import TopicPartition
-from kcli.model.replicas import ReplicaData
-from kcli.monitor import records
-from kcli.monitor.records import PAGE_SIZE, FoundRecords, newest_records
+from kcli.client import connect
+from kcli.connection import Connection
+from kcli.errors import Failure
+from kcli.monitor.monitored_cluster import MonitoredCluster
+from kcli.monitor.records.search import RecordSearch
+from kcli.monitor.records.selection import PAGE_SIZE, Selection, selection_of
 from kcli.pipeline.encoding import OpenBatch
-from tests.support.world import Script, World
-
-SIZE, T0 = 1000, 1_700_000_000_000
-NO_CODEC = 0
-
-
-class RecordWorld(World):
-    """Each batch has one record of 1000 bytes, which contains its offset."""
-
-    def read_replicas(
-        self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
-    ) -> Mapping[TopicPartition, ReplicaData]:
-        data = {}
-        for partition, begin in offsets.items():
-            last = min(self.logs[partition].end, begin + max(1, most_bytes // SIZE))
-            data[partition] = ReplicaData(begin, b"".join(self._batch(offset) for offset in range(begin, last)))
-        return data
-
-    def _batch(self, offset: int) -> bytes:
-        batch = OpenBatch(T0 + offset)
-        batch.add(None, f'{"x" * SIZE}{{"id":{offset}}}'.encode(), (), T0 + offset)
-        header, body = batch.close(NO_CODEC).pieces()
-        return struct.pack(">q", offset) + header[8:] + body
+from tests.support.log_broker import LogCluster
+from tests.unit.kcli.pipeline.test_fetcher import QUICK, batch
 
 
 @pytest.fixture
-def world(tmp_path, monkeypatch: pytest.MonkeyPatch) -> RecordWorld:
-    """Each fetch returns 50 records."""
-    monkeypatch.setattr(records, "FETCH_BYTES", 50 * SIZE)
-    monkeypatch.setattr(records, "TIME_LIMIT_S", 60)
-    script = Script(tmp_path)
-    script.world = RecordWorld()
-    script("broker 1\ntopic pay 1:1:1 1:1:1\nlog pay 0 0 700\nlog pay 1 0 500")
-    return script.world
+def cluster() -> Iterator[LogCluster]:
+    with LogCluster({"t": 3}) as cluster:
+        yield cluster
 
 
-def read(world: World, search: str = "", before: Mapping[int, int] = {}) -> FoundRecords:
-    return newest_records(world, world.topics["pay"], None, search, before)
+def search(cluster: LogCluster, selection: Selection, *leaderless: int, single: bool = False) -> RecordSearch:
+    connection = Connection((cluster.nodes[0].address,), QUICK | {"schema.registry.url": ""})
+    return RecordSearch(MonitoredCluster("x", connection, (), connect), selection, leaderless, single=single)
 
 
-def test_a_search_finds_text_in_old_and_large_records(world: RecordWorld) -> None:
-    result = read(world, '"id":4}')
-    assert {(row.partition, row.offset) for row in result.records} == {(0, 4), (1, 4)}
-    assert (result.read_count, result.unread_before) == (1_200, {})
+def page(record_search: RecordSearch, cursor: str = "") -> tuple[list[dict], dict]:
+    """The records, and the last event with progress."""
+    events = [event for event in record_search.events(cursor) if "records" in event]
+    return [record for event in events for record in event["records"]], events[-1]
 
 
-def test_a_long_search_reports_its_position_and_can_be_continued(
-    world: RecordWorld, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(records, "TIME_LIMIT_S", 0)
-    result, reads = read(world, '"id":4}'), 1
-    assert (result.records, result.read_since_ms) == ([], None)  # partition 1 has not been searched yet
-    while result.unread_before and not result.records:
-        result, reads = read(world, '"id":4}', result.unread_before), reads + 1
-    assert result.records[0].offset == 4
-    assert reads > 10
+def fill(cluster: LogCluster, rng: random.Random, count: int) -> list[str]:
+    """Record N has the time 1000 + N. Partitions get different shares, in batches of different sizes."""
+    values = [f"{number}{' Rare' * (rng.random() < 0.1)}" for number in range(count)]
+    weights, batches = [rng.random() ** 3 for _ in range(3)], {}
+    for number, value in enumerate(values):
+        (partition,) = rng.choices(range(3), weights)
+        batches.setdefault(partition, OpenBatch(1000 + number)).add(None, value.encode(), (), 1000 + number)
+        for full in list(batches) if number == count - 1 else [partition] * (rng.random() < 0.05):
+            cluster.logs["t", full].append(b"".join(batches.pop(full).close(0).pieces()))
+    return values
 
 
-def test_older_records_follow_without_a_gap(world: RecordWorld) -> None:
-    first = read(world)
-    second = read(world, before=first.unread_before)
-    shown = [(row.partition, row.offset) for row in (*first.records, *second.records)]
-    assert shown == [(0, 699 - at) for at in range(2 * PAGE_SIZE)]
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("order", ["newest", "oldest"])
+@pytest.mark.parametrize(("text", "count"), [("", 170), ("rare", 1500)])
+def test_pages_have_every_match_once_and_in_order_of_time(cluster, seed: int, order: str, text: str, count) -> None:
+    expected = [value for value in fill(cluster, random.Random(seed), count) if text in value.lower()]
+    found, progress = [], {"cursor": ""}
+    while not found or progress["cursor"]:
+        records, progress = page(search(cluster, Selection("t", order, text=text)), progress["cursor"])
+        found += [record["value"]["text"] for record in records]
+        assert len(records) == PAGE_SIZE or not progress["cursor"]
+        if progress["reached"] is not None:  # no match before that time is missing
+            reached = progress["reached"] - 1000
+            covered = range(reached + 1, count) if order == "newest" else range(reached)
+            assert {value for value in expected if int(value.split()[0]) in covered} <= {*found}
+    assert found == (expected[::-1] if order == "newest" else expected)
+    assert (progress["searched"], progress["total"]) == (count, count)
 
 
-def test_the_oldest_records_have_no_next_page(world: RecordWorld) -> None:
-    world.topics["none"] = world.topics["pay"]._replace(name="none")
-    assert newest_records(world, world.topics["none"], None, "x", {}) == FoundRecords([], [], 0, None, {})
+def test_a_search_that_is_stopped_goes_on_from_any_event(cluster: LogCluster) -> None:
+    expected = [value for value in fill(cluster, random.Random(1), 400) if "Rare" in value][::-1]
+    selection, found = Selection("t", text="Rare"), []
+    for event in search(cluster, selection).events():
+        found += event.get("records", ())
+        if event.get("cursor"):
+            rest, _ = page(search(cluster, selection), event["cursor"])
+            assert [record["value"]["text"] for record in (*found, *rest)] == expected
+
+
+def test_a_partition_without_a_leader_is_named_and_the_others_are_read(cluster: LogCluster) -> None:
+    for log in cluster.logs.values():
+        log.append(batch([b"a"]))
+    events = list(search(cluster, Selection("t"), 1).events())
+    assert [notice for event in events for notice in event.get("notices", ())] == [
+        "Not searched, for lack of a leader: t-1."
+    ]
+    assert {record["partition"] for event in events for record in event.get("records", ())} == {0, 2}
+
+
+def test_a_large_record_is_cut_unless_it_is_requested_alone(cluster: LogCluster) -> None:
+    cluster.logs["t", 0].append(batch([b"\xff" * 50_000, b"next"]))
+    selection = selection_of({"name": "t", "partition": "0", "offset": "0"})
+    (cut, _), _ = page(search(cluster, selection))
+    (whole,), _ = page(search(cluster, selection, single=True))
+    assert (cut["json"], cut["bytes"], cut["value"]["readable"][:8]) == (None, 50_000, "\\xff\\xff")
+    assert len(cut["value"]["text"]) < 3000 < 50_000 < len(whole["json"])
+    assert whole["line"] == "kcli console-consumer --topic t --partition 0 --offset 0 --max-messages 1 --output json"
+
+
+def test_live_shows_the_newest_matches_and_counts_the_others(cluster: LogCluster) -> None:
+    cluster.logs["t", 0].append(batch([b"old"]))
+    with closing(search(cluster, Selection("t", "live")).events()) as events:
+        next(event for event in events if "records" in event)
+        cluster.logs["t", 0].append(batch([b"%d" % number for number in range(PAGE_SIZE + 5)]))
+        event = next(event for event in events if event["records"])
+    assert (event["records"][0]["value"]["text"], event["skipped"], event["searched"]) == ("5", 5, PAGE_SIZE + 5)
+
+
+@pytest.mark.parametrize(
+    ("fields", "line"),
+    [
+        ({}, "--offset=-50 --until latest"),
+        ({"text": "-a", "since": "-1h"}, "--since=-1h --until latest --grep=-a --ignore-case"),
+        ({"key": "k", "committed": "yes"}, "--from-beginning --until latest --key k --isolation-level read_committed"),
+        ({"order": "live", "partition": "1", "header": "a=b"}, "--partition 1 --header a=b"),
+    ],
+)
+def test_a_selection_is_a_command_of_the_console_consumer(fields: dict[str, str], line: str) -> None:
+    assert " ".join(selection_of({"name": "t", **fields}).command()) == f"console-consumer --topic t {line}"
+
+
+@pytest.mark.parametrize(
+    ("fields", "message"),
+    [
+        ({"name": "u"}, "Topic u does not exist"),
+        ({"partition": "3"}, "has no partition 3"),
+        ({"partition": "9" * 5000}, "not a whole number"),
+        ({"offset": "3"}, "An offset needs a partition"),
+        ({"since": "yesterday"}, "yesterday is not a time"),
+        ({"header": "a"}, "no name and value"),
+        ({"cursor": "1,2"}, "not the cursor of a search"),
+    ],
+)
+def test_a_wrong_selection_is_refused(cluster: LogCluster, fields: dict[str, str], message: str) -> None:
+    with pytest.raises(Failure, match=message):
+        page(search(cluster, selection_of({"name": "t", **fields})), fields.get("cursor", ""))

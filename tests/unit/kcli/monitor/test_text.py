@@ -1,4 +1,4 @@
-from kcli.monitor.text import state_text
+from kcli.monitor.text import groups_table, state_text
 from kcli.render.lag import Window
 from tests.unit.kcli.monitor.polls import state_after
 
@@ -10,7 +10,7 @@ def test_a_table_of_groups_with_long_names_fits_a_terminal(tmp_path) -> None:
     group = f"group {name} Classic consumer Stable\ncommit {name} orders 0 10"
     state = state_after(tmp_path, ORDERS + group, ORDERS + group)
     assert name in state_text(state, None, ())
-    (row,) = [line for line in state_text(state, None, (), Window(80, None)).splitlines() if "Stable" in line]
+    (row,) = [line for line in groups_table(state.groups, Window(80, None)).splitlines() if "Stable" in line]
     assert len(row) <= 80
     assert row.startswith("payments-")
     assert "..." in row

@@ -1,5 +1,9 @@
 // Charts of the history, drawn by uPlot. Unknown values are gaps.
-import { el, fetchJson } from "./common.js";
+import { parameter, setParameters } from "./address.js";
+import { el, show } from "./dom.js";
+import { formatTime, formatTimeOfDay } from "./format.js";
+import { getJson } from "./requests.js";
+import { button } from "./widgets.js";
 
 const HEIGHT = 170;
 const GAP = 4; // times the usual distance between two samples: the monitor was not running in between
@@ -9,29 +13,36 @@ const MIN_RANGE_MS = 300000; // so that a short history fills the chart
 const DAY_S = 86400;
 const COLORS = ["--first", "--second", "--third"];
 
-let hours = 1;
+const hours = () => SPANS.find(([spanHours]) => String(spanHours) === parameter("hours"))?.[0] ?? 1;
 
-// Buttons that choose the time span of all charts in a view.
-export function spanButtons(onchange) {
-  const buttons = SPANS.map(([buttonHours, title]) => {
-    const onclick = (event) => {
-      hours = buttonHours;
-      for (const button of buttons) button.setAttribute("aria-pressed", String(button === event.target));
-      onchange();
+// The charts of a cluster, topic, group or broker, with buttons that choose their time span.
+// charts: {title, format, series: [[label, measure]], showIf: a function of what `draw` gets}.
+export function chartRow(kind, name, charts) {
+  const figures = charts.map((definition) => ({ ...definition, ...chart(kind, name, definition) }));
+  const buttons = el("div", { class: "switch", role: "group", "aria-label": "Time span of the charts" });
+  let lastDetails;
+
+  function draw(details = lastDetails) {
+    lastDetails = details;
+    const choose = (spanHours) => {
+      setParameters({ hours: spanHours === 1 ? "" : spanHours });
+      draw();
     };
-    return el("button", { type: "button", "aria-pressed": String(buttonHours === hours), onclick }, title);
-  });
-  return el("div", { class: "switch", role: "group", "aria-label": "Time span of the charts" }, buttons);
+    show(buttons, SPANS.map(([spanHours, title]) => button(title, () => choose(spanHours), { "aria-pressed": String(spanHours === hours()) })));
+    for (const { root, showIf } of figures) root.hidden = showIf ? !showIf(details) : false;
+    return Promise.all(figures.filter(({ root }) => !root.hidden).map((figure) => figure.draw()));
+  }
+  const root = el("div", {}, el("div", { class: "bar spans" }, buttons), el("div", { class: "charts" }, figures.map((figure) => figure.root)));
+  return { root, draw };
 }
 
-// series: [{label, measure}] of a cluster, topic, group or broker. Returns the element and a function that draws the chart.
-export function chart(title, kind, name, series, format) {
+function chart(kind, name, { title, series, format, showIf }) {
   const plotElement = el("div", { class: "plot" });
-  const root = el("figure", {}, el("figcaption", {}, title), plotElement);
+  const root = el("figure", { hidden: Boolean(showIf) }, el("figcaption", {}, title), plotElement);
   let plot = null;
 
   async function draw() {
-    const history = await fetchJson("history", { kind, name, hours, measure: series.map(({ measure }) => measure) });
+    const history = await getJson("history", { kind, name, hours: hours(), measure: series.map(([, measure]) => measure) });
     const data = withGaps([history.times.map((ms) => ms / 1000), ...history.series]);
     const first = Math.min(history.times[0] ?? history.from, history.to - MIN_RANGE_MS);
     const range = { min: Math.max(history.from, first) / 1000, max: history.to / 1000 };
@@ -54,8 +65,8 @@ function createPlot(root, series, data, range, format) {
       scales: { x: { time: true }, y: { range: (_, low, high) => [Math.min(0, low ?? 0), Math.max(1, high ?? 1) * 1.05] } },
       axes: [{ ...axis, size: 30, space: 70, values: timeLabels }, { ...axis, size: 64, values: (_, values) => values.map(format) }],
       series: [
-        { value: (_, seconds) => (seconds ? new Date(seconds * 1000).toLocaleString("sv") : "") },
-        ...series.map(({ label }, index) => ({
+        { value: (_, seconds) => (hours() === 1 ? formatTimeOfDay : formatTime)(seconds && seconds * 1000) },
+        ...series.map(([label], index) => ({
           label,
           stroke: color(COLORS[index]),
           fill: series.length === 1 ? `${color(COLORS[index])}22` : undefined,
@@ -71,7 +82,12 @@ function createPlot(root, series, data, range, format) {
     root,
   );
   plot.setScale("x", range);
-  new ResizeObserver(() => plot.setSize({ width: root.clientWidth, height: HEIGHT })).observe(root);
+  const observer = new ResizeObserver(() => {
+    if (root.isConnected) return plot.setSize({ width: root.clientWidth, height: HEIGHT });
+    observer.disconnect();
+    plot.destroy(); // uPlot listens to the window, which would keep the charts of every view that was visited
+  });
+  observer.observe(root);
   return plot;
 }
 

@@ -1,0 +1,194 @@
+"""The web application: which request goes to which endpoint, and who may send it."""
+
+import os
+import secrets
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+import orjson
+from starlette.applications import Starlette
+from starlette.concurrency import run_in_threadpool
+from starlette.datastructures import QueryParams
+from starlette.requests import Request
+from starlette.responses import FileResponse, RedirectResponse, Response
+from starlette.routing import Mount, Route
+from starlette.staticfiles import StaticFiles
+
+from kcli.errors import Failure, Setup, Usage
+from kcli.monitor.command_requests import ChangesNotAllowed, Editor
+from kcli.monitor.command_runner import TooManyCommands
+from kcli.monitor.endpoints import Endpoints, NotFound
+from kcli.monitor.event_streams import Events, EventStream
+from kcli.monitor.guard import password_request
+from kcli.monitor.json_output import Row, failure_row
+from kcli.monitor.passwords import EDITOR, VIEWER, User
+
+PAGE_FILES = Path(__file__).parent / "page"
+KEY_HEADER = "x-kcli-key"
+JSON = "application/json"
+MAX_BODY_BYTES = 4 << 20  # of a form
+# The status of refused requests; other failures are 503, because the cluster does not answer.
+STATUS = {NotFound: 404, Usage: 400, Setup: 400, ChangesNotAllowed: 403, TooManyCommands: 429}
+
+
+class Access(NamedTuple):
+    """Who may change the clusters, if that is allowed: users with the editor's password, and those who have the key.
+
+    key  is part of the printed address, and unknown to other web pages; None: only editors may
+    """
+
+    allows_changes: bool = False
+    key: str | None = None
+
+    def editor(self, request: Request) -> Editor:
+        """Raises ChangesNotAllowed, with what the user can do."""
+        user: User | None = request.scope.get("user")
+        if not self.allows_changes:
+            raise ChangesNotAllowed("This monitor does not allow changes", "Start it with --allow-changes.")
+        if user and user.role == VIEWER:
+            raise ChangesNotAllowed("A viewer may not change anything", "Sign in with the editor's password.")
+        sent_key = request.headers.get(KEY_HEADER, "").encode()
+        has_key = self.key is not None and secrets.compare_digest(sent_key, self.key.encode())
+        if not has_key and not (user and user.role == EDITOR):
+            advice = "Open the address that kcli monitor has printed."
+            raise ChangesNotAllowed("This page may not change anything", advice)
+        name = user.name if user and user.name else os.environ.get("USER") or f"uid {os.getuid()}"
+        return Editor(name, request.client.host if request.client else "")
+
+
+def read_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams], Row]]:
+    """The endpoints below /api/ that everybody may use, by name."""
+    queries = endpoints.queries
+    return {
+        "overview": endpoints.overview,
+        "findings": endpoints.findings,
+        "topics": endpoints.topics,
+        "topic-names": endpoints.topic_names,
+        "topic": endpoints.topic,
+        "groups": endpoints.groups,
+        "group": endpoints.group,
+        "history": endpoints.history,
+        "alerts": endpoints.alerts,
+        "moves": endpoints.moves,
+        "settings": queries.settings,
+        "producers": queries.producers,
+        "schemas": queries.schemas,
+        "alike": queries.broker_differences,
+        "features": queries.features,
+        "users": queries.users,
+        "acls": queries.acls,
+        "access": queries.access,
+        "quotas": queries.quotas,
+        "tokens": queries.tokens,
+        "line": endpoints.commands.show_command,
+        "changes": endpoints.commands.changes,
+    }
+
+
+def stream_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams], Events]]:
+    """The endpoints for everybody that take long, and report events meanwhile."""
+    return {"records": endpoints.queries.records, "sql": endpoints.queries.sql}
+
+
+def change_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams, Editor], Row]]:
+    """The endpoints for editors. They take POST requests only."""
+    commands = endpoints.commands
+    return {"run": commands.run, "status": commands.status, "answer": commands.answer, "stop": commands.stop}
+
+
+class _Routes:
+    def __init__(self, clusters: Mapping[str, Endpoints], access: Access) -> None:
+        self._clusters, self._access = clusters, access
+
+    def session(self, request: Request) -> Response:
+        """The clusters, who the user is, and why the user may not change anything."""
+        user: User | None = request.scope.get("user")
+        refusal = None
+        try:
+            self._access.editor(request)
+        except ChangesNotAllowed as failure:
+            refusal = failure
+        return _json(
+            {
+                "clusters": [{"name": name, "title": endpoints.title} for name, endpoints in self._clusters.items()],
+                "user": user and user._asdict(),
+                "readOnly": failure_row(refusal),
+                "canSignIn": self._access.allows_changes and user is not None and user.role == VIEWER,
+            }
+        )
+
+    def sign_in(self, request: Request) -> Response:
+        """Lets the browser ask a viewer for another password."""
+        user: User | None = request.scope.get("user")
+        return password_request() if user and user.role == VIEWER else RedirectResponse("/", 303)
+
+    def metrics(self, request: Request) -> Response:
+        return self._cluster(request).metrics()
+
+    async def api(self, request: Request) -> Response:
+        name, endpoints = request.path_params["name"], self._cluster(request)
+        if request.method == "POST" and (change := change_endpoints(endpoints).get(name)):
+            editor = self._access.editor(request)
+            return _json(await run_in_threadpool(change, await _fields(request), editor))
+        if read := read_endpoints(endpoints).get(name):
+            return _json(await run_in_threadpool(read, await _fields(request)))
+        if stream := stream_endpoints(endpoints).get(name):
+            return EventStream(await run_in_threadpool(stream, await _fields(request)))
+        raise NotFound("There is no such endpoint")
+
+    def _cluster(self, request: Request) -> Endpoints:
+        name = request.query_params.get("cluster", next(iter(self._clusters)))
+        if name not in self._clusters:
+            raise NotFound(f"This monitor does not show a cluster {name}")
+        return self._clusters[name]
+
+
+def create_application(clusters: Mapping[str, Endpoints], access: Access) -> Starlette:
+    """clusters: by name; a request without a name is for the first one"""
+    routes = _Routes(clusters, access)
+    return Starlette(
+        routes=[
+            Route("/", lambda request: FileResponse(PAGE_FILES / "index.html")),
+            Route("/sign-in", routes.sign_in),
+            Route("/metrics", routes.metrics),
+            Route("/api/session", routes.session),
+            Route("/api/{name}", routes.api, methods=["GET", "POST"]),
+            Mount("/page", StaticFiles(directory=PAGE_FILES)),
+        ],
+        exception_handlers={Failure: _failure_response, 404: _unknown_address},
+    )
+
+
+async def _fields(request: Request) -> QueryParams:
+    """The parameters of a GET request, or the body of a POST request: a JSON object of texts. Raises Failure."""
+    if request.method != "POST":
+        return request.query_params
+    # A browser sends this type from another origin only if the server agrees, which this one never does.
+    if request.headers.get("content-type") != JSON:
+        raise ChangesNotAllowed(f"A POST request must have the type {JSON}")
+    body = bytearray()
+    async for chunk in request.stream():
+        body += chunk
+        if len(body) > MAX_BODY_BYTES:
+            raise Usage(f"The form is larger than {MAX_BODY_BYTES >> 20} MB")
+    try:
+        fields = orjson.loads(body)
+    except orjson.JSONDecodeError as error:
+        raise Usage(f"The form is not JSON: {error}") from error
+    if not isinstance(fields, dict) or not all(isinstance(value, str) for value in fields.values()):
+        raise Usage("The form is not a JSON object of texts")
+    return QueryParams(fields)
+
+
+def _failure_response(request: Request, failure: Exception) -> Response:
+    assert isinstance(failure, Failure)
+    return _json(failure_row(failure), STATUS.get(type(failure), 503))
+
+
+def _unknown_address(request: Request, error: Exception) -> Response:
+    return Response("This page does not exist. The monitor's page is at /.\n", 404, media_type="text/plain")
+
+
+def _json(data: object, status: int = 200) -> Response:
+    return Response(orjson.dumps(data), status, media_type=JSON)

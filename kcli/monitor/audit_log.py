@@ -1,0 +1,72 @@
+"""The audit log: who has run which command from the page, and how it ended. One line of JSON for each event."""
+
+import os
+import time
+from typing import Any, NamedTuple
+
+import orjson
+
+from kcli.errors import Failure
+from kcli.render.timestamps import format_utc
+
+READ_BYTES = 1 << 20  # the page shows the changes in so much of the file's end
+STARTED = "started"
+Row = dict[str, Any]
+
+
+class AuditedCommand(NamedTuple):
+    """id: the same in all lines about one command. user, address: who has sent the request, and from where"""
+
+    id: str
+    user: str
+    address: str
+    cluster: str
+    command: str
+
+
+class AuditLog:
+    """Monitors of several clusters share one file; lines are only added."""
+
+    def __init__(self, state_folder: str) -> None:
+        self.path = os.path.join(state_folder, "monitor", "audit.jsonl")
+
+    def add(self, command: AuditedCommand, event: str, **details: object) -> None:
+        """Write a line to disk. Raises Failure."""
+        now = format_utc(time.time_ns() // 1_000_000)
+        line = orjson.dumps({"time": now, "event": event, **command._asdict(), **details})
+        try:
+            os.makedirs(os.path.dirname(self.path), exist_ok=True)
+            with open(os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600), "ab") as file:
+                is_cut = file.tell() > 0 and os.pread(file.fileno(), 1, file.tell() - 1) != b"\n"  # by a full disk
+                file.write(b"\n" * is_cut + line + b"\n")
+                file.flush()
+                os.fsync(file.fileno())
+        except OSError as error:
+            raise Failure(f"The audit log {self.path} cannot be written: {error.strerror}") from error
+
+    def commands(self, cluster: str) -> list[Row]:
+        """The last commands for a cluster, the newest first, with start time and last event. Raises Failure."""
+        commands: dict[str, Row] = {}
+        for row in map(_parse, self._last_lines()):
+            if row and row["cluster"] == cluster:
+                commands[row["id"]] = {**row, "time": commands.get(row["id"], row)["time"]}
+        return [*reversed(commands.values())]
+
+    def _last_lines(self) -> list[bytes]:
+        try:
+            with open(self.path, "rb") as file:
+                file.seek(max(0, os.fstat(file.fileno()).st_size - READ_BYTES))
+                return file.read().splitlines()
+        except FileNotFoundError:
+            return []
+        except OSError as error:
+            raise Failure(f"The audit log {self.path} cannot be read: {error.strerror}") from error
+
+
+def _parse(line: bytes) -> Row | None:
+    """None: the line is incomplete, as the first one that is read usually is."""
+    try:
+        row = orjson.loads(line)
+    except orjson.JSONDecodeError:
+        return None
+    return row if isinstance(row, dict) and row.keys() >= {"time", "event", *AuditedCommand._fields} else None

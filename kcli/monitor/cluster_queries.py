@@ -1,0 +1,201 @@
+"""The endpoints that send requests of their own to the cluster: for what is too large or too rare for each poll."""
+
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from http import HTTPStatus
+
+from kcli import formats
+from kcli.client import Admin
+from kcli.common import authorizer
+from kcli.errors import Failure, Refused, Usage
+from kcli.model import ConfigResource, Setting
+from kcli.model.acls import EVERY, OPERATIONS, ResourcePattern
+from kcli.model.features import Feature, Features
+from kcli.model.quotas import CLIENT, IP, USER
+from kcli.monitor import security_rows, setting_rows
+from kcli.monitor.event_streams import Events, limited
+from kcli.monitor.forms.command import Fields, choice, topic_name
+from kcli.monitor.forms.security import access_question
+from kcli.monitor.json_output import Row, producer_rows
+from kcli.monitor.monitored_cluster import MonitoredCluster
+from kcli.monitor.poll_loop import PollLoop
+from kcli.monitor.records.search import RecordSearch
+from kcli.monitor.records.selection import selection_of
+from kcli.monitor.sql_query import query_events
+from kcli.plan import rights
+from kcli.plan.features import METADATA_VERSION
+from kcli.registry import RegistryRefused, SchemaSource, SchemaVersion, discovery
+from kcli.render.shell_commands import line
+
+REQUEST_TIMEOUT_MS = 10_000  # for requests to the cluster while a user waits
+MAX_CONNECTIONS, MAX_SEARCHES, MAX_SQL_QUERIES = 4, 10, 2  # at the same time
+QUOTA_ENTITIES = ((USER,), (USER, CLIENT), (CLIENT,), (IP,))
+SETTING_OPTIONS = {"topic": "--topic", "broker": "--broker", "broker-logger": "--broker-logger"}
+
+
+class ClusterQueries:
+    """Most results are a table: `rows`, or `refused` with the brokers' reason; and `line`, which shows the same."""
+
+    def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster) -> None:
+        self._poll_loop, self._original_cluster = poll_loop, cluster
+        self._connections = threading.BoundedSemaphore(MAX_CONNECTIONS)
+        self._searches, self._sql_queries = threading.Semaphore(MAX_SEARCHES), threading.Semaphore(MAX_SQL_QUERIES)
+
+    def settings(self, fields: Fields) -> Row:
+        """All settings of a topic or broker, or the log levels of a broker."""
+        kind, name = fields.get("kind", ""), fields.get("name", "")
+        entity_option = choice(fields, "kind", SETTING_OPTIONS, "There are no settings of this kind")
+        if kind != "topic" and not (name.isdecimal() and int(name[:10]) in self._poll_loop.current_state().poll.alive):
+            return {"rows": None, "refused": f"Broker {name} does not answer.", "line": None}
+
+        def read(admin: Admin) -> list[Row]:
+            resource = ConfigResource(kind, name)
+            settings = _unless_refused(admin.describe_configs([resource], synonyms=True)[resource])
+            return setting_rows.settings(kind, settings, formats.setting_manuals(kind))
+
+        return self._table(read, "configs", "--describe", entity_option, name, "--all")
+
+    def producers(self, fields: Fields) -> Row:
+        """The idempotent and transactional producers that the partitions of a topic remember."""
+        name = topic_name(fields, "name")
+
+        def read(admin: Admin) -> list[Row]:
+            topics = admin.describe_topics([name])
+            led = [(name, row.id) for topic in topics for row in topic.partitions if row.leader is not None]
+            answers = admin.describe_producers(led) if led else {}
+            producers = {key[1]: rows for key, rows in answers.items() if not isinstance(rows, Refused)}
+            if refusals := [rows for rows in answers.values() if isinstance(rows, Refused) and not producers]:
+                raise refusals[0]
+            return producer_rows(producers, admin.list_transactions({}) if any(producers.values()) else ())
+
+        return self._table(read, "transactions", "describe-producers", "--topic", name, "--partition", "0")
+
+    def schemas(self, fields: Fields) -> Row:
+        """The latest schemas of the subjects that are named after a topic."""
+        name, source = topic_name(fields, "name"), discovery.schema_source(self._cluster.connection)
+        if source is None:
+            return {"rows": None, "refused": f"No schema registry is known. {discovery.HOW_TO_NAME_ONE}"}
+        versions = filter(None, (_latest_schema(source, f"{name}-{part}") for part in ("key", "value")))
+        rows = [
+            {"subject": subject, "version": version, "id": schema_id, "type": schema.type, "text": schema.text}
+            for subject, version, schema_id, schema, _ in versions
+        ]
+        return {"rows": rows, "refused": None}
+
+    def records(self, fields: Fields) -> Events:
+        selection = selection_of(fields)
+        leaderless = self._poll_loop.current_state().poll.leaderless(selection.topic)
+        search = RecordSearch(self._cluster, selection, leaderless, single=bool(fields.get("single")))
+        refusal = Failure(f"{MAX_SEARCHES} searches are running", "Stop one, or wait for it.")
+        return limited(search.events(fields.get("cursor", "")), self._searches, refusal)
+
+    def sql(self, fields: Fields) -> Events:
+        refusal = Failure(f"{MAX_SQL_QUERIES} queries are running", "Stop one, or wait for it.")
+        return limited(query_events(self._cluster, fields), self._sql_queries, refusal)
+
+    def broker_differences(self, fields: Fields) -> Row:
+        """The versions of the brokers, and the settings that differ between them."""
+        alive = self._poll_loop.current_state().poll.alive
+        with self._admin() as admin:
+            resources = [ConfigResource("broker", str(broker)) for broker in alive]
+            answers = admin.describe_configs(resources) if alive else {}
+            versions = {str(broker): _release(admin.describe_features(broker)) for broker in alive}
+        settings = {int(resource.name): rows for resource, rows in answers.items() if not isinstance(rows, Refused)}
+        return {
+            "versions": versions,
+            "rows": setting_rows.differing_settings(settings),
+            "silent": len(answers) - len(settings),
+        }
+
+    def features(self, fields: Fields) -> Row:
+        return self._table(lambda admin: [*map(_feature, admin.describe_features().features)], "features", "describe")
+
+    def users(self, fields: Fields) -> Row:
+        words = ("configs", "--describe", "--entity-type", "users")
+        return self._table(lambda admin: security_rows.users(admin.describe_user_scram_credentials()), *words)
+
+    def acls(self, fields: Fields) -> Row:
+        """All ACLs, or those that apply to a topic or a group; and the operations of each kind of resource."""
+        kind, name = fields.get("kind"), fields.get("name", "")
+        if kind is not None and kind not in OPERATIONS:
+            raise Usage("There is no such kind of resource")
+        pattern = None if kind is None else ResourcePattern(kind, name, "MATCH")
+        words = () if kind is None else (rights.OPTIONS[kind], name, "--resource-pattern-type", "match")
+        table = self._table(lambda admin: security_rows.acls(admin.describe_acls(pattern)), "acls", "--list", *words)
+        return {**table, "operations": OPERATIONS}
+
+    def access(self, fields: Fields) -> Row:
+        """Whether a user may do something, as kcli acls check decides it."""
+        question = access_question(fields)
+        with self._admin() as admin:
+            verdict = authorizer.judge_access(admin, question, authorizer.settings(admin))
+        host = () if question.host == EVERY else ("--host", question.host)
+        return {**security_rows.verdict(question, verdict), "line": self._line(*rights.check_command(question), *host)}
+
+    def quotas(self, fields: Fields) -> Row:
+        def read(admin: Admin) -> list[Row]:
+            answers = (admin.describe_client_quotas(dict.fromkeys(parts, True)) for parts in QUOTA_ENTITIES)
+            return [row for quotas in answers for row in security_rows.quotas(quotas)]
+
+        return self._table(read, "configs", "--describe", "--entity-type", "users")
+
+    def tokens(self, fields: Fields) -> Row:
+        words = ("delegation-tokens", "--describe")
+        return self._table(lambda admin: security_rows.tokens(admin.describe_delegation_tokens()), *words)
+
+    @property
+    def _cluster(self) -> MonitoredCluster:
+        return self._original_cluster.with_working_address(self._poll_loop.doctor_loop.snapshot)
+
+    def _line(self, *words: str) -> str:
+        return line(words, self._cluster.cluster_options)
+
+    @contextmanager
+    def _admin(self) -> Iterator[Admin]:
+        with self._connections, self._cluster.connect() as admin, admin.within(REQUEST_TIMEOUT_MS):
+            yield admin
+
+    def _table(self, read: Callable[[Admin], list[Row]], *words: str) -> Row:
+        try:
+            with self._admin() as admin:
+                return {"rows": read(admin), "refused": None, "line": self._line(*words)}
+        except Refused as refused:
+            return {"rows": None, "refused": refused.message, "line": self._line(*words)}
+
+
+def _unless_refused(settings: tuple[Setting, ...] | Refused) -> tuple[Setting, ...]:
+    if isinstance(settings, Refused):
+        raise settings
+    return settings
+
+
+def _latest_schema(source: SchemaSource, subject: str) -> SchemaVersion | None:
+    try:
+        return source.version(subject)
+    except RegistryRefused as refused:
+        if refused.status != HTTPStatus.NOT_FOUND:
+            raise
+        return None
+
+
+def _feature(feature: Feature) -> Row:
+    levels = range(feature.lowest, feature.highest + 1)
+    return {
+        "name": feature.name,
+        "level": feature.level,
+        "levelName": _level_name(feature.name, feature.level),
+        "levels": [{"level": level, "name": _level_name(feature.name, level)} for level in levels],
+    }
+
+
+def _level_name(feature: str, level: int) -> str:
+    from kcli.formats.features import release_name  # slow to import
+
+    return (release_name(level) if feature == METADATA_VERSION else None) or str(level)
+
+
+def _release(features: Features) -> str | None:
+    """The release of a broker, by the newest metadata version that it supports; None: it is too old to have one."""
+    newest = next((feature.highest for feature in features.features if feature.name == METADATA_VERSION), None)
+    return None if newest is None else _level_name(METADATA_VERSION, newest)

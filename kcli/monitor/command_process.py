@@ -1,0 +1,147 @@
+"""A kcli command as a child process of the monitor.
+
+Changes run in a pseudo-terminal. So a command behaves as it does for a person: it shows its plan, asks, reports its
+progress, and stops cleanly when it is interrupted. Passwords are passed in files without names: other users of the
+machine can read the arguments of a process.
+"""
+
+import errno
+import os
+import pty
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import termios
+import threading
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
+from typing import IO
+
+from kcli.connection import Connection
+from kcli.errors import Failure
+from kcli.files.journal import RECEIPTS
+from kcli.monitor.forms.command import SECRET_FILE, FormCommand
+
+MAX_OUTPUT = 256 * 1024  # bytes; only the last ones are kept
+LINES, COLUMNS = 50, 100
+ESCAPE_SEQUENCE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
+QUESTION = re.compile(r"([^\n]*) \[[yY]/[nN]\]: \Z")
+ANSWERED_QUESTION = re.compile(r"^[^\n]* \[[yY]/[nN]\]: [yn]\n", re.MULTILINE)
+
+
+def kcli_arguments(words: Sequence[str], connection: Connection, files: ExitStack) -> tuple[list[str], int]:
+    """The arguments of a kcli process for this cluster, and the descriptor that it has to inherit.
+
+    connection  the monitor's own, so that a changed context cannot lead to another cluster
+    """
+    settings = files.enter_context(unnamed_file(_properties(connection.settings))).fileno()
+    cluster = ("--bootstrap-server", connection.named, "--command-config", f"/dev/fd/{settings}")
+    return [sys.executable, "-P", "-m", "kcli", *words, *cluster], settings
+
+
+def unnamed_file(text: str) -> IO[bytes]:
+    with ExitStack() as on_error:
+        file = on_error.enter_context(tempfile.TemporaryFile())
+        file.write(text.encode())
+        file.seek(0)
+        on_error.pop_all()
+    return file
+
+
+class CommandProcess:
+    """A command in a terminal. Raises Failure: it cannot be started.
+
+    receipts  a file to which the command adds the entries that it writes to a journal
+    """
+
+    def __init__(self, command: FormCommand, connection: Connection, receipts: IO[bytes]) -> None:
+        self.was_declined = False
+        self._output, self._answered_output = b"", b""
+        self._last_output_s = time.monotonic()
+        self._lock, self._is_closed = threading.Lock(), False
+        try:
+            self._start(command, connection, receipts.fileno())
+        except OSError as error:
+            raise Failure(f"kcli cannot be started: {error.strerror}") from error
+        self._reader = threading.Thread(target=self._read_output, daemon=True)
+        self._reader.start()
+
+    def _start(self, command: FormCommand, connection: Connection, receipts: int) -> None:
+        with ExitStack() as files, ExitStack() as on_error:
+            self._terminal, process_end = pty.openpty()
+            files.callback(os.close, process_end)
+            on_error.callback(os.close, self._terminal)
+            termios.tcsetwinsize(process_end, (LINES, COLUMNS))
+            secret = files.enter_context(unnamed_file(command.secret or "")).fileno()
+            words = [word.replace(SECRET_FILE, f"@/dev/fd/{secret}") for word in command.words]
+            arguments, settings = kcli_arguments(words if command.secret else command.words, connection, files)
+            self._process = subprocess.Popen(
+                arguments,
+                stdin=process_end if command.stdin is None else files.enter_context(unnamed_file(f"{command.stdin}\n")),
+                stdout=process_end,
+                stderr=process_end,
+                pass_fds=[settings, secret, receipts],
+                start_new_session=True,
+                env={**os.environ, "TERM": "dumb", RECEIPTS: f"/dev/fd/{receipts}"},
+            )
+            on_error.pop_all()
+
+    @property
+    def screen(self) -> tuple[str, str | None]:
+        """The text of the terminal without questions, and the question that waits for an answer."""
+        output = self._output
+        text = ANSWERED_QUESTION.sub("", visible_text(output))
+        question = QUESTION.search(text[-1000:])
+        if question is None:
+            return text, None
+        is_waiting = not self._is_closed and output is not self._answered_output
+        return text.removesuffix(question[0]), question[1] if is_waiting else None
+
+    def answer(self, *, yes: bool) -> None:
+        """Answer the question, if there is one. Each is answered once, even if the user clicks twice."""
+        with self._lock:
+            if self.screen[1] is not None:
+                self._answered_output, self.was_declined = self._output, not yes
+                os.write(self._terminal, b"y\n" if yes else b"n\n")
+
+    def interrupt(self) -> None:
+        """Do what Ctrl-C does."""
+        self._process.send_signal(signal.SIGINT)
+
+    def wait(self, question_timeout_s: float) -> int:
+        """The exit code. A question that has waited for this long is answered with no."""
+        while self._reader.is_alive():
+            self._reader.join(question_timeout_s / 10)
+            if time.monotonic() - self._last_output_s >= question_timeout_s:
+                self.answer(yes=False)
+        return self._process.wait()
+
+    def _read_output(self) -> None:
+        """Read until all processes that use the terminal have ended."""
+        try:
+            while data := os.read(self._terminal, 1 << 16):
+                self._output, self._last_output_s = (self._output + data)[-MAX_OUTPUT:], time.monotonic()
+        except OSError as error:
+            if error.errno != errno.EIO:  # the end of the output, on Linux
+                raise
+        finally:
+            with self._lock:
+                self._is_closed = True
+                os.close(self._terminal)
+
+
+def visible_text(output: bytes) -> str:
+    """The text that a terminal shows: a carriage return replaces the line before it."""
+    text = ESCAPE_SEQUENCE.sub("", output.decode(errors="replace")).replace("\r\n", "\n")
+    return "\n".join(line.rstrip("\r").rpartition("\r")[2] for line in text.split("\n"))
+
+
+def _properties(settings: Mapping[str, str]) -> str:
+    """Settings in the format of a properties file."""
+    escaped = {
+        name: value.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r") for name, value in settings.items()
+    }
+    return "".join(f"{name}={value}\n" for name, value in escaped.items())

@@ -1,0 +1,57 @@
+"""Sends the events of a long request as lines of JSON, and ends its work as soon as the browser stops listening."""
+
+import threading
+from collections.abc import Generator
+from contextlib import closing
+
+import anyio
+import orjson
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.types import Receive, Scope, Send
+
+from kcli.errors import Failure
+from kcli.monitor.json_output import Row, failure_row
+
+Events = Generator[Row, None, None]
+
+
+def limited(events: Events, places: threading.Semaphore, refusal: Failure) -> Events:
+    """The same events, if one of the places is free while they last. Raises the refusal."""
+    if not places.acquire(blocking=False):
+        raise refusal
+    try:
+        yield from events
+    finally:
+        places.release()
+
+
+class EventStream(Response):
+    """A Failure of the events becomes the last line, as `failure`. The events are made in threads."""
+
+    media_type = "application/x-ndjson"
+
+    def __init__(self, events: Events) -> None:
+        self._events, self.status_code = events, 200
+        self.init_headers()
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        request, lines = Request(scope, receive), _lines(self._events)
+        await send({"type": "http.response.start", "status": self.status_code, "headers": self.raw_headers})
+        try:
+            while not await request.is_disconnected() and (line := await run_in_threadpool(next, lines, b"")):
+                await send({"type": "http.response.body", "body": line, "more_body": True})
+        finally:
+            with anyio.CancelScope(shield=True):
+                await run_in_threadpool(lines.close)
+        await send({"type": "http.response.body"})
+
+
+def _lines(events: Events) -> Generator[bytes, None, None]:
+    with closing(events):
+        try:
+            for event in events:
+                yield orjson.dumps(event, option=orjson.OPT_APPEND_NEWLINE)
+        except Failure as failure:
+            yield orjson.dumps({"failure": failure_row(failure)}, option=orjson.OPT_APPEND_NEWLINE)

@@ -1,0 +1,37 @@
+"""Turns the forms of the page into kcli commands, which do all the work: previews, changes, journals and undo. Pure."""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+
+from kcli.errors import Usage
+from kcli.model.health import Finding
+from kcli.monitor.forms import cluster, groups, security, settings, topics
+from kcli.monitor.forms.command import Fields, FormCommand
+from kcli.render import shell_commands
+
+FORMS: Mapping[str, Callable[[Fields], FormCommand]] = {
+    **topics.FORMS,
+    **settings.FORMS,
+    **groups.FORMS,
+    **security.FORMS,
+    **cluster.FORMS,
+}
+
+
+def form_command(fields: Fields) -> FormCommand:
+    """The command for the form that the field `form` names. Raises Usage: a field is missing or wrong."""
+    build_command = FORMS.get(fields.get("form", ""))
+    if build_command is None:
+        raise Usage("There is no such form")
+    command = build_command(fields)
+    if any("\0" in word for word in command.words):
+        raise Usage("A command line cannot contain the character U+0000")
+    return command
+
+
+def fix_command(findings: Iterable[Finding], line: str, cluster_options: Sequence[str]) -> FormCommand:
+    """The command of a fixable finding, as the page shows it. Raises Usage: no such finding exists any more."""
+    for finding in findings:
+        for words in finding.commands if finding.fixable else ():
+            if shell_commands.line(words, cluster_options) == line:
+                return FormCommand(words, question="Run this command?")
+    raise Usage("This problem no longer exists", "See the overview for the current findings.")

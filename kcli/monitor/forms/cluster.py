@@ -1,0 +1,79 @@
+"""Forms that move partitions, change features, and undo changes."""
+
+import re
+
+from kcli.errors import Usage
+from kcli.monitor.forms.command import (
+    Fields,
+    FormCommand,
+    Words,
+    byte_count,
+    choice,
+    number,
+    option,
+    previewed,
+    text,
+    topic_name,
+)
+
+ENTRY = re.compile(r"[0-9][0-9-]*")
+# By the folder of a journal.
+UNDO_COMMANDS = {
+    **{tool: (tool, "undo") for tool in ("topics", "configs", "acls", "consumer-groups", "features")},
+    "reassign-partitions": ("reassign", "rollback", "--watch"),
+}
+
+
+def _drain(fields: Fields) -> FormCommand:
+    brokers = re.split(r"[\s,]+", text(fields, "brokers"))
+    if not all(map(str.isdecimal, brokers)):
+        raise Usage("Enter the ids of the brokers: 3, or 3 4")
+    return FormCommand(("reassign", "drain", *brokers, *_execution_options(fields)))
+
+
+def _balance(fields: Fields) -> FormCommand:
+    leaders_only = ("--leaders-only",) if fields.get("leaders") else ()
+    return FormCommand(("reassign", "balance", *leaders_only, *_execution_options(fields)))
+
+
+def _set_replicas(fields: Fields) -> FormCommand:
+    replicas = text(fields, "replicas")
+    if not replicas.isdecimal():
+        raise Usage("Enter the new number of replicas")
+    topic = option("--topic", topic_name(fields).replace(".", r"\."))
+    return FormCommand(("reassign", "set-rf", replicas, *topic, *_execution_options(fields)))
+
+
+def _execution_options(fields: Fields) -> Words:
+    rate = text(fields, "throttle")
+    if rate:
+        byte_count(rate)
+    return ("--execute", "--watch", *option("--throttle", rate))
+
+
+def _stop_moves(fields: Fields) -> FormCommand:
+    return FormCommand(("reassign", "stop"))
+
+
+def _feature(fields: Fields) -> FormCommand:
+    name, level = text(fields, "feature", "Choose a feature"), number(fields, "level", "Choose a level")
+    action = "downgrade" if int(level) < int(number(fields, "current") or 0) else "upgrade"
+    return previewed(("features", action, *option("--feature", f"{name}={level}")), f"Change the level of {name}?")
+
+
+def _undo(fields: Fields) -> FormCommand:
+    """Without an entry: the last change."""
+    words, entry = choice(fields, "journal", UNDO_COMMANDS, "Choose the kind of change"), text(fields, "entry")
+    if entry and not ENTRY.fullmatch(entry):
+        raise Usage(f"'{entry}' is not an entry of the journal")
+    return FormCommand((*words, entry) if entry else words)
+
+
+FORMS = {
+    "drain": _drain,
+    "balance": _balance,
+    "set-replicas": _set_replicas,
+    "stop-moves": _stop_moves,
+    "feature": _feature,
+    "undo": _undo,
+}

@@ -1,0 +1,112 @@
+"""The command that a form stands for, and how the fields of forms become its words."""
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple, TypeVar
+
+from kcli.errors import Usage
+from kcli.plan import throttles
+from kcli.plan.topics import LEGAL
+from kcli.render import shell_commands
+
+Fields = Mapping[str, str]
+Words = tuple[str, ...]
+Choice = TypeVar("Choice")
+
+SECRET_FILE = "@./secret.txt"  # stands for a password in the words; kcli reads the file that follows the @
+NUMBER = re.compile(r"-?[0-9]{1,19}")
+DURATION = re.compile(r"([0-9]{1,9}) *(ms|s|m|min|minutes?|h|hours?|d|days?)")
+UNIT_MS = {"s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
+
+
+class FormCommand(NamedTuple):
+    """A kcli command without the options that name the cluster. It never changes anything before the user says yes.
+
+    question   what the monitor asks before it runs the command; None: the command shows its plan and asks by itself
+    dry_run    whether the command is run with --dry-run before that question
+    confirmed  options that are added after the answer, so that the command does not ask again
+    stdin      the line that the command reads
+    secret     the content of SECRET_FILE; it is never shown or logged
+    can_undo   whether `undo` can revert what the command writes to its journal
+    """
+
+    words: Words
+    question: str | None = None
+    dry_run: bool = False
+    confirmed: Words = ()
+    stdin: str | None = None
+    secret: str | None = None
+    can_undo: bool = True
+
+    def line(self, cluster_options: Sequence[str]) -> str:
+        """The command for a shell."""
+        pipe = "" if self.stdin is None else f"printf '%s\\n' {shell_commands.quoted(self.stdin)} | "
+        return pipe + shell_commands.line(self.words, cluster_options)
+
+
+def previewed(words: Words, question: str, *, confirmed: Words = (), can_undo: bool = True) -> FormCommand:
+    """A command whose preview is its --dry-run."""
+    return FormCommand(words, question, dry_run=True, confirmed=confirmed, can_undo=can_undo)
+
+
+def option(name: str, value: str) -> Words:
+    """An option with its value, in one word if the value could be taken for an option; nothing for an empty value."""
+    if not value:
+        return ()
+    return (f"{name}={value}",) if value.startswith("-") else (name, value)
+
+
+def text(fields: Fields, name: str, missing: str | None = None) -> str:
+    """A typed text without blanks around it. missing: the message if it is empty; None: it may be"""
+    value = fields.get(name, "").strip()
+    if not value and missing:
+        raise Usage(missing)
+    return value
+
+
+def exact_name(fields: Fields, name: str, missing: str) -> str:
+    """The name of something that exists; blanks are part of it."""
+    if not fields.get(name):
+        raise Usage(missing)
+    return fields[name]
+
+
+def number(fields: Fields, name: str, missing: str | None = None) -> str:
+    value = text(fields, name, missing)
+    if value and not NUMBER.fullmatch(value):
+        raise Usage(f"'{value}' is not a whole number")
+    return value
+
+
+def choice(fields: Fields, name: str, choices: Mapping[str, Choice], missing: str) -> Choice:
+    if fields.get(name, "") not in choices:
+        raise Usage(missing)
+    return choices[fields.get(name, "")]
+
+
+def topic_name(fields: Fields, name: str = "topic") -> str:
+    """The name of one topic. Nothing else is accepted, because tools take other texts for regular expressions."""
+    topic = text(fields, name, "Enter the name of a topic")
+    if not LEGAL.fullmatch(topic):
+        raise Usage("The name of a topic has only letters, digits, '.', '_' and '-'")
+    return topic
+
+
+def milliseconds(value: str) -> str:
+    """A duration such as 7d or 90 min in milliseconds; `forever` is -1."""
+    if value.lower() == "forever":
+        return "-1"
+    if NUMBER.fullmatch(value):
+        return value
+    duration = DURATION.fullmatch(value.lower())
+    if duration is None:
+        raise Usage(f"'{value}' is not a duration: enter 7d, 12h, 30m, 10s, or milliseconds")
+    return str(int(duration[1]) * (1 if duration[2] == "ms" else UNIT_MS[duration[2][0]]))
+
+
+def byte_count(value: str) -> str:
+    """A size such as 50MB in bytes."""
+    try:
+        return str(throttles.parse_rate(value))
+    except ValueError:
+        raise Usage(f"'{value}' is not a size: enter 50MB, 1GiB, or bytes") from None

@@ -1,0 +1,47 @@
+"""Forms that reset the offsets of a group, and delete it."""
+
+import re
+
+from kcli.errors import Usage
+from kcli.monitor.forms.command import Fields, FormCommand, Words, exact_name, number, option, text, topic_name
+
+
+def _reset(fields: Fields) -> FormCommand:
+    return FormCommand(
+        ("consumer-groups", "--reset-offsets", *_group(fields), *_scope(fields), *_target(fields), "--execute")
+    )
+
+
+def _target(fields: Fields) -> Words:
+    match fields.get("to"):
+        case "beginning":
+            return ("--to-earliest",)
+        case "end":
+            return ("--to-latest",)
+        case "time":
+            return option("--to-datetime", text(fields, "time", "Enter a time"))
+        case "offset":
+            return option("--to-offset", number(fields, "offset", "Enter an offset"))
+        case "shift":
+            return option("--shift-by", number(fields, "shift", "Enter a number of records; -100 reads 100 again"))
+    raise Usage("Choose where the group continues. At the end, it skips the records that it has not read")
+
+
+def _scope(fields: Fields) -> Words:
+    if not text(fields, "topic"):
+        return ("--all-topics",)
+    partitions = re.findall(r"[^\s,]+", fields.get("partitions", ""))
+    if not all(map(str.isdecimal, partitions)):
+        raise Usage("Enter the numbers of the partitions: 3, or 0, 1")
+    return option("--topic", topic_name(fields) + (f":{','.join(partitions)}" if partitions else ""))
+
+
+def _delete(fields: Fields) -> FormCommand:
+    return FormCommand(("consumer-groups", "--delete", *_group(fields)), "Delete this group with its offsets?")
+
+
+def _group(fields: Fields) -> Words:
+    return option("--group", exact_name(fields, "group", "Choose a group"))
+
+
+FORMS = {"reset": _reset, "delete-group": _delete}

@@ -1,0 +1,159 @@
+"""Forms for users, ACLs, quotas and delegation tokens."""
+
+from kcli.connection.sasl import SCRAM
+from kcli.errors import Usage
+from kcli.model.acls import CLUSTER, EVERY, OPERATIONS, AccessQuestion
+from kcli.model.quotas import CLIENT_QUOTAS, IP_QUOTAS
+from kcli.monitor.forms.command import (
+    SECRET_FILE,
+    Fields,
+    FormCommand,
+    Words,
+    choice,
+    exact_name,
+    milliseconds,
+    option,
+    previewed,
+    text,
+)
+from kcli.monitor.forms.settings import alter_setting
+from kcli.plan import principals, rights
+
+DEFAULT = "(default)"  # in place of a name: the entities without a quota of their own
+BROKERS_LIMIT = "-1"  # as a period of a token
+
+
+def _set_password(fields: Fields) -> FormCommand:
+    user = text(fields, "user", "Enter the name of the user")
+    words = ("configs", "--alter", *option("--user", user), "--add-config")
+    question = f"Set the password of {user}? A former one cannot be restored."
+    command = previewed((*words, f"{_mechanism(fields)}=[password={SECRET_FILE}]"), question, can_undo=False)
+    return command._replace(secret=fields.get("password", ""))
+
+
+def _delete_password(fields: Fields) -> FormCommand:
+    user = exact_name(fields, "user", "Choose a user")
+    words = ("configs", "--alter", *option("--user", user), "--delete-config", _mechanism(fields))
+    return previewed(words, f"Delete the password of {user}? It cannot be restored.", can_undo=False)
+
+
+def _mechanism(fields: Fields) -> str:
+    return choice(fields, "mechanism", {name: name for name in SCRAM}, "Choose a mechanism")
+
+
+def _add_acl(fields: Fields) -> FormCommand:
+    """`may` is produce or consume, which stand for all that such a client needs; or else ALLOW or DENY."""
+    principal, purpose = _principal(text(fields, "principal", "Enter a user")), fields.get("may")
+    if purpose not in ("produce", "consume"):
+        words = _acl_options(fields, principal, text(fields, "name"))
+        return previewed(("acls", "--add", *words), "Add these ACLs?")
+    words = (
+        *("acls", "--add", *option("--allow-principal", principal), *option("--allow-host", text(fields, "host"))),
+        *option("--topic", text(fields, "name", "Enter a topic, or * for all")),
+        *(("--producer",) if purpose == "produce" else ("--consumer", *_group(fields))),
+        *_pattern_type(fields),
+    )
+    return previewed(words, "Add these ACLs?")
+
+
+def _group(fields: Fields) -> Words:
+    return option("--group", text(fields, "group", "Enter the consumer's group, or * for all"))
+
+
+def _remove_acl(fields: Fields) -> FormCommand:
+    words = _acl_options(fields, exact_name(fields, "principal", "Choose a user"), fields.get("name", ""))
+    return previewed(("acls", "--remove", *words), "Remove these ACLs?", confirmed=("--force",))
+
+
+def _acl_options(fields: Fields, principal: str, name: str) -> Words:
+    permission = choice(fields, "may", {"ALLOW": "allow", "DENY": "deny"}, "Choose what the user may do")
+    kind, host = _kind(fields), text(fields, "host")
+    operations = [operation for operation in text(fields, "operations", "Choose an operation").split(",") if operation]
+    if kind != "CLUSTER" and not name:
+        raise Usage("Enter a name, or * for all")
+    return (
+        *option(f"--{permission}-principal", principal),
+        *option(f"--{permission}-host", "" if host == EVERY else host),
+        *(word for operation in operations for word in option("--operation", operation.title().replace("_", ""))),
+        *(("--cluster",) if kind == "CLUSTER" else (*option(rights.OPTIONS[kind], name), *_pattern_type(fields))),
+    )
+
+
+def _pattern_type(fields: Fields) -> Words:
+    return ("--resource-pattern-type", "prefixed") if fields.get("prefixed") else ()
+
+
+def _kind(fields: Fields) -> str:
+    return choice(fields, "kind", {kind: kind for kind in OPERATIONS}, "Choose the kind of resource")
+
+
+def _principal(name: str) -> str:
+    """A name without a type is that of a user."""
+    return name if ":" in name else f"User:{name}"
+
+
+def access_question(fields: Fields) -> AccessQuestion:
+    """The question of the form "May X do Y?". Raises Usage."""
+    principal, kind = _principal(text(fields, "principal", "Enter a user")), _kind(fields)
+    operation = choice(fields, "operation", {name: name for name in OPERATIONS[kind]}, "Choose an operation")
+    name = CLUSTER if kind == "CLUSTER" else text(fields, "name", "Enter a name")
+    host = text(fields, "host")
+    address = principals.address(host) if host else EVERY
+    if address is None:
+        raise Usage(f"'{host}' is not an address: brokers compare the addresses of clients, not their names")
+    return AccessQuestion(principal, address, operation, kind, name)
+
+
+def _quota(fields: Fields) -> FormCommand:
+    entity = tuple(
+        word
+        for part in ("user", "client", "ip")
+        for word in (
+            (f"--{part}-defaults",) if fields.get(part) == DEFAULT else option(f"--{part}", fields.get(part, ""))
+        )
+    )
+    if not entity:
+        raise Usage(f"Enter a user, a client id or an address; {DEFAULT} stands for all without a quota of their own")
+    if fields.get("setting", "") not in CLIENT_QUOTAS | IP_QUOTAS:
+        raise Usage("Choose a quota")
+    return alter_setting(entity, fields)
+
+
+def _create_token(fields: Fields) -> FormCommand:
+    owner, renewer = text(fields, "owner"), text(fields, "renewer")
+    words = (
+        *("delegation-tokens", "--create", *option("--max-life-time-period", _period(fields))),
+        *option("--owner-principal", owner and _principal(owner)),
+        *option("--renewer-principal", renewer and _principal(renewer)),
+    )
+    return previewed(words, "Create the token? Its secret is shown once, under HMAC.")
+
+
+def _renew_token(fields: Fields) -> FormCommand:
+    words = ("delegation-tokens", "--renew", *_token(fields), *option("--renew-time-period", _period(fields)))
+    return previewed(words, "Renew the token?")
+
+
+def _expire_token(fields: Fields) -> FormCommand:
+    words = ("delegation-tokens", "--expire", *_token(fields), "--expiry-time-period=-1")
+    return previewed(words, "End the token now? It cannot be restored.")
+
+
+def _token(fields: Fields) -> Words:
+    return option("--token-id", exact_name(fields, "token", "Choose a token"))
+
+
+def _period(fields: Fields) -> str:
+    return milliseconds(text(fields, "period") or BROKERS_LIMIT)
+
+
+FORMS = {
+    "set-password": _set_password,
+    "delete-password": _delete_password,
+    "add-acl": _add_acl,
+    "remove-acl": _remove_acl,
+    "quota": _quota,
+    "create-token": _create_token,
+    "renew-token": _renew_token,
+    "expire-token": _expire_token,
+}

@@ -1,0 +1,83 @@
+"""Forms that change the settings of topics and brokers, and log levels."""
+
+import re
+
+from kcli.connection.properties import SECRET
+from kcli.errors import Usage
+from kcli.monitor.forms.command import (
+    SECRET_FILE,
+    Fields,
+    FormCommand,
+    Words,
+    byte_count,
+    choice,
+    milliseconds,
+    number,
+    option,
+    previewed,
+    text,
+    topic_name,
+)
+
+NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.$-]*")
+
+
+def setting_value(name: str, value: str) -> str:
+    """The value for a broker: durations and sizes may be typed with their units."""
+    if name.endswith(".ms"):
+        return milliseconds(value)
+    return byte_count(value) if name.endswith((".bytes", "_byte_rate")) else value
+
+
+def setting_name(fields: Fields) -> str:
+    name = text(fields, "setting", "Choose a setting")
+    if not NAME.fullmatch(name):
+        raise Usage(f"'{name}' is not the name of a setting")
+    return name
+
+
+def alter_setting(entity: Words, fields: Fields) -> FormCommand:
+    """The command that sets the field `setting` to `value`, or deletes it if `reset` is set."""
+    name, words = setting_name(fields), ("configs", "--alter", *entity)
+    if fields.get("reset"):
+        return previewed((*words, "--delete-config", name), f"Reset {name}?", confirmed=("--yes",))
+    if SECRET.search(name):  # a typed @FILE would make kcli read a file of the monitor's machine
+        command = previewed((*words, "--add-config", f"{name}={SECRET_FILE}"), f"Change {name}?", can_undo=False)
+        return command._replace(secret=fields.get("value", ""))
+    value = setting_value(name, text(fields, "value", "Enter a value"))
+    if "[" in value or "]" in value:
+        raise Usage("Enter the value without brackets; separate the items of a list by commas")
+    assignment = f"{name}=[{value}]" if "," in value or "=" in value else f"{name}={value}"
+    return previewed((*words, "--add-config", assignment), f"Change {name}?", confirmed=("--yes",))
+
+
+def _topic_setting(fields: Fields) -> FormCommand:
+    return alter_setting(option("--topic", topic_name(fields)), fields)
+
+
+def _broker_setting(fields: Fields) -> FormCommand:
+    scopes = {"broker": option("--broker", _broker(fields)), "cluster": ("--broker-defaults",)}
+    return alter_setting(choice(fields, "scope", scopes, "Choose whether it is for this broker or for all"), fields)
+
+
+def _log_level(fields: Fields) -> FormCommand:
+    return alter_setting(option("--broker-logger", _broker(fields)), fields)
+
+
+def _broker(fields: Fields) -> str:
+    return number(fields, "broker", "Choose a broker")
+
+
+def _copy_settings(fields: Fields) -> FormCommand:
+    topics = topic_name(fields), topic_name(fields, "to")
+    if any(topic.startswith("-") for topic in topics):
+        raise Usage("Settings cannot be copied from or to a topic whose name begins with '-'")
+    return previewed(("configs", "copy", *topics), f"Change the settings of {topics[1]}?", confirmed=("--yes",))
+
+
+FORMS = {
+    "topic-setting": _topic_setting,
+    "broker-setting": _broker_setting,
+    "log-level": _log_level,
+    "copy-settings": _copy_settings,
+}

@@ -1,0 +1,109 @@
+"""Forms that create, grow, empty and delete topics, and that send records."""
+
+from kcli.errors import Usage
+from kcli.model import exact_json
+from kcli.model.json_value import JsonValue
+from kcli.monitor.forms.command import Fields, FormCommand, Words, choice, number, option, previewed, text, topic_name
+from kcli.monitor.forms.settings import setting_value
+
+REPEATED_FIELDS = ("partition", "key", "key_base64", "value", "value_base64", "headers")
+
+
+def _create(fields: Fields) -> FormCommand:
+    topic = topic_name(fields)
+    settings = {"retention.ms": text(fields, "retention"), "cleanup.policy": text(fields, "cleanup")}
+    settings = {name: value for name, value in settings.items() if value} | dict(_pairs(fields, "settings"))
+    words = (
+        *("topics", "--create", *option("--topic", topic)),
+        *option("--partitions", number(fields, "partitions")),
+        *option("--replication-factor", number(fields, "replicas")),
+        *(word for name in settings for word in option("--config", f"{name}={setting_value(name, settings[name])}")),
+    )
+    return previewed(words, f"Create {topic}?")
+
+
+def _delete(fields: Fields) -> FormCommand:
+    topic = topic_name(fields)
+    return previewed(("topics", "--delete", *option("--topic", topic)), f"Delete {topic} with its records?")
+
+
+def _add_partitions(fields: Fields) -> FormCommand:
+    topic, count = topic_name(fields), number(fields, "partitions", "Enter the new number of partitions")
+    words = ("topics", "--alter", *option("--topic", topic), *option("--partitions", count))
+    return previewed(words, "Add the partitions? They cannot be removed again.", can_undo=False)
+
+
+def _empty(fields: Fields) -> FormCommand:
+    only_old = choice(fields, "which", {"all": False, "old": True}, "Choose which records are deleted")
+    before = text(fields, "before", "Enter a time") if only_old else "latest"
+    return FormCommand(("delete-records", *option("--topic", topic_name(fields)), *option("--before", before)))
+
+
+def _send(fields: Fields) -> FormCommand:
+    """A key or value is sent as `text`, as `base64`, as `null`, or as JSON that is encoded with a `schema`."""
+    topic, partition = topic_name(fields), number(fields, "partition")
+    record: dict[str, JsonValue] = {"partition": int(partition)} if partition else {}
+    record |= _content(fields, "key") | _content(fields, "value")
+    if headers := _headers(fields):
+        record["headers"] = headers
+    schemas = (
+        *(("--key-schema", "topic") if fields.get("keyAs") == "schema" else ()),
+        *(("--schema", "topic") if fields.get("valueAs") == "schema" else ()),
+    )
+    return _producer(topic, record, schemas)
+
+
+def _send_again(fields: Fields) -> FormCommand:
+    """`record` is a line of console-consumer --output json."""
+    record = _json(fields.get("record", ""), "The record")
+    if not isinstance(record, dict):
+        raise Usage("The record is not a JSON object")
+    return _producer(topic_name(fields), {name: record[name] for name in REPEATED_FIELDS if name in record})
+
+
+def _producer(topic: str, record: JsonValue, schemas: Words = ()) -> FormCommand:
+    words = ("console-producer", *option("--topic", topic), "--input", "json", *schemas)
+    question = f"Send this record to {topic}? It cannot be taken back."
+    return FormCommand(words, question, stdin=exact_json.dumps(record).decode())
+
+
+def _content(fields: Fields, part: str) -> dict[str, JsonValue]:
+    content, encoding = fields.get(part, ""), fields.get(f"{part}As")
+    if encoding == "schema" and (content.strip() or part == "value"):
+        return {part: _json(content, f"The {part}")}
+    if encoding == "base64":
+        return {f"{part}_base64": content.strip()}
+    is_missing = encoding == "null" or (part == "key" and not content)
+    return {part: None if is_missing else content}
+
+
+def _headers(fields: Fields) -> JsonValue:
+    """Lines of NAME=VALUE; or, for what these cannot express, the JSON list that the console consumer prints."""
+    if text(fields, "headers").startswith("["):
+        return _json(fields["headers"], "The list of headers")
+    return [{"key": name, "value": value} for name, value in _pairs(fields, "headers")]
+
+
+def _json(content: str, subject: str) -> JsonValue:
+    try:
+        return exact_json.loads(content.encode())
+    except ValueError as error:
+        raise Usage(f"{subject} is not JSON: {error}") from None
+
+
+def _pairs(fields: Fields, name: str) -> list[tuple[str, str]]:
+    lines = [line.partition("=") for line in fields.get(name, "").splitlines() if line.strip()]
+    for key, equals, _ in lines:
+        if not equals or not key.strip():
+            raise Usage(f"Write the {name} as NAME=VALUE, each on its own line")
+    return [(key.strip(), value.strip()) for key, _, value in lines]
+
+
+FORMS = {
+    "create-topic": _create,
+    "delete-topic": _delete,
+    "add-partitions": _add_partitions,
+    "empty-topic": _empty,
+    "send": _send,
+    "send-again": _send_again,
+}

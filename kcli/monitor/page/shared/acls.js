@@ -1,0 +1,53 @@
+// The table of ACLs as sentences, with the dialogs that add and remove them.
+import { changeButton, openChange } from "./change.js";
+import { Table, actionColumn } from "./table.js";
+import { badge, rowButton, sentence } from "./widgets.js";
+
+export const words = (name) => name.toLowerCase().replaceAll("_", " ");
+
+const PURPOSES = [["produce", "produce to a topic"], ["consume", "consume a topic"], ["ALLOW", "do something else"], ["DENY", "not do something"]];
+const isClient = ({ may }) => may === "produce" || may === "consume";
+const isOther = ({ may }) => may === "ALLOW" || may === "DENY";
+const hasName = (values) => isClient(values) || (isOther(values) && values.kind !== "CLUSTER");
+
+const inputs = (operations, { kind, name }) => [
+  { name: "principal", title: "User", hint: "ann, or * for everybody" },
+  { name: "may", title: "May", kind: "radio", choices: PURPOSES },
+  { name: "kind", title: "Resource", kind: "select", value: kind, choices: Object.keys(operations).map((key) => [key, words(key)]), showIf: isOther },
+  { name: "name", title: "Name", hint: "* for all", value: name, showIf: hasName },
+  { name: "group", title: "In the group", hint: "* for all", showIf: ({ may }) => may === "consume" },
+  { name: "prefixed", title: "All names that begin like this", kind: "checkbox", showIf: hasName },
+  {
+    name: "operations",
+    title: "Operations",
+    kind: "checkboxes",
+    choices: (values) => [...operations[values.kind], "ALL"].map((operation) => [operation, words(operation)]),
+    showIf: isOther,
+  },
+  { name: "host", title: "From the address", hint: "any" },
+];
+
+function remove({ sentence: parts, ...acl }) {
+  openChange({ title: "Remove ACL", about: sentence(parts), fields: { form: "remove-acl", ...acl }, danger: true });
+}
+
+const COLUMNS = [
+  { title: "ACL", field: "principal", cell: (row) => sentence(row.sentence) },
+  { title: "Effect", field: "may", cell: (row) => (row.may === "ALLOW" ? badge("good", "allows") : badge("critical", "denies")), wide: true },
+  actionColumn((row) => rowButton("Remove", `the ACL: ${row.sentence.join("")}`, () => remove(row))),
+];
+
+// resource: the `kind` and `name` that the ACLs apply to; without it, all. `load` returns the endpoint's response.
+export function aclTable(resource = {}) {
+  let operations = null;
+  const add = changeButton("Add ACL", () => ({ fields: { form: "add-acl" }, inputs: inputs(operations, resource) }), { hidden: true });
+  const empty = resource.name ? "No ACL applies to it." : "There are no ACLs.";
+  const table = new Table("ACLs", COLUMNS, { id: "acls", empty, actions: [add] });
+  async function load() {
+    const response = await table.load("acls", resource);
+    operations = response?.operations;
+    add.hidden = !response?.rows;
+    return response;
+  }
+  return { root: table.root, load };
+}

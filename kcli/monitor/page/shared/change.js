@@ -1,0 +1,167 @@
+// The dialog of every change. Its form stands for a kcli command, which is shown while the user types. The monitor runs
+// the command's preview, and the change only after the user has answered its question.
+import { el, newId, show } from "./dom.js";
+import { formFields } from "./form.js";
+import { failureText, postJson, session } from "./requests.js";
+import { badge, button, commandLine, note } from "./widgets.js";
+
+const STATUS_INTERVAL_MS = 150;
+const SLOW_AFTER_MS = 3000; // a command that takes longer is asked for its output less often
+const SLOW_INTERVAL_MS = 1000;
+export const CHANGED = "kcli-changed"; // the event after a command has ended
+export const STATES = {
+  running: ["neutral", "Running"],
+  asking: ["warning", "Waits for an answer"],
+  done: ["good", "Done"],
+  failed: ["critical", "Failed"],
+  declined: ["neutral", "Cancelled"],
+  stopped: ["warning", "Stopped"],
+  started: ["warning", "End unknown"],
+};
+
+// A change has a `title`, which is also that of the button that confirms it, and:
+//   fields  the name of the form as `form`, and values that the user does not type
+//   inputs  as for formFields; without any, the preview begins at once
+//   about   what the user should know first
+//   danger  whether something is lost
+//   next    a function of the form's values: the address to go to when it is done and the dialog is closed
+export const openChange = (change) => new ChangeDialog(change).begin();
+
+// A button that opens a change. change: a function that returns it, when the button is pressed
+export const changeButton = (title, change, attributes) => button(title, () => openChange({ title, ...change() }), attributes);
+
+export const openUndo = (fields) => openChange({ title: "Undo", fields });
+
+// Show a command that was started earlier.
+export const openCommand = (id) => new ChangeDialog({ title: "Command", confirm: "Yes", fields: {} }).send("status", { id });
+
+class ChangeDialog {
+  constructor(change) {
+    this.change = change;
+    this.status = null; // of the command, once it was started
+    const inputs = (change.inputs ?? []).filter(({ kind }) => kind !== "password" || !session.readOnly);
+    this.form = formFields(inputs, () => this.showLine());
+    this.fieldset = el("fieldset", {}, this.form.root);
+    this.line = el("div", { class: "command" });
+    this.result = el("div", { role: "status" });
+    this.buttons = el("div", { class: "buttons" });
+    const titleId = newId();
+    const onsubmit = (event) => {
+      event.preventDefault();
+      if (!session.readOnly && !this.fieldset.disabled) this.start();
+    };
+    const content = [el("h2", { id: titleId }, change.title), change.about && el("p", {}, change.about), this.fieldset, this.line];
+    this.dialog = el("dialog", { "aria-labelledby": titleId, onclose: () => this.closed() }, el("form", { onsubmit }, content, this.result, this.buttons));
+    document.body.append(this.dialog);
+    this.dialog.showModal();
+  }
+
+  get values() {
+    return { ...this.change.fields, ...this.form.values() };
+  }
+
+  begin() {
+    this.showForm();
+    this.showLine();
+    if (!session.readOnly && !this.change.inputs?.length) this.start();
+  }
+
+  async showLine() {
+    const values = this.values;
+    const { line, missing } = await postJson("line", { ...values, password: "" }).catch((error) => ({ missing: error.message }));
+    if (JSON.stringify(values) !== JSON.stringify(this.values)) return; // the user has typed more in the meantime
+    show(this.line, line ? commandLine(line) : note(missing));
+  }
+
+  showForm(...result) {
+    this.fieldset.disabled = false;
+    if (session.readOnly) show(this.result, note(`Copy the command to run it in a terminal. ${failureText(session.readOnly)}`));
+    else show(this.result, result);
+    const preview = el("button", { type: "submit", class: "primary" }, this.change.inputs?.length ? "Preview" : "Try again");
+    this.showButtons("form", this.closeButton(), !session.readOnly && preview);
+  }
+
+  // The buttons are replaced, never changed: a second click must not land on another meaning. The first gets the focus.
+  showButtons(state, ...buttons) {
+    if (this.buttonsState === state) return;
+    this.buttonsState = state;
+    this.buttons.replaceChildren(...buttons.filter(Boolean));
+    if (state !== "form" || !this.change.inputs?.length) this.buttons.firstChild.focus();
+    else this.fieldset.querySelector("input, select, textarea")?.focus();
+  }
+
+  closeButton() {
+    return button("Close", () => this.dialog.close());
+  }
+
+  start() {
+    this.startedValues = this.values;
+    this.fieldset.disabled = true;
+    this.send("run", this.startedValues);
+  }
+
+  async send(endpoint, fields) {
+    clearTimeout(this.timer);
+    const request = (this.lastRequest = Symbol());
+    try {
+      const status = await postJson(endpoint, fields);
+      if (request === this.lastRequest) this.showStatus(status);
+    } catch (error) {
+      if (request !== this.lastRequest) return;
+      const message = el("p", { class: "trouble" }, error.message);
+      if (endpoint === "run") return this.showForm(message);
+      show(this.result, message);
+      this.showButtons("error", this.closeButton(), button("Show the command", () => this.send("status", { id: fields.id })));
+    }
+  }
+
+  showStatus(status) {
+    const { id, state, output, question, line } = (this.status = status);
+    const isOver = state !== "running" && state !== "asking";
+    if (isOver && state !== "declined") document.dispatchEvent(new Event(CHANGED));
+    if (!this.dialog.open) return state === "running" ? this.askAgain() : this.declineIfOwn();
+    if (!isOver) this.askAgain();
+    if (!this.startedValues) show(this.line, commandLine(line));
+    const text = output.trim() ? el("pre", { tabindex: 0 }, output.trimEnd().replaceAll("\t", "  ")) : null;
+    const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));
+    const canEdit = this.startedValues && this.change.inputs?.length;
+    if (state === "declined" && this.startedValues) return canEdit ? this.showForm() : this.dialog.close();
+    if (state === "failed" && this.startedValues && !status.undo) return this.showForm(text, outcome);
+    show(this.result, text, outcome);
+    if (state === "running") this.result.querySelector("pre")?.scrollTo(0, 1e9);
+    this.showButtons(`${state} ${question}`, ...this.commandButtons(status, id));
+  }
+
+  commandButtons({ state, undo }, id) {
+    if (state === "running") return [this.closeButton(), button("Stop", () => this.send("stop", { id }))];
+    if (state === "asking") {
+      const confirm = (event) => event.detail < 2 && this.send("answer", { id, yes: true }); // not by a double click
+      const style = { class: this.change.danger ? "primary danger" : "primary" };
+      return [button("Cancel", () => this.send("stop", { id })), button(this.change.confirm ?? this.change.title, confirm, style)];
+    }
+    const undoChange = () => {
+      this.startedValues = null; // the user stays in this view
+      this.dialog.close();
+      openUndo(undo);
+    };
+    return [this.closeButton(), undo && button("Undo", undoChange)];
+  }
+
+  askAgain() {
+    const isQuick = this.status.state === "running" && Date.now() - (this.runningSince ??= Date.now()) < SLOW_AFTER_MS;
+    if (this.status.state !== "running") this.runningSince = null;
+    this.timer = setTimeout(() => this.send("status", { id: this.status.id }), isQuick ? STATUS_INTERVAL_MS : SLOW_INTERVAL_MS);
+  }
+
+  // Closing the dialog answers a question with no. A command that is running goes on; the view "Changes" shows it.
+  declineIfOwn() {
+    if (this.status?.state === "asking" && this.startedValues) this.send("answer", { id: this.status.id, yes: false });
+    this.startedValues = null;
+  }
+
+  closed() {
+    this.dialog.remove();
+    if (this.status?.state === "done" && this.startedValues && this.change.next) location.hash = this.change.next(this.startedValues);
+    if (this.status?.state === "asking") this.declineIfOwn();
+  }
+}

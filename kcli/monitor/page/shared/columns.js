@@ -1,0 +1,83 @@
+// The tables that several views have: groups, brokers and controllers.
+import { el } from "./dom.js";
+import { formatBytes, formatCount, formatDuration, formatRate, formatTime } from "./format.js";
+import { Table, numberColumn } from "./table.js";
+import { badge, link } from "./widgets.js";
+
+const WIDE = { wide: true };
+const OPTIONAL = { wide: true, optional: true };
+const TRENDS = { growing: ["critical", "↗ growing"], shrinking: ["good", "↘ shrinking"], steady: ["neutral", "→ steady"] };
+
+const trend = (row) => (row.trend && !row.keepsUp && (row.lag || row.trend !== "steady") ? badge(...TRENDS[row.trend]) : "");
+export const lagText = (row) => (row.lagIsAll || row.lag === null ? formatCount(row.lag) : `≥ ${formatCount(row.lag)}`);
+export const catchUpTime = (row) => {
+  if (row.stuck) return badge("critical", "never");
+  return row.keepsUp ? "keeps up" : formatDuration(row.catchUpSeconds);
+};
+
+export const GROUP_COLUMNS = [
+  { title: "Group", field: "group", cell: (row) => link("group", row.group) },
+  { title: "State", field: "state", wide: true },
+  numberColumn("Members", "members", formatCount, WIDE),
+  { title: "Lag", field: "lag", cell: lagText, number: true, about: "Records that it has not read yet" },
+  numberColumn("Behind", "lagSeconds", formatDuration, { about: "How long the oldest unread record has been waiting" }),
+  { title: "Trend", field: "trend", cell: trend, about: "Over ten minutes" },
+  numberColumn("In /s", "recordsInPerSecond", formatRate, WIDE),
+  numberColumn("Out /s", "recordsOutPerSecond", formatRate, WIDE),
+  { title: "Caught up in", field: "catchUpSeconds", cell: catchUpTime, number: true, wide: true },
+];
+
+export function diskUse(directory) {
+  if (!directory.online) return badge("critical", "offline");
+  const used = directory.totalBytes ? 1 - directory.freeBytes / directory.totalBytes : null;
+  return el(
+    "div",
+    { class: "disk", title: directory.path },
+    used !== null && el("meter", { min: 0, max: 1, high: 0.9, value: used, "aria-label": `Use of ${directory.path}` }),
+    ` ${formatBytes(directory.usedBytes)} of logs`,
+    directory.freeBytes !== null && `, ${formatBytes(directory.freeBytes)} free`,
+  );
+}
+
+export const brokerState = (row) => (row.alive ? badge("good", "up") : badge("critical", "down"));
+const outOfSync = (count) => (count ? badge("warning", formatCount(count)) : "0");
+
+export const BROKER_COLUMNS = [
+  { title: "Broker", field: "id", cell: (row) => link("broker", row.id) },
+  { title: "State", field: "alive", cell: brokerState },
+  { title: "Address", field: "address", wide: true },
+  { title: "Rack", field: "rack", ...OPTIONAL },
+  { title: "Version", field: "version", ...OPTIONAL, about: "The newest metadata version that it supports" },
+  numberColumn("Leads", "leads"),
+  numberColumn("Replicas", "replicas", formatCount, WIDE),
+  numberColumn("Out of sync", "replicasOutOfSync", outOfSync),
+  { title: "Disks", cell: (row) => row.directories?.map(diskUse) ?? "–", wide: true },
+  numberColumn("In /s", "bytesInPerSecond", formatBytes, OPTIONAL),
+  numberColumn("Out /s", "bytesOutPerSecond", formatBytes, OPTIONAL),
+  numberColumn("Requests /s", "requestsPerSecond", formatRate, OPTIONAL),
+  numberColumn("Delay, ms", "loopDelayMs", formatCount, { ...OPTIONAL, about: "The longest delay in the broker's event loop during the last minutes" }),
+];
+
+const controllerRole = (row) => {
+  if (row.isLeader) return badge("good", "active");
+  if (row.late) return badge("critical", "down or behind");
+  return row.voter ? "follower" : "observer";
+};
+
+const CONTROLLER_COLUMNS = [
+  { title: "Node", field: "id" },
+  { title: "Role", field: "isLeader", cell: controllerRole },
+  numberColumn("Lag", "lag", formatCount, { about: "Records of the metadata log" }),
+  { title: "Caught up", field: "lastCaughtUp", format: formatTime, wide: true },
+];
+
+// `update` takes the state of the overview.
+export function quorumTable(title, { withObservers }) {
+  const table = new Table(title, CONTROLLER_COLUMNS, { id: "quorum", empty: "The cluster does not report them." });
+  function update({ quorum, controllersAnswer }) {
+    if (!controllersAnswer) return table.showReason([badge("critical", "no leader"), " Too few controllers answer to elect one."]);
+    const nodes = quorum?.nodes.filter((node) => withObservers || node.voter) ?? [];
+    table.show(nodes.map((node) => ({ ...node, isLeader: node.id === quorum.leader })));
+  }
+  return { root: table.root, footer: table.footer, update };
+}

@@ -1,0 +1,63 @@
+// Numbers, sizes and times as text. An unknown value is never shown as 0.
+
+export const UNKNOWN = "–";
+const BYTE_UNITS = ["B", "kB", "MB", "GB", "TB", "PB"];
+const TIME_UNITS = [[86400, "d"], [3600, "h"], [60, "m"], [1, "s"]];
+const NUMBERS = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const LOCAL_TIME = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?)?$/;
+
+const ifKnown = (value, format) => (value === null || value === undefined ? UNKNOWN : format(value));
+
+export const formatCount = (value) => ifKnown(value, NUMBERS.format);
+export const countOf = (count, noun) => `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
+export const formatRate = (value) => ifKnown(value, (rate) => (rate > 0 && rate < 100 ? rate.toFixed(1) : formatCount(rate)));
+export const perSecond = (value) => ifKnown(value, (rate) => `${formatRate(rate)} /s`);
+export const formatPercent = (value) => ifKnown(value, (share) => `${Math.round(100 * share)} %`);
+export const formatTime = (ms) => ifKnown(ms, (time) => new Date(time).toLocaleString("sv"));
+export const formatTimeOfDay = (ms) => ifKnown(ms, (time) => new Date(time).toLocaleTimeString("sv"));
+
+export const formatBytes = (value) =>
+  ifKnown(value, (size) => {
+    let unit = 0;
+    for (; size >= 1000 && unit < BYTE_UNITS.length - 1; unit++) size /= 1000;
+    return `${unit && size < 100 ? size.toFixed(1) : Math.round(size)} ${BYTE_UNITS[unit]}`;
+  });
+
+// Bytes per second of a row or of totals; estimated ones begin with "about".
+export const formatTraffic = (row, field) =>
+  ifKnown(row[field], (bytes) => `${row.bytesAreCounted ? "" : "about "}${formatBytes(bytes)}/s`);
+
+export const formatDuration = (seconds) =>
+  ifKnown(seconds, (duration) => {
+    if (duration < 60) return `${duration > 0 && duration < 10 ? duration.toFixed(1) : Math.round(duration)} s`;
+    const index = TIME_UNITS.findIndex(([size]) => duration >= size);
+    const [[size, unit], [nextSize, nextUnit]] = [TIME_UNITS[index], TIME_UNITS[index + 1]];
+    const rest = Math.floor((duration % size) / nextSize);
+    return `${Math.floor(duration / size)}${unit}${rest ? ` ${rest}${nextUnit}` : ""}`;
+  });
+
+// The page shows local times, and kcli reads a time without a zone as UTC: so a typed time gets the browser's zone.
+export function withZone(text) {
+  if (!LOCAL_TIME.test(text.trim())) return text;
+  const [date, time = "00:00"] = text.trim().split(/[T ]/);
+  const minutes = -new Date(`${date}T${time}`).getTimezoneOffset();
+  if (Number.isNaN(minutes)) return text;
+  const zone = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60].map((part) => String(part).padStart(2, "0"));
+  return `${date}T${time}${minutes < 0 ? "-" : "+"}${zone.join(":")}`;
+}
+
+// JSON on several lines; other text unchanged. It is not parsed into values, because large numbers would be rounded.
+export function indentJson(text) {
+  try {
+    if (typeof JSON.parse(text) !== "object") return text;
+  } catch {
+    return text;
+  }
+  let depth = 0;
+  const newLine = (change) => `\n${"  ".repeat(Math.min(20, (depth += change)))}`;
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === "{" || token === "[") return token + newLine(1);
+    if (token === "}" || token === "]") return newLine(-1) + token;
+    return { ",": `,${newLine(0)}`, ":": ": " }[token] ?? token.trim();
+  });
+}

@@ -1,0 +1,80 @@
+// The cluster as a whole: partitions that move to other brokers, the quorum of controllers, and features.
+import { changeButton, openChange, openCommand } from "../shared/change.js";
+import { quorumTable } from "../shared/columns.js";
+import { el, show } from "../shared/dom.js";
+import { countOf, formatBytes, formatCount, formatPercent } from "../shared/format.js";
+import { getJson, session } from "../shared/requests.js";
+import { Table, actionColumn, numberColumn } from "../shared/table.js";
+import { button, heading, link, note, rowButton } from "../shared/widgets.js";
+
+const ids = (brokers) => brokers.join(", ") || "–";
+const progress = (share) => [share !== null && el("progress", { value: share, "aria-hidden": "true" }), " ", formatPercent(share)];
+
+const MOVE_COLUMNS = [
+  { title: "Topic", field: "topic", cell: (row) => link("topic", row.topic) },
+  numberColumn("Partition", "partition", String),
+  { title: "To broker", field: "adding", format: ids },
+  { title: "From broker", field: "removing", format: ids, wide: true },
+  numberColumn("Size", "bytes", formatBytes, { wide: true }),
+  numberColumn("Copied", "progress", progress),
+];
+
+const THROTTLE = { name: "throttle", title: "Limit for copying", hint: "50MB per second" };
+
+const drain = () => ({
+  about: "Moves all replicas away from these brokers. Each is copied once, and nothing else moves.",
+  fields: { form: "drain" },
+  inputs: [{ name: "brokers", title: "Brokers", hint: "3, 4" }, THROTTLE],
+});
+
+const balance = () => ({
+  about: "Gives each broker the same number of replicas and leaders, as far as racks allow.",
+  fields: { form: "balance" },
+  inputs: [{ name: "leaders", title: "Only leaders, copy nothing", kind: "checkbox" }, THROTTLE],
+});
+
+// A command of this page that moves partitions in batches is stopped itself: it would begin the next batch.
+async function stopMoves() {
+  const { rows } = await getJson("changes").catch(() => ({ rows: [] }));
+  const running = rows.find((row) => row.event === "running" && row.command.startsWith("kcli reassign"));
+  if (running && !session.readOnly) return openCommand(running.id);
+  openChange({ title: "Stop moves", about: "The partitions keep their former replicas.", fields: { form: "stop-moves" } });
+}
+
+const changeFeature = ({ name, level, levels }) =>
+  openChange({
+    title: `Change ${name}`,
+    confirm: "Change",
+    about: "Brokers refuse to lower some levels again, metadata.version among them.",
+    fields: { form: "feature", feature: name, current: level },
+    inputs: [{ name: "level", title: "Level", kind: "select", value: level, choices: levels.map((row) => [row.level, row.name]) }],
+  });
+
+const FEATURE_COLUMNS = [
+  { title: "Feature", field: "name" },
+  { title: "Level", field: "level", cell: (row) => (row.level ? row.levelName : "off") },
+  { title: "Supported", cell: ({ levels }) => `${levels[0].name} to ${levels.at(-1).name}`, wide: true },
+  actionColumn((row) => rowButton("Change", row.name, () => changeFeature(row))),
+];
+
+export function cluster(root) {
+  const identity = el("p", { class: "quiet" }, " ");
+  const stop = button("Stop moves", stopMoves, { hidden: true, class: "danger" });
+  const actions = [changeButton("Drain brokers", drain), changeButton("Balance", balance), stop];
+  const moves = new Table("Moves", MOVE_COLUMNS, { id: "moves", empty: "No partition is moving.", actions });
+  const quorum = quorumTable("Quorum", { withObservers: true });
+  const features = new Table("Features", FEATURE_COLUMNS, { id: "features" });
+  root.append(heading("Cluster"), identity, moves.root, quorum.root, features.root);
+
+  async function update(state) {
+    show(identity, "Its id is ", el("b", { class: "name" }, state.clusterId ?? "unknown"), ".");
+    quorum.update(state);
+    show(quorum.footer, state.quorum && note(`Epoch ${formatCount(state.quorum.epoch)}, metadata up to offset ${formatCount(state.quorum.highWatermark)}.`));
+    const { moves: rows, total } = await getJson("moves");
+    if (rows) moves.show(rows);
+    else moves.showReason("The cluster does not report them.");
+    show(moves.footer, total > rows?.length && note(`${countOf(total, "partition")} are moving; the first ${formatCount(rows.length)} are listed.`));
+    stop.hidden = !total;
+  }
+  return { update, load: () => features.load("features") };
+}

@@ -1,0 +1,87 @@
+// One consumer group: its lag, partitions and members, and the reset of its offsets.
+import { addressOf, parameter } from "../shared/address.js";
+import { changeButton } from "../shared/change.js";
+import { chartRow } from "../shared/charts.js";
+import { catchUpTime, lagText } from "../shared/columns.js";
+import { el, show } from "../shared/dom.js";
+import { choicesOf } from "../shared/form.js";
+import { countOf, formatCount, formatDuration, formatTime, perSecond } from "../shared/format.js";
+import { getJson } from "../shared/requests.js";
+import { Table, actionColumn, numberColumn } from "../shared/table.js";
+import { heading, link, terminalLines, tile } from "../shared/widgets.js";
+
+const CHARTS = [
+  { title: "Lag in records", format: formatCount, series: [["lag", "lag"]] },
+  { title: "Lag in time", format: formatDuration, series: [["behind", "seconds behind"]] },
+];
+
+const unreadLink = ({ topic, partition, committedOffset: offset }) =>
+  el("a", { href: addressOf("records", { name: topic, partition, offset }), "aria-label": `Unread records of ${topic}-${partition}` }, "Unread");
+
+const PARTITION_COLUMNS = [
+  { title: "Topic", field: "topic", cell: (row) => link("topic", row.topic) },
+  numberColumn("Partition", "partition", String),
+  numberColumn("Committed", "committedOffset", formatCount, { wide: true }),
+  numberColumn("End", "logEndOffset", formatCount, { wide: true }),
+  numberColumn("Lag", "lag"),
+  numberColumn("Behind", "lagSeconds", formatDuration, { wide: true }),
+  actionColumn((row) => row.lag > 0 && unreadLink(row)),
+];
+
+const MEMBER_COLUMNS = [
+  { title: "Client", field: "client" },
+  { title: "Host", field: "host" },
+  { title: "Member", field: "member", cell: (row) => row.instance ?? row.member, wide: true },
+  { title: "Partitions", field: "partitions", format: (partitions) => partitions.join(", ") || "none" },
+];
+
+const TARGETS = [["beginning", "the beginning"], ["time", "a time"], ["offset", "an offset"], ["shift", "some records from here"], ["end", "the end"]];
+
+const reset = (name, { rows = [], members }) => ({
+  about: `${members ? `Stop its ${countOf(members, "member")} first. ` : ""}The preview shows what each partition would skip or read again.`,
+  fields: { form: "reset", group: name },
+  inputs: [
+    { name: "to", title: "Continue at", kind: "radio", choices: TARGETS },
+    { name: "time", title: "Time", kind: "time", showIf: ({ to }) => to === "time" },
+    { name: "offset", title: "Offset", showIf: ({ to }) => to === "offset" },
+    { name: "shift", title: "Records", hint: "-100 reads 100 again", showIf: ({ to }) => to === "shift" },
+    { name: "topic", title: "Topic", kind: "select", choices: [["", "all of its topics"], ...choicesOf([...new Set(rows.map((row) => row.topic))])] },
+    { name: "partitions", title: "Partitions", hint: "all", showIf: ({ topic }) => topic !== "" },
+  ],
+});
+
+const deletion = (name) => ({
+  about: "The group loses its offsets. Undo commits them again.",
+  fields: { form: "delete-group", group: name },
+  danger: true,
+  next: () => addressOf("groups"),
+});
+
+const tiles = (details) => [
+  tile("State", details.state, countOf(details.members, "member")),
+  tile("Lag", lagText(details), "records", details.stuck ? "warning" : ""),
+  tile("Behind", formatDuration(details.lagSeconds), details.unreadSince ? `since ${formatTime(details.unreadSince)}` : ""),
+  tile("Reads", perSecond(details.recordsOutPerSecond), `written: ${perSecond(details.recordsInPerSecond)}`),
+  tile("Caught up in", catchUpTime(details), details.keepsUp ? "" : (details.trend ?? ""), details.stuck ? "critical" : ""),
+];
+
+export function group(root) {
+  const name = parameter("name");
+  let details = {};
+  const [summary, commands] = [el("div", { class: "tiles" }), el("div")];
+  const charts = chartRow("group", name, CHARTS);
+  const partitions = new Table("Partitions", PARTITION_COLUMNS, { id: "partitions", empty: "It has committed no offsets." });
+  const members = new Table("Members", MEMBER_COLUMNS, { id: "members", empty: "It has no members." });
+  const buttons = [changeButton("Reset offsets", () => reset(name, details)), changeButton("Delete group", () => deletion(name), { class: "danger" })];
+  root.append(heading(name, buttons), summary, charts.root, partitions.root, members.root, commands);
+
+  async function update() {
+    details = await getJson("group", { name });
+    show(summary, tiles(details));
+    partitions.show(details.rows);
+    members.show(details.owners);
+    show(commands, terminalLines(...Object.values(details.commands)));
+    await charts.draw();
+  }
+  return { update };
+}

@@ -1,0 +1,10 @@
+// All consumer groups: their lag in records and in time, and whether it grows.
+import { GROUP_COLUMNS } from "../shared/columns.js";
+import { Table } from "../shared/table.js";
+import { heading } from "../shared/widgets.js";
+
+export function groups(root) {
+  const table = new Table("Groups", GROUP_COLUMNS, { endpoint: "groups", empty: "There are no consumer groups." });
+  root.append(heading("Groups"), table.root);
+  return { update: () => table.update() };
+}

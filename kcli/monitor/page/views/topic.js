@@ -1,0 +1,119 @@
+// One topic: its traffic, consumers, producers, settings, partitions, ACLs and schemas, and all changes to it.
+import { aclTable } from "../shared/acls.js";
+import { addressOf, parameter } from "../shared/address.js";
+import { changeButton } from "../shared/change.js";
+import { chartRow } from "../shared/charts.js";
+import { GROUP_COLUMNS } from "../shared/columns.js";
+import { el, show } from "../shared/dom.js";
+import { countOf, formatBytes, formatCount, formatRate, formatTime, formatTraffic, indentJson, perSecond } from "../shared/format.js";
+import { getJson } from "../shared/requests.js";
+import { sendButton } from "../shared/send.js";
+import { settingsTable } from "../shared/settings.js";
+import { Table, numberColumn } from "../shared/table.js";
+import { badge, heading, note, section, terminalLines, tile, topicTabs } from "../shared/widgets.js";
+
+const CHARTS = [
+  { title: "Records in per second", format: formatRate, series: [["in", "records in"]] },
+  { title: "Size", format: formatBytes, series: [["size", "size"]] },
+  { title: "Bytes per second", format: formatBytes, series: [["in", "bytes in"], ["out", "bytes out"]], showIf: (details) => details?.bytesAreCounted },
+];
+
+const replicas = (row) =>
+  row.replicas.map((broker, index) => [index ? ", " : "", row.isr.includes(broker) ? broker : badge("warning", `${broker} not in sync`)]);
+
+const partitionColumns = (name) => [
+  { title: "Partition", field: "partition", cell: ({ partition }) => el("a", { href: addressOf("records", { name, partition }) }, partition) },
+  { title: "Leader", field: "leader", cell: (row) => row.leader ?? badge("critical", "none") },
+  { title: "Replicas", field: "replicas", cell: replicas },
+  numberColumn("Start", "start", formatCount, { wide: true }),
+  numberColumn("End", "end"),
+  numberColumn("Size", "bytes", formatBytes, { wide: true }),
+];
+
+const PRODUCER_COLUMNS = [
+  { title: "Producer id", field: "producer", cell: (row) => [row.producer, " ", row.inTransaction && badge("accent", "in a transaction")] },
+  { title: "Transactional id", field: "transactionalId", optional: true },
+  numberColumn("Partitions", "partitions", formatCount, { wide: true }),
+  { title: "Last record", field: "lastWrite", format: (ms) => formatTime(ms < 0 ? null : ms) },
+];
+
+export function topic(root) {
+  const name = parameter("name");
+  let details = null;
+  const changes = changeButtons(name, () => details);
+  const [summary, schemas, commands] = [el("div", { class: "tiles" }), el("div", {}, note("Loading …")), el("div")];
+  const charts = chartRow("topic", name, CHARTS);
+  const groups = new Table("Consumers", GROUP_COLUMNS, { id: "groups", empty: "No group reads this topic." });
+  const noProducers = "None is known. Brokers remember only idempotent producers, for about a day.";
+  const producers = new Table("Producers", PRODUCER_COLUMNS, { id: "producers", pageSize: 5, empty: noProducers });
+  const settings = settingsTable({ form: "topic-setting", topic: name }, { actions: [changes.copySettings] });
+  const partitions = new Table("Partitions", partitionColumns(name), { id: "partitions", actions: [changes.addPartitions, changes.setReplicas] });
+  const acls = aclTable({ kind: "TOPIC", name });
+  root.append(heading(name, sendButton(name), changes.empty, changes.remove), topicTabs(), summary, charts.root);
+  root.append(groups.root, settings.root, partitions.root, producers.root, acls.root, section("Schemas", schemas), commands);
+
+  async function update() {
+    details = await getJson("topic", { name });
+    show(summary, tiles(details));
+    groups.show(details.groups);
+    partitions.show(details.rows);
+    show(commands, terminalLines(...Object.values(details.commands)));
+    await charts.draw(details);
+  }
+  function load() {
+    settings.load("settings", { kind: "topic", name });
+    producers.load("producers", { name });
+    acls.load();
+    getJson("schemas", { name }).then(schemaList, (error) => note(error.message)).then((content) => show(schemas, content));
+  }
+  return { update, load };
+}
+
+const tiles = (details) => [
+  tile("Partitions", formatCount(details.partitions), `${countOf(details.replicationFactor, "replica")} each`),
+  tile("Records", formatCount(details.records), "counted in offsets"),
+  tile("Size", formatBytes(details.bytes), "of one replica each"),
+  tile("Records in", perSecond(details.recordsInPerSecond), formatTraffic(details, "bytesInPerSecond")),
+  details.bytesAreCounted && tile("Out", formatTraffic(details, "bytesOutPerSecond"), "to consumers"),
+];
+
+function schemaList({ rows, refused }) {
+  if (!rows?.length) return note(refused ?? "The schema registry has no schema for its keys or values.");
+  return rows.map(({ subject, version, id, type, text }) =>
+    el("details", {}, el("summary", {}, el("b", { class: "name" }, subject), ` version ${version}, ${type}, id ${id}`), el("pre", { tabindex: 0 }, indentJson(text))));
+}
+
+// current: a function that returns the details of the last poll, or null.
+function changeButtons(name, current) {
+  const change = (title, form, more, attributes) =>
+    changeButton(title, () => ({ fields: { form, topic: name }, ...more(current() ?? {}) }), attributes);
+  const use = ({ records, groups = [] }) =>
+    `It has ${countOf(records, "record")}. ${groups.length ? `${countOf(groups.length, "group")} with offsets in it: ${groups.slice(0, 5).map((row) => row.group).join(", ")}.` : "No group reads it."}`;
+  return {
+    addPartitions: change("Add partitions", "add-partitions", ({ partitions }) => ({
+      about: `It has ${countOf(partitions, "partition")}. With more, the records of a key may go to another partition than before, so their order can be lost.`,
+      inputs: [{ name: "partitions", title: "Partitions in all" }],
+    })),
+    setReplicas: change("Change replicas", "set-replicas", ({ replicationFactor }) => ({
+      about: `Each partition has ${countOf(replicationFactor, "replica")}.`,
+      inputs: [{ name: "replicas", title: "Replicas of each partition" }, { name: "throttle", title: "Limit for copying", hint: "50MB per second" }],
+    })),
+    copySettings: change("Copy settings", "copy-settings", () => ({
+      about: "The other topic gets the settings of this one, and loses its others.",
+      inputs: [{ name: "to", title: "To the topic", suggestions: getJson("topic-names").then(({ names }) => names, () => []) }],
+    })),
+    empty: change("Delete records", "empty-topic", (details) => ({
+      about: `${use(details)} The topic and its settings stay. Deleted records cannot be restored.`,
+      inputs: [
+        { name: "which", title: "Delete", kind: "radio", choices: [["all", "all records"], ["old", "the records before a time"]] },
+        { name: "before", title: "Before", kind: "time", showIf: ({ which }) => which === "old" },
+      ],
+      danger: true,
+    })),
+    remove: change("Delete topic", "delete-topic", (details) => ({
+      about: `${use(details)} Undo creates the topic again with its settings, but its records and offsets are lost.`,
+      danger: true,
+      next: () => addressOf("topics"),
+    }), { class: "danger" }),
+  };
+}

@@ -1,0 +1,109 @@
+"""Merges the matching records of partitions by time, forwards or backwards, and decides what to read next. Pure.
+
+Each partition is read piece by piece from one end. A match is handed out when no partition can still have one that
+comes before it, as far as the times within each partition rise.
+"""
+
+from collections import deque
+from collections.abc import Iterable, Sequence
+from typing import Generic, NamedTuple, TypeVar
+
+from kcli.common.ranges.offset_range import OffsetRange
+
+GROWTH = 4  # of a partition's pieces
+ROUND_BYTES = 32 << 20  # of the pieces that are read together
+MIN_PIECE_BYTES = 1 << 20
+Item = TypeVar("Item")
+
+
+class Match(NamedTuple, Generic[Item]):
+    offset: int
+    time_ms: int
+    item: Item
+
+
+class _Partition(Generic[Item]):
+    """unread: the offsets that no piece has covered. reached_ms: the time at the far end of the last piece"""
+
+    def __init__(self, unread: OffsetRange, step: int) -> None:
+        self.unread, self.step = unread, step
+        self.matches: deque[Match[Item]] = deque()
+        self.reached_ms: int | None = None
+
+
+class Merge(Generic[Item]):
+    """limit: the number of matches that are needed. It sets the size of the first pieces."""
+
+    def __init__(self, ranges: Sequence[OffsetRange], limit: int, *, backwards: bool) -> None:
+        step = max(1, 2 * limit // max(1, len(ranges)))
+        self._partitions = {part.partition: _Partition[Item](part, step) for part in ranges}
+        self._backwards = backwards
+
+    def next_pieces(self) -> list[OffsetRange]:
+        """The ranges that have to be read before the next match is certain."""
+        first = self._first_with_match()
+        blocking = self._blocking(first.matches[0].time_ms if first else None)
+        if self._backwards:
+            return [row.unread._replace(start=max(row.unread.start, row.unread.end - row.step)) for row in blocking]
+        return [row.unread._replace(end=min(row.unread.end, row.unread.start + row.step)) for row in blocking]
+
+    def add(self, piece: OffsetRange, matches: Iterable[Match[Item]], reached_ms: int | None, size: int) -> None:
+        """Take a piece that was read, or its part from the near end on.
+
+        matches     by offset
+        reached_ms  None: it has no records
+        size        its bytes, which limit the next piece
+        """
+        partition = self._partitions[piece.partition]
+        unread = partition.unread
+        partition.unread = unread._replace(end=piece.start) if self._backwards else unread._replace(start=piece.end)
+        partition.matches.extend(reversed([*matches]) if self._backwards else matches)
+        partition.reached_ms = partition.reached_ms if reached_ms is None else reached_ms
+        allowed_bytes = max(MIN_PIECE_BYTES, ROUND_BYTES // len(self._partitions))
+        partition.step = max(1, min(GROWTH * partition.step, piece.length * allowed_bytes // max(1, size)))
+
+    def take(self, count: int) -> list[Item]:
+        """The next matches that are certain, at most `count`."""
+        items: list[Item] = []
+        while len(items) < count and (first := self._first_with_match()):
+            if self._blocking(first.matches[0].time_ms):
+                break
+            items.append(first.matches.popleft().item)
+        return items
+
+    def remaining(self) -> list[OffsetRange]:
+        """What another merge has to read to continue: the unread offsets, and matches that were not taken."""
+        ranges = [self._remaining(partition) for partition in self._partitions.values()]
+        return [part for part in ranges if part.length > 0]
+
+    def reached_ms(self) -> int | None:
+        """The time up to which all partitions are searched; None: that is unknown, or everything is."""
+        times = [
+            partition.matches[0].time_ms if partition.matches else partition.reached_ms
+            for partition in self._partitions.values()
+            if partition.matches or partition.unread.length > 0
+        ]
+        known = [time for time in times if time is not None]
+        return min(known, key=self._rank) if known and len(known) == len(times) else None
+
+    def _remaining(self, partition: _Partition[Item]) -> OffsetRange:
+        if not partition.matches:
+            return partition.unread
+        offset = partition.matches[0].offset
+        return partition.unread._replace(end=offset + 1) if self._backwards else partition.unread._replace(start=offset)
+
+    def _rank(self, time_ms: int) -> int:
+        return -time_ms if self._backwards else time_ms
+
+    def _first_with_match(self) -> _Partition[Item] | None:
+        candidates = (partition for partition in self._partitions.values() if partition.matches)
+        return min(candidates, key=lambda partition: self._rank(partition.matches[0].time_ms), default=None)
+
+    def _blocking(self, time_ms: int | None) -> list[_Partition[Item]]:
+        """The partitions whose unread records may come before this time; None: all that have unread records."""
+        return [
+            partition
+            for partition in self._partitions.values()
+            if not partition.matches and partition.unread.length > 0
+            if time_ms is None or partition.reached_ms is None or self._rank(partition.reached_ms) < self._rank(time_ms)
+        ]

@@ -1,0 +1,74 @@
+"""A record as a row of the page: its texts, and what the console consumer prints for it."""
+
+import base64
+from collections.abc import Sequence
+
+from kcli.common.consoles.decoding_formatter import DecodingFormatter
+from kcli.monitor.json_output import Row
+from kcli.monitor.records.selection import record_command
+from kcli.pipeline.decoding import FetchedBatch
+from kcli.render import shell_commands
+from kcli.render.console import DecodedPart, DecodedRecord, Json
+from kcli.serialization.decoder import RecordDecoder
+from kcli_protocol.records.batch import Record
+
+MAX_WHOLE_BYTES = 16_000  # of a larger record, a row has only the beginnings
+CUT_CHARACTERS, CUT_HEADERS = 2_000, 20
+
+
+class RecordRows:
+    """whole: whether even large records are complete"""
+
+    def __init__(self, decoder: RecordDecoder, cluster_options: Sequence[str], *, whole: bool) -> None:
+        self._cluster_options, self._whole = cluster_options, whole
+        self._json = DecodingFormatter(Json(), decoder)
+
+    def row(self, batch: FetchedBatch, record: Record) -> Row:
+        """`json` is null if the texts are cut."""
+        (printed,) = self._json.decoded([record])
+        decoded = (printed.decoded_key, printed.decoded_value) if isinstance(printed, DecodedRecord) else (None, None)
+        key, value = _content(record.key, decoded[0]), _content(record.value, decoded[1])
+        headers = [{"name": _text(name), **_content(data, None)} for name, data in record.headers]
+        size = sum(len(part["text"] or "") + len(part.get("name", "")) + 1 for part in (key, value, *headers))
+        line = None
+        if self._whole or size <= MAX_WHOLE_BYTES:
+            line = self._json.records(batch.topic, batch.partition, batch.head.has_append_time, [printed]).decode()
+        else:
+            key, value, headers = _cut(key), _cut(value), [*map(_cut, headers[:CUT_HEADERS])]
+        words = record_command(batch.topic, batch.partition, record.offset)
+        return {
+            "partition": batch.partition,
+            "offset": str(record.offset),  # JavaScript's numbers have 53 bits
+            "time": record.timestamp if record.timestamp >= 0 else None,
+            "bytes": len(record.key or b"") + len(record.value or b""),
+            "key": key,
+            "value": value,
+            "headers": headers,
+            "json": line and line.rstrip("\n"),
+            "line": shell_commands.line(words, self._cluster_options),
+        }
+
+
+def _content(data: bytes | None, decoded: DecodedPart | None) -> Row:
+    """`as` says how the text stands for the bytes, in the terms of the form that sends records."""
+    if data is None:
+        return {"as": "null", "text": None}
+    if decoded is not None:
+        return {"as": "schema", "text": decoded.json.decode(), "schema": decoded.schema}
+    try:
+        return {"as": "text", "text": data.decode()}
+    except UnicodeDecodeError:
+        readable = data[:CUT_CHARACTERS].decode(errors="backslashreplace")
+        return {"as": "base64", "text": base64.b64encode(data).decode(), "readable": readable}
+
+
+def _text(name: str) -> str:
+    """The name of a header, which may not be UTF-8."""
+    return name.encode(errors="surrogateescape").decode(errors="backslashreplace")
+
+
+def _cut(content: Row) -> Row:
+    return {
+        field: f"{text[:CUT_CHARACTERS]}…" if isinstance(text, str) and len(text) > CUT_CHARACTERS else text
+        for field, text in content.items()
+    }

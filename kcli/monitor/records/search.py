@@ -1,0 +1,197 @@
+"""Reads the records of a selection, and reports them with its progress as a series of events.
+
+An event has `records`, new `notices`, and `searched`, `total` and `reached`: how many offsets were searched, of how
+many, and up to which time. `cursor` continues the search after this event; it is empty when nothing is left.
+"""
+
+import time
+from collections import deque
+from collections.abc import Collection, Generator, Iterator, Sequence
+
+from kcli.common.ranges.offset_range import Key, OffsetRange
+from kcli.common.ranges.options import parse_bounds
+from kcli.common.ranges.source import RangeSource
+from kcli.errors import Usage, few_of
+from kcli.monitor.json_output import Row
+from kcli.monitor.monitored_cluster import MonitoredCluster
+from kcli.monitor.records.merge import Match, Merge
+from kcli.monitor.records.rows import RecordRows
+from kcli.monitor.records.selection import LIVE, NEWEST, PAGE_SIZE, Selection
+from kcli.pipeline.decoding import FetchedBatch
+from kcli.plan.record_filter import record_filter
+from kcli.render import shell_commands
+from kcli.serialization.decoder import record_decoder
+from kcli_protocol.records.batch import Record
+
+EVENT_INTERVAL_S = 0.25  # also without news: the caller can stop a search only between two events
+SEARCH_LIMIT_S, LIVE_LIMIT_S = 60.0, 1800.0  # so that a forgotten page does not read for ever
+LIVE_BYTES_PER_S = 20_000_000
+TIMEOUT = {"default.api.timeout.ms": "15000"}
+Found = tuple[FetchedBatch, Record]
+
+
+class RecordSearch:
+    """Raises Failure: the selection is wrong.
+
+    leaderless  partitions that are left out, so that they do not hold up the others
+    single      whether only the first record is needed, and all of it however large it is
+    """
+
+    def __init__(
+        self, cluster: MonitoredCluster, selection: Selection, leaderless: Collection[int] = (), *, single: bool = False
+    ) -> None:
+        self._connection = cluster.connection._replace(settings={**TIMEOUT, **cluster.connection.settings})
+        self._selection, self._leaderless, self._limit = selection, leaderless, 1 if single else PAGE_SIZE
+        self._bounds = parse_bounds(selection.since or None, selection.until or None)
+        self._decoder = record_decoder(self._connection)
+        self._filter = record_filter(
+            selection.key or None,
+            texts=[selection.text],
+            headers=[selection.header] if selection.header else [],
+            ignore_case=not selection.match_case,
+            decoder=self._decoder,
+        )
+        self._rows = RecordRows(self._decoder, cluster.cluster_options, whole=single)
+        self._line = shell_commands.line(selection.command(), cluster.cluster_options)
+        self._notices: list[str] = []
+
+    def events(self, cursor: str = "") -> Generator[Row, None, None]:
+        """Search until a page is full, or follow the topic. Raises Failure."""
+        selection = self._selection
+        yield {"line": self._line}
+        with RangeSource(self._connection, committed=selection.committed, notice=self._notices.append) as source:
+            keys = self._partitions(source)
+            if selection.order == LIVE:
+                yield from self._follow(source, [part._replace(start=part.end) for part in source.resolve(keys)])
+            elif cursor:
+                yield from self._search(source, *_parse_cursor(cursor, selection.topic, keys))
+            else:
+                ranges = source.resolve(keys, self._bounds)
+                ranges = [part._replace(start=min(part.end, max(part.start, selection.offset or 0))) for part in ranges]
+                self._notices += source.open_transactions(keys)
+                yield from self._search(source, sum(part.length for part in ranges), ranges)
+        yield {"notices": self._decoder.problems()}
+
+    def _partitions(self, source: RangeSource) -> list[Key]:
+        topic, partition = self._selection.topic, self._selection.partition
+        keys = source.partitions([topic], () if partition is None else [partition])
+        if left_out := [f"{topic}-{index}" for _, index in keys if index in self._leaderless]:
+            self._notices.append(f"Not searched, for lack of a leader: {few_of(left_out)}.")
+        return [key for key in keys if key[1] not in self._leaderless]
+
+    def _search(self, source: RangeSource, total: int, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
+        merge = Merge[Row](ranges, self._limit, backwards=self._selection.order == NEWEST)
+        needed, deadline_s = self._limit, time.monotonic() + SEARCH_LIMIT_S
+
+        def event(records: Sequence[Row]) -> Row:
+            remaining = merge.remaining()
+            return {
+                "records": records,
+                "notices": self._take_notices(),
+                "searched": total - sum(part.length for part in remaining),
+                "total": total,
+                "reached": merge.reached_ms(),
+                "cursor": _cursor(total, remaining),
+            }
+
+        yield event([])
+        while needed and time.monotonic() < deadline_s and (pieces := merge.next_pieces()):
+            for _ in self._read_pieces(source, pieces, merge, needed):
+                yield event([])
+            records = merge.take(needed)
+            needed -= len(records)
+            yield event(records)
+
+    def _read_pieces(
+        self, source: RangeSource, pieces: Sequence[OffsetRange], merge: Merge[Row], needed: int
+    ) -> Iterator[None]:
+        """Read pieces into the merge; yields whenever an event is due."""
+        results = {
+            piece.partition: _Piece(piece, needed, backwards=self._selection.order == NEWEST) for piece in pieces
+        }
+        reader, due_s = source.read(pieces), time.monotonic() + EVENT_INTERVAL_S
+        while not reader.is_finished:
+            for batch in reader.poll(1000 * EVENT_INTERVAL_S):
+                results[batch.partition].add(batch, self._matching(batch))
+            if time.monotonic() >= due_s:
+                yield
+                due_s = time.monotonic() + EVENT_INTERVAL_S
+        for result in results.values():
+            matches = [
+                Match(record.offset, record.timestamp, self._rows.row(batch, record)) for batch, record in result.found
+            ]
+            covered, reached_ms = result.covered()
+            merge.add(covered, matches, reached_ms, result.size)
+
+    def _follow(self, source: RangeSource, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
+        """Of more matches than a page between two events, the older ones are counted as `skipped`."""
+        reader = source.read(ranges, follow=True, rate=LIVE_BYTES_PER_S)
+        deadline_s, skipped = time.monotonic() + LIVE_LIMIT_S, 0
+        found: deque[Found] = deque(maxlen=PAGE_SIZE)
+        while True:
+            records = [self._rows.row(*match) for match in sorted(found, key=lambda match: match[1].timestamp)]
+            searched = reader.progress().records
+            yield {"records": records, "notices": self._take_notices(), "searched": searched, "skipped": skipped}
+            if reader.is_finished or time.monotonic() >= deadline_s:
+                return
+            found.clear()
+            due_s = time.monotonic() + EVENT_INTERVAL_S
+            while (wait_s := due_s - time.monotonic()) > 0:
+                for batch in reader.poll(1000 * wait_s):
+                    matching = self._matching(batch)
+                    skipped += max(0, len(found) + len(matching) - PAGE_SIZE)
+                    found.extend((batch, record) for record in matching)
+
+    def _matching(self, batch: FetchedBatch) -> list[Record]:
+        if self._filter.selects_all:
+            return batch.records()
+        return [record for record in batch.records_at(self._filter.positions) if self._filter.selects(record)]
+
+    def _take_notices(self) -> list[str]:
+        notices = [*self._notices]
+        self._notices.clear()
+        return notices
+
+
+class _Piece:
+    """What was read of a range. Only the `needed` matches at its near end are kept; the rest stays unread."""
+
+    def __init__(self, piece: OffsetRange, needed: int, *, backwards: bool) -> None:
+        self._piece, self._needed, self._backwards = piece, needed, backwards
+        self.found: deque[Found] = deque(maxlen=needed)
+        self._reached_ms: int | None = None
+        self.size = 0
+
+    def add(self, batch: FetchedBatch, matching: Sequence[Record]) -> None:
+        self.size += batch.head.size * batch.count // batch.head.count
+        if not self._backwards:
+            matching = matching[: self._needed - len(self.found)]
+            self._reached_ms = batch.head.max_timestamp if batch.is_whole else batch.records()[-1].timestamp
+        elif self._reached_ms is None:
+            self._reached_ms = batch.records()[0].timestamp
+        self.found.extend((batch, record) for record in matching)
+
+    def covered(self) -> tuple[OffsetRange, int | None]:
+        """The part whose matches are all kept, and the time at its far end."""
+        if len(self.found) < self._needed:
+            return self._piece, self._reached_ms
+        _, last = self.found[0 if self._backwards else -1]
+        part = self._piece._replace(start=last.offset) if self._backwards else self._piece._replace(end=last.offset + 1)
+        return part, last.timestamp
+
+
+def _cursor(total: int, remaining: Sequence[OffsetRange]) -> str:
+    ranges = [f"{part.partition}:{part.start}:{part.end}" for part in remaining]
+    return ",".join([str(total), *ranges]) if ranges else ""
+
+
+def _parse_cursor(cursor: str, topic: str, keys: Collection[Key]) -> tuple[int, list[OffsetRange]]:
+    """The total of the search, and what is left of it in these partitions. Raises Usage."""
+    total, *parts = cursor.split(",")
+    try:
+        numbers = [[int(number[:19]) for number in part.split(":")] for part in parts]
+        ranges = [OffsetRange(topic, partition, start, end) for partition, start, end in numbers]
+        readable = {*keys}
+        return int(total[:19]), [part for part in ranges if part.key in readable]
+    except ValueError:
+        raise Usage("This is not the cursor of a search") from None

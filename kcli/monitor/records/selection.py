@@ -1,0 +1,91 @@
+"""Which records a user asks for, and the console consumer's command for the same ones."""
+
+from typing import NamedTuple
+
+from kcli.errors import Usage
+from kcli.monitor.forms.command import Fields, Words, choice, number, option, text, topic_name
+
+NEWEST, OLDEST, LIVE = "newest", "oldest", "live"
+PAGE_SIZE = 50  # records, after which a search pauses
+
+
+class Selection(NamedTuple):
+    """Texts are as the options of the console consumer take them; empty ones select everything.
+
+    order   NEWEST or OLDEST first, or LIVE: the records that arrive from now on
+    offset  of the first record in this order, with a partition
+    """
+
+    topic: str
+    order: str = NEWEST
+    partition: int | None = None
+    offset: int | None = None
+    since: str = ""
+    until: str = ""
+    key: str = ""
+    text: str = ""
+    header: str = ""
+    match_case: bool = False
+    committed: bool = False
+
+    @property
+    def is_filtered(self) -> bool:
+        return bool(self.key or self.text or self.header)
+
+    def command(self) -> Words:
+        """The command prints the records of each partition in the order of their offsets."""
+        return (
+            *("console-consumer", *option("--topic", self.topic)),
+            *option("--partition", "" if self.partition is None else str(self.partition)),
+            *self._range_options(),
+            *option("--key", self.key),
+            *option("--grep", self.text),
+            *(("--ignore-case",) if self.text and not self.match_case else ()),
+            *option("--header", self.header),
+            *(("--isolation-level", "read_committed") if self.committed else ()),
+        )
+
+    def _range_options(self) -> Words:
+        if self.order == LIVE:
+            return ()
+        end = option("--until", self.until or "latest")
+        if self.offset is not None:
+            return ("--offset", str(self.offset), *end)
+        if self.since:
+            return (*option("--since", self.since), *end)
+        is_browsing = self.order == NEWEST and not self.is_filtered and not self.until
+        return (f"--offset=-{PAGE_SIZE}" if is_browsing else "--from-beginning", *end)
+
+
+def record_command(topic: str, partition: int, offset: int) -> Words:
+    """The command that prints one record again."""
+    place = ("--partition", str(partition), "--offset", str(offset))
+    return ("console-consumer", *option("--topic", topic), *place, "--max-messages", "1", "--output", "json")
+
+
+def selection_of(fields: Fields) -> Selection:
+    """The selection of the page's form. From an offset, records are read forwards. Raises Usage."""
+    partition, offset = number(fields, "partition"), number(fields, "offset")
+    if "-" in partition + offset:
+        raise Usage("Partitions and offsets are not negative")
+    if offset and not partition:
+        raise Usage("An offset needs a partition")
+    if offset and text(fields, "since"):
+        raise Usage("Enter either an offset or a time to begin at")
+    orders = {"": NEWEST, NEWEST: NEWEST, OLDEST: OLDEST, LIVE: LIVE}
+    order = choice(fields, "order", orders, "The order is newest, oldest or live")
+    if order == LIVE and (offset or text(fields, "since") or text(fields, "until")):
+        raise Usage("Live shows the records that arrive from now on", "Leave the times and the offset empty.")
+    return Selection(
+        topic_name(fields, "name"),
+        OLDEST if offset else order,
+        int(partition) if partition else None,
+        int(offset) if offset else None,
+        text(fields, "since"),
+        text(fields, "until"),
+        fields.get("key", ""),
+        fields.get("text", ""),
+        text(fields, "header"),
+        match_case=bool(fields.get("matchCase")),
+        committed=bool(fields.get("committed")),
+    )

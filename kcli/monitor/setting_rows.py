@@ -1,0 +1,71 @@
+"""Settings as rows of the page: each with its meaning, its default, and where its value comes from. Pure."""
+
+from collections.abc import Iterable, Mapping
+
+from kcli.model import Setting, SettingManual
+from kcli.monitor.json_output import Row
+
+PER_BROKER_SETTINGS = {  # that every broker needs to have for itself
+    *("node.id", "broker.id", "broker.rack", "process.roles", "listeners", "advertised.listeners", "metrics.listener"),
+    *("log.dir", "log.dirs", "metadata.log.dir", "schema.registry.listener"),
+}
+SOURCES = {
+    "DYNAMIC_TOPIC_CONFIG": "this topic",
+    "DYNAMIC_BROKER_CONFIG": "this broker",
+    "DYNAMIC_DEFAULT_BROKER_CONFIG": "all brokers",
+    "STATIC_BROKER_CONFIG": "server.properties",
+    "DEFAULT_CONFIG": "default",
+}
+CHANGED_SOURCES = {
+    "topic": ("DYNAMIC_TOPIC_CONFIG",),
+    "broker": ("DYNAMIC_BROKER_CONFIG", "DYNAMIC_DEFAULT_BROKER_CONFIG"),
+}
+COMMON_SETTINGS = ("cleanup.policy", "retention.ms", "retention.bytes", "min.insync.replicas", "max.message.bytes")
+NO_MANUAL = SettingManual(None, None)
+
+
+def settings(kind: str, rows: Iterable[Setting], manuals: Mapping[str, SettingManual]) -> list[Row]:
+    """Changed settings first, then those that people often need, then by name."""
+    changed = CHANGED_SOURCES.get(kind, ())
+
+    def rank(setting: Setting) -> tuple[bool, bool, bool, str]:
+        return setting.source not in changed, setting.name not in COMMON_SETTINGS, setting.default, setting.name
+
+    return [_setting(row, manuals.get(row.name, NO_MANUAL), row.source in changed) for row in sorted(rows, key=rank)]
+
+
+def _setting(setting: Setting, manual: SettingManual, is_changed: bool) -> Row:
+    return {
+        "name": setting.name,
+        "value": setting.value,
+        "source": SOURCES.get(setting.source, "unknown"),
+        "changed": is_changed,
+        "secret": setting.sensitive,
+        "readOnly": setting.read_only,
+        "default": _value_after_reset(setting, manual) if is_changed else setting.value,
+        "about": manual.about,
+        "choices": manual.choices,
+    }
+
+
+def _value_after_reset(setting: Setting, manual: SettingManual) -> str | None:
+    """The value of the next level, which may be in another unit, such as log.retention.hours for retention.ms."""
+    inherited = next((synonym for synonym in setting.synonyms if synonym.source != setting.source), None)
+    if inherited is None or inherited.value is None:
+        return manual.default
+    factor = manual.factors.get(inherited.name, 1)
+    return str(int(inherited.value) * factor) if inherited.value.isdecimal() else inherited.value
+
+
+def differing_settings(by_broker: Mapping[int, Iterable[Setting]]) -> list[Row]:
+    """The settings that differ between brokers, without those that every broker has for itself."""
+    values: dict[str, dict[int, str | None]] = {}
+    for broker, rows in by_broker.items():
+        for setting in rows:
+            if setting.name not in PER_BROKER_SETTINGS and not setting.sensitive:
+                values.setdefault(setting.name, {})[broker] = setting.value
+    return [
+        {"name": name, "values": [{"broker": broker, "value": value} for broker, value in broker_values.items()]}
+        for name, broker_values in sorted(values.items())
+        if len({*broker_values.values()}) > 1
+    ]

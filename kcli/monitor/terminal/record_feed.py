@@ -1,0 +1,104 @@
+"""The records of the terminal's view: a search in a thread of its own, and its result as lines."""
+
+import threading
+import time
+from collections.abc import Collection
+from contextlib import closing
+
+from kcli.errors import Failure
+from kcli.monitor.json_output import Row
+from kcli.monitor.monitored_cluster import MonitoredCluster
+from kcli.monitor.records.search import RecordSearch
+from kcli.monitor.records.selection import LIVE, Selection
+from kcli.report import printable
+
+MAX_LINES, MAX_KEY, MAX_VALUE = 1_000, 20, 400  # records, and characters
+HEAD = f"{'TIME':14}  {'PLACE':>10}  KEY  VALUE"
+
+
+class _Search:
+    """One selection. Its thread replaces the fields as a whole."""
+
+    def __init__(self, search: RecordSearch, selection: Selection) -> None:
+        self.selection, self.is_stopped, self.is_running = selection, False, False
+        self.lines: list[str] = []
+        self.progress: Row = {}
+        self.problem = ""
+        self._search = search
+
+    def start(self) -> None:
+        self.is_running = True
+        threading.Thread(target=self._run, daemon=True).start()
+
+    def _run(self) -> None:
+        try:
+            with closing(self._search.events(self.progress.get("cursor", ""))) as events:
+                for event in events:
+                    if self.is_stopped:
+                        return
+                    self._add(event)
+        except Failure as failure:
+            self.problem = failure.message
+        finally:
+            self.is_running = False
+
+    def _add(self, event: Row) -> None:
+        self.problem = " ".join(event.get("notices", ())) or self.problem
+        if "records" in event:
+            new, self.progress = [*map(_line, event["records"])], event
+            is_live = self.selection.order == LIVE
+            self.lines = [*new[::-1], *self.lines][:MAX_LINES] if is_live else [*self.lines, *new][-MAX_LINES:]
+
+
+class RecordFeed:
+    def __init__(self) -> None:
+        self._current: _Search | None = None
+
+    @property
+    def selection(self) -> Selection | None:
+        return self._current.selection if self._current else None
+
+    def start(self, cluster: MonitoredCluster, selection: Selection, leaderless: Collection[int]) -> None:
+        self.stop()
+        self._current = _Search(RecordSearch(cluster, selection, leaderless), selection)
+        self._current.start()
+
+    def search_on(self) -> None:
+        if self._current and not self._current.is_running and self._current.progress.get("cursor"):
+            self._current.start()
+
+    def stop(self) -> None:
+        if self._current:
+            self._current.is_stopped = True
+
+    def lines(self) -> list[str]:
+        """What was searched, the head of the table, and the records."""
+        if self._current is None:
+            return ["Choose a topic in view 3, and press Enter."]
+        search = self._current
+        return [printable(f"{search.selection.topic}: {_account(search)} {search.problem}"), HEAD, *search.lines]
+
+
+def _account(search: _Search) -> str:
+    progress = search.progress
+    if not progress:
+        return "reading …" if search.is_running else "nothing was read."
+    if search.selection.order == LIVE:
+        return f"{'live' if search.is_running else 'stopped'}, new records: {progress['searched']:,}."
+    verb = "searching" if search.is_running else "searched" if search.selection.is_filtered else "read"
+    return f"{verb} {progress['searched']:,} of {progress['total']:,} records, the newest first."
+
+
+def _line(record: Row) -> str:
+    written = "-" if record["time"] is None else _local_time(record["time"])
+    key, value = (part.get("readable", part["text"]) for part in (record["key"], record["value"]))
+    place = f"{record['partition']}:{record['offset']}"
+    texts = ("null" if text is None else printable(text[:most]) for text, most in ((key, MAX_KEY), (value, MAX_VALUE)))
+    return "  ".join([f"{written:14}", f"{place:>10}", *texts])
+
+
+def _local_time(ms: int) -> str:
+    try:
+        return time.strftime("%m-%d %H:%M:%S", time.localtime(ms / 1000))
+    except (OverflowError, OSError, ValueError):  # producers may write any number
+        return str(ms)

@@ -1,0 +1,79 @@
+"""The terminal's views as lines of text. Pure."""
+
+from collections.abc import Sequence
+
+from kcli.monitor import health_summary, json_output, text
+from kcli.monitor.rates import total
+from kcli.monitor.state import ClusterState, DoctorResult
+from kcli.render import doctor, lag
+from kcli.render.lag import Window
+
+MAX_FINDING_LINES = 6  # on the overview
+TOPIC_NUMBERS_COLUMNS = 52  # the name has the rest of the line
+
+
+def overview(
+    state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str], window: Window
+) -> list[str]:
+    """The headline, the first finding and the rates; brokers and groups share the lines that are left."""
+    problems = health_summary.problems(doctor_result.findings) if doctor_result else []
+    has_own_headline = not problems or health_summary.outage(state.poll)
+    headline = [health_summary.summary(state, doctor_result and doctor_result.findings)] if has_own_headline else []
+    finding = text.wrapped(doctor.finding_lines(problems[0], cluster_options), window) if problems else []
+    lines = [*text.wrapped(headline, window), *_cut(finding, MAX_FINDING_LINES, "view 5 has all findings")]
+    lines += ["", *text.traffic_lines(state), ""]
+    left = (window.lines or 0) - len(lines) - 1
+    group_lines = text.groups_table(state.groups, window._replace(lines=None)).splitlines() if state.groups else []
+    broker_lines = _cut(brokers(state), max(left // 2, left - len(group_lines)), "view 2 has all brokers")
+    return [*lines, *broker_lines, "", *_cut(group_lines, left - len(broker_lines), "view 4 has all groups")]
+
+
+def brokers(state: ClusterState) -> list[str]:
+    """Those that are down first."""
+    leader = state.poll.quorum.leader if state.poll.quorum else None
+    rows = [
+        (
+            f"{row['id']}{' (controller)' if row['id'] == leader else ''}",
+            "up" if row["alive"] else "down",
+            *(f"{row[field]:,}" for field in ("leads", "replicas", "replicasOutOfSync")),
+            text.format_bytes(total(directory["usedBytes"] for directory in row["directories"] or ())),
+            *(text.format_bytes(row[field]) for field in ("bytesInPerSecond", "bytesOutPerSecond")),
+        )
+        for row in sorted(json_output.brokers(state), key=lambda row: row["alive"])
+    ]
+    return _table(("BROKER", "STATE", "LEADS", "REPLICAS", "OUT OF SYNC", "LOGS", "IN/S", "OUT/S"), rows)
+
+
+def topics(state: ClusterState, names: Sequence[str], window: Window) -> list[str]:
+    by_name, width = {topic.name: topic for topic in state.poll.topics}, max(10, window.columns - TOPIC_NUMBERS_COLUMNS)
+    rows = []
+    for name in names:
+        partitions, rates = by_name[name].partitions, state.topics[name]
+        unhealthy = sum(row.leader is None or health_summary.is_out_of_sync(row) for row in partitions)
+        rows.append(
+            (
+                name if len(name) <= width else f"{name[: width // 2 - 1]}…{name[-(width // 2) :]}",
+                f"{len(partitions) - unhealthy} of {len(partitions)}",
+                "-" if rates.records is None else f"{rates.records:,}",
+                text.format_bytes(rates.size),
+                lag.rate(rates.records_in),
+            )
+        )
+    return _table(("TOPIC", "IN SYNC", "RECORDS", "SIZE", "IN/S"), rows)
+
+
+def findings(doctor_result: DoctorResult | None, cluster_options: Sequence[str], window: Window) -> list[str]:
+    if doctor_result is None:
+        return ["The checks are still running."]
+    lines = [line for finding in doctor_result.findings for line in doctor.finding_lines(finding, cluster_options)]
+    return text.wrapped([*lines, *doctor_result.unknown], window) or ["The checks have found no problems."]
+
+
+def _cut(lines: Sequence[str], most: int, where: str) -> list[str]:
+    return [*lines] if len(lines) <= max(most, 2) else [*lines[: max(most, 2) - 1], f"… {where}"]
+
+
+def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
+    """The first column is aligned to the left, the others to the right."""
+    first, *others = (max(map(len, column)) for column in zip(head, *rows, strict=True))
+    return ["  ".join([row[0].ljust(first), *map(str.rjust, row[1:], others)]) for row in (head, *rows)]

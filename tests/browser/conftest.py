@@ -1,0 +1,91 @@
+"""Three brokers with logins, an authorizer and tokens; one monitor, and one browser with an editor's tab."""
+
+import uuid
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Browser
+
+from kcli.client import Admin, connect
+from kcli.connection import Connection, properties
+from tests.support.broker import Broker
+from tests.support.browser import launch, open_tab
+from tests.support.clients import create_topic
+from tests.support.cluster import Cluster
+from tests.support.monitor_page import MonitorPage, response_text, running_monitor
+from tests.support.nodes import HOST, Node
+from tests.support.secured import Secured
+from tests.support.waiting import free_port, until
+
+SETTINGS = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS;User:admin",
+    "delegation.token.secret.key": "key",
+    "offsets.topic.replication.factor": "3",
+    "offsets.topic.num.partitions": "3",
+}
+
+
+class SecuredCluster(Cluster):
+    """Tests use the listeners without a login; the monitor uses TLS and SASL, with `options`."""
+
+    def __init__(self, folder: Path, kind: type[Node]) -> None:
+        super().__init__(folder, properties=SETTINGS, make=kind)
+        self.secured = Secured(folder)
+        self.registry = f"http://{HOST}:{free_port()}" if kind is Broker else None
+        for node in self.nodes:
+            self.secured.ports = {name: free_port() for name in self.secured.ports}
+            node.properties |= self.secured.properties(node)
+        login = dict(self.secured.kcli("SASL_SSL", "admin"))
+        if self.registry:
+            self.nodes[0].properties["schema.registry.listener"] = self.registry.removeprefix("http://")
+            login["schema.registry.url"] = self.registry
+        config = self.secured.written("admin.properties", login)
+        self.options = ("--bootstrap-server", self.secured.bootstrap("SASL_SSL"), "--command-config", config)
+
+
+@pytest.fixture(scope="package")
+def cluster(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[SecuredCluster]:
+    cluster = SecuredCluster(tmp_path_factory.mktemp("cluster"), broker_kind)
+    try:
+        cluster.up()
+        yield cluster
+    finally:
+        for node in cluster.nodes:
+            node.kill()
+
+
+@pytest.fixture(scope="package")
+def monitor(cluster: SecuredCluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    with running_monitor(
+        tmp_path_factory.mktemp("state"), "--interval", "2", "--allow-changes", *cluster.options
+    ) as url:
+        yield url
+
+
+@pytest.fixture(scope="package")
+def browser() -> Iterator[Browser]:
+    with launch() as browser:
+        yield browser
+
+
+@pytest.fixture
+def editor(browser: Browser, monitor: str) -> Iterator[MonitorPage]:
+    """Its clock is two hours ahead of UTC."""
+    with open_tab(browser, monitor, timezone_id="Africa/Johannesburg") as page:
+        yield MonitorPage(page)
+
+
+@pytest.fixture
+def admin(cluster: SecuredCluster) -> Iterator[Admin]:
+    with connect(Connection(properties.parse_addresses(cluster.bootstrap), {})) as admin:
+        yield admin
+
+
+@pytest.fixture
+def topic(cluster: SecuredCluster, monitor: str) -> str:
+    """A new topic with two partitions on one broker each, once the monitor knows it."""
+    name = create_topic(cluster.bootstrap, f"shop.{uuid.uuid4().hex[:8]}", 2, 1)
+    until(lambda: name in response_text(monitor, "topic-names"), 60, "a poll")
+    return name

@@ -1,0 +1,127 @@
+import json
+import shlex
+
+import pytest
+from playwright.sync_api import expect
+
+from kcli.registry import AVRO, Schema
+from kcli.registry.client import RegistryClient
+from tests.support.broker import kcli
+from tests.support.clients import produce
+from tests.support.monitor_page import SHOWN, TRAP
+
+NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
+ORDER = {"type": "record", "name": "Order", "doc": TRAP, "fields": [{"name": "id", "type": "long"}]}
+
+
+def values(editor):
+    return editor.main.locator(".records .value")
+
+
+def printed(cluster, topic: str) -> list[dict]:
+    line = ("console-consumer", "--topic", topic, "--from-beginning", "--until", "latest", "--output", "json")
+    return [json.loads(row) for row in kcli(*line, *cluster.options).stdout.splitlines()]
+
+
+def test_a_search_says_what_it_has_covered_and_goes_on(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"order %d%s" % (n, b" Lost" * (n % 100 == 0)) for n in range(7_000)])
+    editor.go("records", name=topic, text="lost")
+    editor.shows("Searched 5,000 of 7,000 records, back to", "50 match so far")
+    editor.press("Search on")
+    editor.shows("Searched all 7,000 records: 70 match.")
+    expect(values(editor)).to_have_text([f"order {n} Lost" for n in range(6_900, -1, -100)])
+    editor.fill({"Match case": True})
+    editor.press("Search")
+    editor.shows("Searched all 7,000 records: none matches.")
+    editor.page.go_back()
+    editor.shows("50 match so far")
+
+
+def test_records_are_selected_by_local_time_key_and_header_as_the_line_does(editor, cluster, topic: str) -> None:
+    for minute in range(6):
+        fields = {"key": b"ann", "headers": {"source": "web" if minute != 3 else "app"}}
+        produce(cluster.bootstrap, topic, [b"%d" % minute], timestamp=NOON_UTC_MS + 60_000 * minute, **fields)
+    editor.go("records", name=topic, order="oldest")
+    editor.fill({"Since": "2026-01-31 14:01", "Until": "2026-01-31 14:05", "Key": "ann", "Header": "source=web"})
+    editor.press("Search")
+    expect(values(editor)).to_have_text(["1", "2", "4"])
+    line = editor.main.locator(".line code").text_content()
+    assert kcli(*shlex.split(line)[1:]).stdout == b"1\n2\n4\n"
+
+
+def test_live_records_arrive_until_they_are_stopped(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"old"])
+    editor.go("records", name=topic, order="live")
+    editor.shows("0 new records")
+    produce(cluster.bootstrap, topic, [b"new"], partition=1)
+    expect(values(editor)).to_have_text(["new"])
+    editor.press("Stop")
+    editor.shows("Stopped. 1 new record.")
+
+
+def test_a_record_is_sent_and_its_line_prints_it(editor, cluster, topic: str) -> None:
+    editor.go("records", name=topic)
+    record = {"Key": "it's", "Value": '{"id": 12345678901234567890}', "Headers": "a=1\na=2", "Partition": "1"}
+    editor.change("Send record", record, preview="| kcli console-producer")
+    editor.main.locator(".records summary").click()
+    editor.shows('"id": 12345678901234567890')
+    editor.press("Copy the kcli line")
+    editor.shows("Copied")
+    sent = json.loads(kcli(*shlex.split(editor.clipboard())[1:]).stdout)
+    assert (sent["partition"], sent["key"], sent["value"]) == (1, "it's", record["Value"])
+    assert sent["headers"] == [{"key": "a", "value": "1"}, {"key": "a", "value": "2"}]
+
+
+@pytest.mark.parametrize("button", ["Send again", "Edit and send"])
+@pytest.mark.parametrize("value", [b"\xff\x00", b"two\r\nlines", b"large" * 20_000], ids=["binary", "crlf", "large"])
+def test_a_record_is_sent_again_with_the_same_bytes(editor, cluster, topic: str, button: str, value: bytes) -> None:
+    produce(cluster.bootstrap, topic, [value], key=b"k\n", headers=[("raw", b"\xfe"), ("none", None)])
+    editor.go("records", name=topic)
+    editor.main.locator(".records summary").click()
+    editor.press(button)
+    expect(editor.dialog).to_be_visible()
+    if button == "Edit and send":
+        editor.press("Preview")
+    expect(editor.dialog).to_contain_text("It cannot be taken back.")
+    editor.confirm()
+    first, second = ({**row, "offset": 0, "timestamp": 0} for row in printed(cluster, topic))
+    assert first == second
+
+
+def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, cluster, topic: str) -> None:
+    if cluster.registry is None:
+        pytest.skip("Apache Kafka has no schema registry")
+    RegistryClient({"schema.registry.url": cluster.registry}).register(
+        f"{topic}-value", Schema(AVRO, json.dumps(ORDER))
+    )
+    editor.go("topic", name=topic)
+    editor.shows(f"{topic}-value version 1, AVRO", "<img src=x")
+    editor.preview("Send record", {"Value": '{"id": "seven"}'})
+    editor.press("Send record")
+    expect(editor.dialog).to_contain_text("value.id")
+    editor.fill({"Value": '{"id": 4711}'})
+    editor.change("Preview")
+    editor.go("records", name=topic, text="4711")
+    expect(values(editor)).to_have_text(['{"id":4711}'])
+    assert "value_schema" in printed(cluster, topic)[0]
+
+
+def test_sql_shows_rows_as_text(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [json.dumps({"total": n, "note": TRAP}).encode() for n in (9, 10)])
+    editor.go("sql")
+    editor.fill({"Query": f'SELECT value.total, value.note FROM "{topic}"'})
+    editor.press("Run")
+    editor.shows("2 rows.", SHOWN)
+    editor.press("total")
+    expect(editor.main.get_by_role("rowheader")).to_have_text(["10", "9"])
+
+
+def test_sql_has_no_files_and_a_limit_of_rows(editor, tmp_path) -> None:
+    (tmp_path / "notes.txt").write_text("private")
+    for query in (f"SELECT * FROM read_text('{tmp_path}/notes.txt')", f"COPY (SELECT 1) TO '{tmp_path}/new.csv'"):
+        editor.go("sql", query=query)
+        expect(editor.main.get_by_role("alert")).to_be_visible()
+        expect(editor.main).not_to_contain_text("private")
+    assert not (tmp_path / "new.csv").exists()
+    editor.go("sql", query="SELECT * FROM range(100000000)")
+    editor.shows("1,000 rows.", "Only the first 1,000 rows are shown.")

@@ -1,0 +1,162 @@
+import json
+
+import pytest
+from playwright.sync_api import expect
+
+from kcli.monitor.passwords import hash_password
+from tests.support.broker import kcli
+from tests.support.browser import open_tab
+from tests.support.clients import create_topic, produce
+from tests.support.monitor_page import TRAP, MonitorPage, response_text, running_monitor
+from tests.support.secured import ACCOUNTS
+from tests.support.waiting import until
+
+VIEWS = ("", "topics", "topic", "records", "groups", "brokers", "cluster", "security", "sql", "changes", "alerts")
+
+
+def test_a_new_user_can_log_in_and_the_password_is_nowhere(editor, cluster, monitor: str) -> None:
+    editor.go("security")
+    editor.change("Add user", {"Name": "ann", "Password": ACCOUNTS["ann"]}, preview="SCRAM-SHA-512")
+    login = cluster.secured.written("ann.properties", cluster.secured.kcli("SASL_SSL", "ann", "SCRAM-SHA-512"))
+    assert kcli("topics", "--list", *cluster.options[:3], login).returncode == 0
+    assert ACCOUNTS["ann"] not in response_text(monitor, "changes")
+    editor.change("Delete the user ann")
+    expect(editor.section("Users")).to_contain_text("No user has a SCRAM password.")
+
+
+def test_acls_are_sentences_that_decide_what_a_user_may_do(editor, topic: str) -> None:
+    editor.go("topic", name=topic)
+    editor.change("Add ACL", {"User": "bob", "consume a topic": True, "In the group": "billing"}, preview="READ")
+    sentence = f"User:bob may describe and read the topic {topic}."
+    expect(editor.section("ACLs")).to_contain_text(sentence)
+    editor.go("security")
+    editor.fill({"User": "bob", "Name": topic, "Operation": "read"})
+    editor.press("Check")
+    editor.shows(f"yes User:bob may read the topic {topic}.")
+    denial = {"User": "*", "not do something": True, "Name": "shop.", "All names that begin like this": True}
+    editor.change("Add ACL", {**denial, "read": True, "write": True})
+    editor.shows("This ACL decides: Nobody may read any topic that begins with shop.")
+    editor.change("Remove the ACL: Nobody may read or write to any topic that begins with shop..")
+    editor.change(f"Remove the ACL: {sentence}")
+    editor.undo_last("allow User:bob Read")
+
+
+def test_names_of_users_stay_text(editor, admin) -> None:
+    admin.alter_client_quotas((("user", TRAP),), {"consumer_byte_rate": 5e6})
+    editor.go("security")
+    editor.row("Quotas", "<img src=x").get_by_role("button", name="Remove").click()
+    expect(editor.dialog).to_contain_text("consumer_byte_rate: 5000000")
+    editor.confirm()
+    assert admin.describe_client_quotas({"user": True}) == {}
+
+
+def test_a_quota_is_set_changed_and_undone(editor) -> None:
+    editor.go("security")
+    editor.change("Add quota", {"Client id": "(default)", "Limit": "10MB"}, preview="--client-defaults")
+    editor.change("Change producer_byte_rate of client (default)", {"Limit": "20MB"})
+    editor.shows("20.0 MB/s")
+    editor.undo_last("producer_byte_rate")
+    editor.go("security")
+    editor.shows("10.0 MB/s")
+
+
+def test_a_token_is_created_renewed_and_expired_and_its_secret_is_not_listed(editor, cluster, monitor: str) -> None:
+    editor.go("security")
+    editor.preview("Create token", {"Longest life": "2d"})
+    editor.confirm(close=False)
+    (token,) = json.loads(kcli("delegation-tokens", "--describe", "--output", "json", *cluster.options).stdout)[
+        "tokens"
+    ]
+    expect(editor.dialog).to_contain_text(token["hmac"])
+    editor.press("Close")
+    editor.change(f"Renew the token {token['tokenId']}", {"For": "1h"})
+    assert token["hmac"] not in response_text(monitor, "tokens") + response_text(monitor, "changes")
+    editor.change(f"Expire the token {token['tokenId']}")
+    editor.shows("There are no tokens.")
+
+
+def test_a_brokers_setting_is_changed_and_shows_among_the_differences(editor) -> None:
+    editor.go("broker", name=1, **{"settings.find": "log.cleaner.backoff.ms"})
+    expect(editor.section("Log directories")).to_contain_text("node-1")
+    editor.change("Change log.cleaner.backoff.ms", {"New value": "20s", "this broker": True}, preview="-> 20000")
+    editor.go("brokers")
+    expect(editor.row("Settings that differ between brokers", "log.cleaner.backoff.ms")).to_contain_text(
+        "Broker 1: 20000"
+    )
+
+
+def test_a_log_level_is_changed(editor) -> None:
+    editor.go("broker", name=0, **{"loggers.find": "kafka.request.logger"})
+    editor.change("Change the level of kafka.request.logger", {"ERROR": True})
+    expect(editor.row("Log levels", "kafka.request.logger")).to_contain_text("ERROR")
+
+
+def test_a_feature_is_turned_off_and_on_again(editor) -> None:
+    editor.go("cluster")
+    editor.change("Change streams.version", {"Level": "0"})
+    expect(editor.row("Features", "streams.version")).to_contain_text("off")
+    editor.undo_last("streams.version")
+
+
+def test_a_move_shows_its_progress_and_is_stopped(editor, cluster, admin, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"%d" % n + bytes(100_000) for n in range(100)])
+    editor.go("topic", name=topic)
+    editor.preview("Change replicas", {"Replicas of each partition": "2", "Limit for copying": "20kB"})
+    editor.press("Change replicas")
+    editor.press("Close")
+    editor.go("cluster")
+    expect(editor.row("Moves", topic).first).to_contain_text("%")
+    editor.press("Stop moves")
+    expect(editor.dialog).to_contain_text("kcli reassign set-rf")
+    editor.press("Stop")
+    editor.page.keyboard.press("Escape")
+
+
+def test_moves_that_others_have_started_are_cancelled(editor, cluster, admin) -> None:
+    name = create_topic(cluster.bootstrap)
+    (partition,) = until(lambda: admin.describe_topics([name]), 60, "the topic")[0].partitions
+    other = next(node for node in cluster.nodes[:2] if node.node_id != partition.leader)
+    produce(cluster.bootstrap, name, [b"%d" % n + bytes(100_000) for n in range(100)])
+    plan = {"version": 1, "partitions": [{"topic": name, "partition": 0, "replicas": [other.node_id]}]}
+    line = ("--execute", "--additional", "--reassignment-json-file", "/dev/stdin", "--throttle", "20kB")
+    assert (
+        kcli(
+            "reassign", *line, *cluster.options, stdin=json.dumps(plan).encode(), XDG_STATE_HOME=str(other.folder)
+        ).returncode
+        == 0
+    )
+    editor.go("cluster")
+    editor.shows(name)
+    editor.change("Stop moves", preview=f"{name}-0 stays on {partition.leader}")
+    editor.shows("No partition is moving.")
+
+
+def test_a_viewer_changes_nothing_and_an_editor_is_named_in_the_audit_log(browser, cluster, tmp_path) -> None:
+    passwords = tmp_path / "passwords"
+    passwords.write_text(f"{hash_password('look', 'viewer')}\n{hash_password('touch', 'editor')}\n")
+    with running_monitor(tmp_path, "--allow-changes", "--password-file", str(passwords), *cluster.options) as url:
+        with open_tab(browser, f"{url}#/topics", http_credentials={"username": "bob", "password": "look"}) as page:
+            expect(page.get_by_role("banner")).to_contain_text("bob read-only")
+            MonitorPage(page).press("Create topic")
+            expect(page.get_by_role("dialog")).to_contain_text("A viewer may not change anything.")
+            assert page.request.post(f"{url}api/run", data={"form": "create-topic", "topic": "bobs"}).status == 403
+        with open_tab(browser, f"{url}#/topics", http_credentials={"username": "ann", "password": "touch"}) as page:
+            expect(page.get_by_role("banner")).to_contain_text("ann")
+            MonitorPage(page).change("Create topic", {"Name": "anns"})
+    lines = map(json.loads, (tmp_path / "kcli-kafka/monitor/audit.jsonl").read_text().splitlines())
+    assert [(line["user"], line["event"]) for line in lines] == [("ann", "started"), ("ann", "done")]
+
+
+@pytest.mark.parametrize("theme", ["light", "dark"])
+def test_every_view_fits_380_pixels_and_names_its_controls(browser, monitor: str, topic: str, theme: str) -> None:
+    unnamed = """() => [...document.querySelectorAll("main :is(input, select, textarea, button, a, table)")]
+        .filter((control) => !control.ariaLabel && !control.labels?.length)
+        .filter((control) => !(control.matches("a, button") && control.textContent))
+        .map((control) => control.outerHTML)"""
+    with open_tab(browser, monitor, viewport={"width": 380, "height": 700}, color_scheme=theme) as page:
+        for view in VIEWS:
+            MonitorPage(page).go(view, name=topic)
+            expect(page.get_by_role("heading", level=1)).to_be_visible()
+            expect(page.get_by_role("main")).not_to_contain_text("Loading")
+            assert page.evaluate("document.documentElement.scrollWidth") <= 380, view
+            assert page.evaluate(unnamed) == [], view

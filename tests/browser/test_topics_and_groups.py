@@ -1,0 +1,106 @@
+import time
+
+from playwright.sync_api import expect
+
+from kcli.model.groups import CommittedOffset
+from tests.support.clients import consume, create_topic, produce
+
+NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
+HOUR_MS = 3_600_000
+
+
+def test_a_refused_topic_can_be_corrected_in_its_form(editor) -> None:
+    editor.go("topics")
+    editor.press("Create topic")
+    editor.fill({"Name": "wide", "Replicas of each partition": "9"})
+    editor.press("Preview")
+    expect(editor.dialog).to_contain_text("Unable to replicate the partition 9 time(s)")
+    editor.fill({"Replicas of each partition": "2", "Cleanup": "keep the last record of each key"})
+    editor.change("Preview", preview="replication factor 2")
+    expect(editor.row("Settings", "What happens to old segments")).to_contain_text("this topic")
+
+
+def test_a_deleted_topic_comes_back_with_its_settings(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"1", b"2"])
+    editor.go("topic", name=topic)
+    editor.change("Change max.message.bytes", {"New value": "2MB"}, preview="max.message.bytes: ")
+    editor.change("Delete topic", preview="It has 2 records.")
+    expect(editor.main.get_by_role("heading", level=1)).to_have_text("Topics")
+    expect(editor.row("Topics", topic)).to_have_count(0)
+    editor.undo_last("2 partitions, replication factor 1, max.message.bytes=2000000")
+    editor.go("topic", name=topic)
+    editor.shows("2.0 MB (2000000)")
+
+
+def test_partitions_are_added(editor, topic: str) -> None:
+    editor.go("topic", name=topic)
+    editor.change("Add partitions", {"Partitions in all": "5"}, preview="from 2 to 5 partitions")
+    expect(editor.section("Partitions").get_by_role("rowheader")).to_have_count(5)
+
+
+def test_a_shorter_retention_shows_what_it_deletes_and_can_be_reset(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"1", b"2", b"3"], timestamp=time.time_ns() // 1_000_000 - 5 * HOUR_MS)
+    editor.go("topic", name=topic)
+    editor.change("Change retention.ms", {"New value": "1h"}, preview="older than 1h 0m: 3 now")
+    editor.change("Reset retention.ms", preview="3600000 -> ")
+    expect(editor.row("Settings", "The age at which a segment is deleted")).to_contain_text("7d (604800000)")
+
+
+def test_settings_are_copied_to_another_topic(editor, cluster, topic: str) -> None:
+    source = create_topic(cluster.bootstrap, segment_ms="60000")
+    editor.go("topic", name=source)
+    editor.shows("1m (60000)")
+    editor.change("Copy settings", {"To the topic": topic}, preview="-> 60000")
+    editor.go("topic", name=topic)
+    editor.shows("1m (60000)")
+
+
+def test_a_topic_is_emptied_and_shows_its_producers(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"1", b"2", b"3"], config={"enable.idempotence": True})
+    editor.go("topic", name=topic)
+    expect(editor.section("Producers").get_by_role("rowheader")).to_have_count(1)
+    editor.change("Delete records", {"all records": True}, preview="would delete 3 record(s) and keep 0")
+    assert consume(cluster.bootstrap, topic, start=3) == []
+    expect(editor.main.locator(".tile", has_text="counted in offsets").locator("strong")).to_have_text("0")
+
+
+def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cluster, admin, topic: str) -> None:
+    for hour in range(4):
+        produce(cluster.bootstrap, topic, [b"%d" % hour], timestamp=NOON_UTC_MS + hour * HOUR_MS)
+    admin.alter_group_offsets("billing", {(topic, 0): CommittedOffset(3)})
+    editor.go("group", name="billing")
+    editor.shows(topic)
+    editor.press("Reset offsets")
+    expect(editor.dialog.get_by_role("radio", checked=True)).to_have_count(0)
+    editor.press("Close")
+    editor.change(
+        "Reset offsets", {"a time": True, "Time": "2026-01-31 15:00"}, preview="3 -> 1, reads 2 record(s) again"
+    )
+    editor.change(
+        "Reset offsets", {"an offset": True, "Offset": "2", "Topic": topic, "Partitions": "0"}, preview="skips 1"
+    )
+    editor.change("Reset offsets", {"the beginning": True}, preview="2 -> 0")
+    editor.undo_last("0 -> 2")
+    assert admin.list_group_offsets(["billing"])["billing"][topic, 0].offset == 2
+
+
+def test_a_deleted_group_gets_its_offsets_back(editor, admin, topic: str) -> None:
+    admin.alter_group_offsets("retired", {(topic, 1): CommittedOffset(0)})
+    editor.go("group", name="retired")
+    editor.shows(topic)
+    editor.change("Delete group")
+    editor.undo_last(f"{topic}-1")
+    assert admin.list_group_offsets(["retired"])["retired"][topic, 1].offset == 0
+
+
+def test_a_refresh_keeps_the_focus_and_a_link_keeps_the_page_and_the_time_range(editor, topic: str) -> None:
+    editor.go("topic", name=topic)
+    editor.press("Week")
+    editor.press("Next")
+    editor.page.get_by_label("Filter settings").press("ArrowDown")
+    focused = editor.page.evaluate_handle("document.activeElement")
+    editor.page.wait_for_function("time => looked.textContent !== time", arg=editor.page.inner_text("#looked"))
+    assert focused.evaluate("control => control === document.activeElement && control.textContent") == "Change"
+    editor.page.reload()
+    expect(editor.section("Settings").get_by_role("status")).to_contain_text("9\u201316 of")
+    expect(editor.main.get_by_role("button", name="Week")).to_have_attribute("aria-pressed", "true")

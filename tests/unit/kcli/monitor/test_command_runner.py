@@ -1,0 +1,69 @@
+"""Changes from their question to their lines in the audit log. A command's help stands for a change."""
+
+from pathlib import Path
+
+import pytest
+
+from kcli.connection import Connection
+from kcli.monitor.audit_log import AuditedCommand, AuditLog
+from kcli.monitor.command_process import visible_text
+from kcli.monitor.command_runner import MAX_RUNNING, Change, CommandRunner, TooManyCommands
+from kcli.monitor.forms.command import FormCommand
+from tests.support.waiting import until
+
+HELP = FormCommand(("topics", "--help"), question="Run it?")
+
+
+def start(runner: CommandRunner, number: int = 0) -> Change:
+    audited = AuditedCommand(str(number), "ann", "127.0.0.1", "cluster", "kcli topics --help")
+    change = runner.start(HELP, audited, Connection((("localhost", 1),), {}))
+    until(lambda: change.status.question == "Run it?", 60, "the question")
+    return change
+
+
+def answer(change: Change, *, yes: bool) -> str:
+    change.answer(yes=yes)
+    change.thread.join(60)
+    return change.status.state
+
+
+def test_only_a_confirmed_command_runs_and_is_logged(tmp_path: Path) -> None:
+    log, polls = AuditLog(str(tmp_path)), []
+    runner = CommandRunner(log, lambda: polls.append("poll"))
+    assert answer(start(runner, 1), yes=False) == "declined"
+    assert (log.commands("cluster"), polls) == ([], [])
+    confirmed = start(runner, 2)
+    assert answer(confirmed, yes=True) == "done"
+    assert confirmed.status.output.startswith("Usage: kcli topics")
+    assert [(row["id"], row["user"], row["event"]) for row in log.commands("cluster")] == [("2", "ann", "done")]
+    assert (log.commands("another"), polls) == ([], ["poll"])
+
+
+def test_nothing_runs_if_the_audit_log_cannot_be_written(tmp_path: Path) -> None:
+    (tmp_path / "monitor").write_text("")
+    change = start(CommandRunner(AuditLog(str(tmp_path)), list))
+    assert answer(change, yes=True) == "failed"
+    assert change.status.output.startswith("The audit log ")
+
+
+def test_questions_are_limited_and_declined_when_the_monitor_ends(tmp_path: Path) -> None:
+    runner = CommandRunner(AuditLog(str(tmp_path)), list)
+    changes = [start(runner, number) for number in range(MAX_RUNNING)]
+    with pytest.raises(TooManyCommands):
+        start(runner, MAX_RUNNING)
+    runner.stop()
+    assert {change.status.state for change in changes} == {"declined"}
+
+
+def test_a_line_that_a_full_disk_has_cut_costs_no_other(tmp_path: Path) -> None:
+    log = AuditLog(str(tmp_path))
+    log.add(AuditedCommand("1", "ann", "", "cluster", "kcli a"), "started")
+    with open(log.path, "a") as file:
+        file.write('{"time":"20')
+    log.add(AuditedCommand("2", "bob", "", "cluster", "kcli b"), "started")
+    assert [row["user"] for row in log.commands("cluster")] == ["bob", "ann"]
+
+
+def test_a_carriage_return_replaces_the_current_line() -> None:
+    output = b"Moving a.\r\n\r\x1b[K[##..] 2 of 4\r\x1b[K[####] 4 of 4\r\x1b[KDone.\r\n"
+    assert visible_text(output) == "Moving a.\nDone.\n"

@@ -1,0 +1,108 @@
+"""The commands that the page's forms stand for."""
+
+import shlex
+
+import pytest
+
+from kcli.errors import Usage
+from kcli.model.health import WARNING, Finding
+from kcli.monitor.forms import FORMS, fix_command, form_command
+
+CLUSTER_OPTIONS = ("--context", "x")
+ELECT = ("leader-election", "--election-type", "preferred", "--all-topic-partitions")
+MORE = ("reassign", "balance")
+ASKS_BY_ITSELF = {"drain", "balance", "set-replicas", "stop-moves", "reset", "undo", "empty-topic"}
+EXAMPLES = {
+    "create-topic topic=a partitions=3 retention=2d 'settings=segment.bytes = 1MiB'": "topics --create --topic a "
+    "--partitions 3 --config retention.ms=172800000 --config segment.bytes=1048576",
+    "delete-topic topic=--yes": "topics --delete --topic=--yes",
+    "add-partitions topic=a partitions=6": "topics --alter --topic a --partitions 6",
+    "empty-topic topic=a which=all": "delete-records --topic a --before latest",
+    "empty-topic topic=a which=old before=-7d": "delete-records --topic a --before=-7d",
+    "send topic=a value=1 valueAs=schema": "console-producer --topic a --input json --schema topic",
+    "send-again topic=a record={}": "console-producer --topic a --input json",
+    "topic-setting topic=a setting=b.ms value=forever": "configs --alter --topic a --add-config b.ms=-1",
+    "topic-setting topic=a setting=b value=c,d=e": "configs --alter --topic a --add-config b=[c,d=e]",
+    "broker-setting broker=1 scope=cluster setting=a reset=yes": "configs --alter --broker-defaults --delete-config a",
+    "log-level broker=1 setting=root value=WARN": "configs --alter --broker-logger 1 --add-config root=WARN",
+    "copy-settings topic=a to=b": "configs copy a b",
+    "reset group=g to=end": "consumer-groups --reset-offsets --group g --all-topics --to-latest --execute",
+    "reset group=--yes to=shift shift=-5 topic=a 'partitions=0, 1'": "consumer-groups --reset-offsets --group=--yes "
+    "--topic a:0,1 --shift-by=-5 --execute",
+    "delete-group group=g": "consumer-groups --delete --group g",
+    "set-password user=ann mechanism=SCRAM-SHA-256 password=sesame": "configs --alter --user ann "
+    "--add-config SCRAM-SHA-256=[password=@./secret.txt]",
+    "delete-password user=ann mechanism=SCRAM-SHA-256": "configs --alter --user ann --delete-config SCRAM-SHA-256",
+    "add-acl principal=ann may=produce name=a prefixed=yes": "acls --add --allow-principal User:ann --topic a "
+    "--producer --resource-pattern-type prefixed",
+    "remove-acl principal=User:* may=DENY kind=CLUSTER operations=ALTER_CONFIGS host=*": "acls --remove "
+    "--deny-principal User:* --operation AlterConfigs --cluster",
+    "quota user=(default) client=c setting=producer_byte_rate value=1MB": "configs --alter --user-defaults --client c "
+    "--add-config producer_byte_rate=1000000",
+    "create-token owner=ann": "delegation-tokens --create --max-life-time-period=-1 --owner-principal User:ann",
+    "renew-token token=t period=1h": "delegation-tokens --renew --token-id t --renew-time-period 3600000",
+    "expire-token token=t": "delegation-tokens --expire --token-id t --expiry-time-period=-1",
+    "drain 'brokers=3, 4' throttle=5MB": "reassign drain 3 4 --execute --watch --throttle 5MB",
+    "balance leaders=yes": "reassign balance --leaders-only --execute --watch",
+    "set-replicas topic=a.b replicas=2": r"reassign set-rf 2 --topic a\.b --execute --watch",
+    "stop-moves": "reassign stop",
+    "feature feature=a level=0 current=1": "features downgrade --feature a=0",
+    "undo journal=reassign-partitions entry=20260131-120000": "reassign rollback --watch 20260131-120000",
+}
+
+
+def fields_of(example: str) -> dict[str, str]:
+    form, *pairs = shlex.split(example)
+    return {"form": form, **dict(pair.split("=", 1) for pair in pairs)}
+
+
+@pytest.mark.parametrize("example", EXAMPLES)
+def test_a_form_becomes_a_command_that_asks_before_it_changes_anything(example: str) -> None:
+    fields = fields_of(example)
+    command = form_command(fields)
+    assert " ".join(command.words) == EXAMPLES[example]
+    assert (command.question is None) == (fields["form"] in ASKS_BY_ITSELF)
+
+
+def test_every_form_has_an_example() -> None:
+    assert {example.split()[0] for example in EXAMPLES} == FORMS.keys()
+
+
+@pytest.mark.parametrize(
+    "example",
+    [
+        *("nothing", "drain", "drain 'brokers=3 --yes'", "balance throttle=--yes", "reset group=g"),
+        *("reset group=g to=time", "delete-topic topic=.*", "delete-topic topic=a,b", "empty-topic topic=a"),
+        *("copy-settings topic=a to=--yes", "undo journal=acls entry=--yes", "delete-group group=\0"),
+        *("topic-setting topic=a setting=b value=],c=[d", "topic-setting topic=a setting=b=c,d value=e"),
+        *("topic-setting topic=a setting=retention.ms value=soon", "send topic=a value={ valueAs=schema"),
+        "add-acl principal=ann may=ALLOW kind=TOPIC name=a",
+    ],
+)
+def test_an_incomplete_or_wrong_form_is_refused(example: str) -> None:
+    with pytest.raises(Usage):
+        form_command(fields_of(example))
+
+
+def test_a_secret_setting_is_neither_shown_nor_taken_for_the_name_of_a_file() -> None:
+    command = form_command(fields_of("broker-setting broker=1 scope=broker setting=ssl.key.password value=@/some/file"))
+    assert (command.words[-1], command.secret) == ("ssl.key.password=@./secret.txt", "@/some/file")
+
+
+def test_the_line_of_a_record_pipes_it_into_the_producer() -> None:
+    command = form_command(fields_of("send topic=a value=AP8= valueAs=base64 headers=h=1 partition=2"))
+    assert command.line(CLUSTER_OPTIONS) == (
+        """printf '%s\\n' '{"partition":2,"key":null,"value_base64":"AP8=","headers":[{"key":"h","value":"1"}]}' """
+        "| kcli console-producer --topic a --input json --context x"
+    )
+
+
+def test_only_commands_that_fix_a_finding_are_accepted() -> None:
+    findings = [
+        Finding("leaders", WARNING, "", commands=(ELECT,), fixable=True),
+        Finding("skew", WARNING, "", commands=(MORE,)),
+    ]
+    assert fix_command(findings, f"kcli {' '.join(ELECT)} --context x", CLUSTER_OPTIONS).words == ELECT
+    for line in (f"kcli {' '.join(MORE)} --context x", "kcli topics --delete --topic orders"):
+        with pytest.raises(Usage):
+            fix_command(findings, line, CLUSTER_OPTIONS)
