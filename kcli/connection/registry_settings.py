@@ -8,15 +8,14 @@ from kcli.errors import Setup
 PREFIX = "schema.registry."
 URL = "schema.registry.url"
 LOGIN = (PREFIX, "basic.auth.", "bearer.auth.")
-_URL = re.compile(r"https?://(?:[^/]*@)?(?:\[[0-9a-fA-F:.]+\]|[\w.-]+)(?::[0-9]{1,5})?(?:/[!-~]*)?", re.IGNORECASE)
-_USER_INFO = re.compile(r"(?<=://)[^/]*@")
+_URL = r"(?i)https?://(?:[^/]*@)?(?:\[[0-9a-fA-F:.]+\]|[\w.-]+)(?::[0-9]{1,5})?(?:/[!-~]*)?"
 
 
 def parse_urls(text: str) -> tuple[str, ...]:
     """The addresses in the value of schema.registry.url. Raises Setup."""
     urls = [url.strip().rstrip("/") for url in re.split(r",(?=\s*\w+://|[^@]*$)", text) if url.strip()]
     for url in urls or [""]:
-        if not _URL.fullmatch(url):
+        if not re.fullmatch(_URL, url):
             advice = "Write it as http://HOST:PORT or https://HOST:PORT."
             raise Setup(f"Invalid url in {URL}: {without_login(url)}", advice)
     return tuple(re.sub(r"^\w+", lambda scheme: scheme[0].lower(), url) for url in urls)
@@ -24,7 +23,7 @@ def parse_urls(text: str) -> tuple[str, ...]:
 
 def without_login(urls: str) -> str:
     """Addresses without the names and passwords that they may contain."""
-    return _USER_INFO.sub("", urls)
+    return re.sub(r"(?<=://)[^/]*@", "", urls)
 
 
 def override(base: Mapping[str, str], overrides: Mapping[str, str]) -> dict[str, str]:

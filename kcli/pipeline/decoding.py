@@ -212,11 +212,17 @@ def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Rec
     records = list[Record]()
     next_start, head = 0, head._replace(count=1)
     for position in positions:
+        if position < next_start:
+            continue
         while next_start <= position:
-            start = next_start
-            next_start = record_bounds(data, start)[1]
-            if position < next_start:
-                records += body.records(data[start:next_start], head)
+            start, first = next_start, data[next_start]
+            if not first & 0x81:  # lengths of one and two bytes are read here: a call would take most of the time
+                next_start += 1 + (first >> 1)
+            elif not first & 1 and data[start + 1] < 0x80:
+                next_start += 2 + ((first & 0x7F) >> 1 | data[start + 1] << 6)
+            else:
+                next_start = record_bounds(data, start)[1]
+        records += body.records(data[start:next_start], head)
     return records
 
 
@@ -273,10 +279,14 @@ def has_leading_zero(data: bytes) -> bool:
     while position < end:
         record_start = position
         body_start, record_end = record_bounds(data, position)
-        offset_at = varint(data, body_start + 1)[1]
-        key_size_at = varint(data, offset_at)[1]
+        offset_at = body_start + 2  # after the attributes and the timestamp delta
+        while data[offset_at - 1] & 0x80:
+            offset_at += 1
+        key_size_at = offset_at + 1
+        while data[key_size_at - 1] & 0x80:
+            key_size_at += 1
         key_size, key_at = varint(data, key_size_at)
-        size, value_at = varint(data, key_at + max(key_size, 0))
+        size, value_at = varint(data, key_at + key_size if key_size > 0 else key_at)
         if (key_size > 0 and not data[key_at]) or (size > 0 and not data[value_at]):
             return True
         position, stride = record_end, record_end - record_start

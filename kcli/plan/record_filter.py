@@ -37,6 +37,31 @@ class Decoder(Protocol):
     def may_decode_batch(self, records: bytes) -> bool: ...
 
 
+class Text(NamedTuple):
+    """A text to find.
+
+    ignores_case  whether the data is searched in lower case, which Python knows only for the ASCII in bytes
+    pattern       for a text with other letters whose case is ignored
+    """
+
+    content: bytes
+    ignores_case: bool = False
+    pattern: re.Pattern[bytes] | None = None
+
+    def is_in(self, data: bytes) -> bool:
+        data = data.lower() if self.ignores_case else data
+        return self.content in data if self.pattern is None else self.pattern.search(data) is not None
+
+    def positions(self, data: bytes) -> Iterator[int]:
+        data = data.lower() if self.ignores_case else data
+        if self.pattern is not None:
+            yield from (match.start() for match in self.pattern.finditer(data))
+            return
+        position = -1
+        while (position := data.find(self.content, position + 1)) >= 0:  # several times as fast as an expression
+            yield position
+
+
 class RecordFilter(NamedTuple):
     """All conditions must be true for a record. Without conditions, every record is selected.
 
@@ -49,7 +74,7 @@ class RecordFilter(NamedTuple):
 
     key: bytes | None = None
     key_pattern: re.Pattern[bytes] | None = None
-    texts: tuple[re.Pattern[bytes], ...] = ()
+    texts: tuple[Text, ...] = ()
     headers: tuple[tuple[str, bytes], ...] = ()
     decoder: Decoder | None = None
 
@@ -81,11 +106,11 @@ class RecordFilter(NamedTuple):
             fields.append(name.encode("utf-8", "surrogateescape"))
             if value is not None:
                 fields.append(value)
-        missing = [text for text in self.texts if not any(map(text.search, fields))]
+        missing = [text for text in self.texts if not any(map(text.is_in, fields))]
         if missing and self.decoder:
             for decode, data in ((self.decoder.value, record.value), (self.decoder.key, record.key)):
                 if missing and (decoded := decode(data, record.headers)):
-                    missing = [text for text in missing if not text.search(decoded.text)]
+                    missing = [text for text in missing if not text.is_in(decoded.text)]
         return not missing
 
     def positions(self, records: bytes) -> Iterator[int] | None:
@@ -93,15 +118,13 @@ class RecordFilter(NamedTuple):
 
         None: every record has to be decoded.
         """
-        texts = [*self.texts, re.compile(re.escape(self.key))] if self.key else [*self.texts]
+        texts = [*self.texts, Text(self.key)] if self.key else [*self.texts]
         if texts and self.decoder and self.decoder.may_decode_batch(records):
             texts = []  # they may appear only in the decoded form
-        texts += [re.compile(re.escape(value)) for _, value in self.headers if value]
+        texts += [Text(value) for _, value in self.headers if value]
         if not texts:
             return None
-        if not all(text.search(records) for text in texts):
-            return iter(())
-        return (match.start() for match in texts[0].finditer(records))
+        return texts[0].positions(records) if all(text.is_in(records) for text in texts[1:]) else iter(())
 
 
 def record_filter(
@@ -123,23 +146,22 @@ def record_filter(
     return RecordFilter(
         None if key is None else key.encode(),
         key_pattern,
-        tuple(_text_pattern(text, ignore_case=ignore_case) for text in texts if text),
+        tuple(_text(text, ignore_case=ignore_case) for text in texts if text),
         tuple(map(_header, headers)),
         decoder,
     )
 
 
-def _text_pattern(text: str, *, ignore_case: bool) -> re.Pattern[bytes]:
+def _text(text: str, *, ignore_case: bool) -> Text:
     if not ignore_case:
-        return re.compile(re.escape(text.encode()))
-    return re.compile(b"".join(map(_any_case, text)))
+        return Text(text.encode())
+    pattern = None if text.isascii() else re.compile(b"".join(map(_any_case, text)))
+    return Text(text.encode().lower(), ignores_case=True, pattern=pattern)
 
 
 def _any_case(character: str) -> bytes:
-    """A character in lower and upper case, as UTF-8: Python ignores the case of ASCII only when it searches bytes."""
-    spellings = [spelling.encode() for spelling in sorted({character, character.lower(), character.upper()})]
-    if all(len(spelling) == 1 for spelling in spellings):
-        return b"[%b]" % re.escape(b"".join(spellings))  # faster than the same as alternatives
+    """A character in lower and upper case, as UTF-8; ASCII only in lower case."""
+    spellings = sorted({spelling.encode().lower() for spelling in (character, character.lower(), character.upper())})
     return b"(?:%b)" % b"|".join(map(re.escape, spellings))
 
 

@@ -10,7 +10,7 @@ import struct
 import uuid
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
 from kcli.serialization import InvalidValue, JsonValue, decimals, framing, json_values
@@ -18,6 +18,7 @@ from kcli.serialization.json_values import refuse, to_uuid
 
 DIGITS = {"millis": 3, "micros": 6, "nanos": 9}  # of the fraction of a second
 SECONDS_PER_DAY = 86_400
+CACHED_SECONDS = 1_024  # neighbouring records often have the same
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _DURATION, _DURATION_FIELDS = struct.Struct("<III"), ("months", "days", "milliseconds")
 _FRACTION = re.compile(r"(?<=:\d\d)[.,](\d+)")
@@ -126,10 +127,14 @@ def _time_units(digits: int, value: JsonValue) -> int:
 def _timestamp_text(digits: int, zone: str, units: int) -> str | int:
     seconds, fraction = divmod(units, 10**digits)
     try:
-        moment = _EPOCH + timedelta(0, seconds)
+        return f"{_second_text(seconds)}.{str(fraction).zfill(digits)}{zone}"
     except OverflowError:
         return units
-    return f"{moment.isoformat()[:19]}.{fraction:0{digits}}{zone}"
+
+
+@lru_cache(CACHED_SECONDS)
+def _second_text(seconds: int) -> str:
+    return (_EPOCH + timedelta(0, seconds)).isoformat()[:19]
 
 
 def _timestamp_units(digits: int, zone: str, value: JsonValue) -> int:

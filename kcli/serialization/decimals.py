@@ -6,14 +6,18 @@ from kcli.model import exact_json
 from kcli.serialization import JsonValue, Undecodable, json_values
 
 MAX_DIGITS = 4_000  # on each side of the point
+MAX_BYTES = 1_700  # as many digits
 
 
 def to_text(unscaled: bytes, scale: int) -> str:
     """unscaled: in two's complement, big-endian. Raises Undecodable."""
-    if len(unscaled) > MAX_DIGITS or abs(scale) > MAX_DIGITS:
+    if len(unscaled) > MAX_BYTES or abs(scale) > MAX_DIGITS:
         raise Undecodable(f"a decimal has more than {MAX_DIGITS} digits")
-    sign, digits, _ = Decimal(int.from_bytes(unscaled, signed=True)).as_tuple()
-    return f"{Decimal((sign, digits, -scale)):f}"
+    number = int.from_bytes(unscaled, signed=True)
+    if scale <= 0:
+        return f"{number}{'0' * -scale}" if number else "0"
+    digits = str(abs(number)).zfill(scale + 1)
+    return f"{'-' if number < 0 else ''}{digits[:-scale]}.{digits[-scale:]}"
 
 
 def parse(value: JsonValue) -> tuple[int, int]:

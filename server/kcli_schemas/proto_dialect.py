@@ -14,12 +14,15 @@ _MAP_ENTRY_OPTION = re.compile(r"\boption\s*\(?\s*map_entry\s*\)?\s*=\s*true\b")
 _MAP_ENTRY_MARK = "option no_standard_descriptor_accessor = true"
 # In a package such as io.confluent.example, protoc would look for these names in io.confluent.
 _CONFLUENTS_NAME = re.compile(r"(?<![\w.\"])(?=confluent\.(?:\w+_meta\s*\)|type\.[A-Z]))")
+_CONFLUENTS_OPTION, _OPTIONS_FILE = re.compile(r"\(\s*\.?confluent\.\w+_meta\s*\)"), "confluent/meta.proto"
 _TOKEN = re.compile(r"""//.*|/\*[\s\S]*?(?:\*/|\Z)|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|[\w.+-]+|\S""")
 _OPENING, _CLOSING = frozenset("{[(<"), frozenset("}])>")
 
 
 def for_protoc(text: str) -> str:
     """The same schema; after it was compiled, its messages need `restore_map_entry`."""
+    if _CONFLUENTS_OPTION.search(text) and _OPTIONS_FILE not in text:
+        text += f'\nimport "{_OPTIONS_FILE}";'
     return _CONFLUENTS_NAME.sub(".", _MAP_ENTRY_OPTION.sub(_MAP_ENTRY_MARK, text))
 
 

@@ -94,9 +94,9 @@ def test_an_error_names_its_place(text, references, problem):
     assert str(error.value).startswith(problem)
 
 
-def test_confluents_names_are_found_in_a_package_of_the_same_name():
+def test_confluents_names_are_found_in_a_package_of_that_name_and_without_an_import():
     text = """syntax = "proto3"; package io.confluent.example;
-    import "confluent/meta.proto"; import "confluent/type/decimal.proto";
+    import "confluent/type/decimal.proto";
     message A { confluent.type.Decimal price = 1 [(confluent.field_meta) = { doc: "in euros" }]; }"""
     assert '.confluent.type.Decimal price = 1 [(confluent.field_meta) = { doc: "in' in to_text(compile_schema(text))
 
