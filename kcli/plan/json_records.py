@@ -49,6 +49,9 @@ class JsonRecordParser:
             raise _invalid(number, f"is not JSON: {error}") from error
         if not isinstance(fields, dict):
             raise _invalid(number, "is not a JSON object")
+        if len(fields) > 1 and not fields.keys() & {*_CONTENTS}:
+            advice = 'A record is like {"key": "a", "value": {"id": 1}}. Without --input json, each line is a value.'
+            raise Failure(f"Line {number} has neither a key nor a value", advice)
         if unknown := sorted(fields.keys() - FIELDS - IGNORED):
             raise _invalid(number, f"has the unknown field '{unknown[0]}'")
         if not fields.keys() & {"value", "value_base64", "value_decoded"}:

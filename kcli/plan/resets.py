@@ -5,6 +5,7 @@ Source: KIP-122. Durations are parsed as by java.time.Duration.
 
 import re
 from collections.abc import Iterable, Mapping
+from typing import Any
 
 from kcli.errors import Failure, Usage
 from kcli.model.groups import CommittedOffset, OffsetReset
@@ -21,6 +22,12 @@ DURATION = re.compile(
     re.ASCII | re.IGNORECASE,
 )
 Plan = dict[TopicPartition, int]
+
+
+def resolve_latest(given: Mapping[str, Any]) -> Mapping[str, Any]:
+    """The same options, with --to-latest in the place of `--to-datetime latest`."""
+    is_latest = (given["to_datetime"] or "").strip().lower() == "latest"
+    return {**given, "to_datetime": None, "to_latest": True} if is_latest else given
 
 
 def parse_datetime(text: str, now_ms: int) -> TypedTimestamp:

@@ -58,6 +58,8 @@ def encoders_of(given: Mapping[str, Any], topic: str, connection: Connection) ->
     registered = {KEY: None if _names_file(given) else given["key_schema"], VALUE: given["schema"]}
     encoders = {}
     for part, name in registered.items():
+        if name is not None and given[f"{part}_format"] not in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES):
+            raise Usage(f"The schema {name} and --{part}-format each name a format", "Leave one of them out.")
         if name is not None:
             encoders[part] = _registered_encoder(part, name, given[f"{part}_type"], topic, connection)
             continue
@@ -74,7 +76,8 @@ def _names_file(given: Mapping[str, Any]) -> bool:
     """Whether --key-schema is a file. It may also be a subject, and those of Protobuf imports end in .proto."""
     name = given["key_schema"] or ""
     ending = os.path.splitext(name)[1].lower()
-    return ending == ".avsc" or (os.path.isfile(name) and (given["key_format"] or ending in formats.BY_FILE_ENDING))
+    is_schema_file = os.path.isfile(name) and (given["key_format"] is not None or ending in formats.BY_FILE_ENDING)
+    return is_schema_file or ending == ".avsc"
 
 
 def _registered_encoder(part: str, name: str, message_type: str | None, topic: str, connection: Connection) -> Encoder:

@@ -71,7 +71,7 @@ def check_options(given: Given) -> None:
 @click.option("--to-latest", is_flag=True, help="Reset them to their ends.")
 @click.option("--to-offset", type=options.LONG, metavar="N", help="Reset them to this offset.")
 @click.option("--shift-by", type=options.LONG, metavar="N", help="Move offsets forward, or back if negative.")
-@click.option("--to-datetime", metavar="TIME", help="Reset to this time: YYYY-MM-DDTHH:mm:SS.sss.")
+@click.option("--to-datetime", metavar="TIME", help="Reset to this time: YYYY-MM-DDTHH:mm:SS.sss, or -1h, now.")
 @click.option("--by-duration", metavar="PnDTnHnMnS", help="Reset to the time so long ago.")
 @click.option("--from-file", metavar="FILE", help="Reset to the offsets of a CSV file: topic,partition,offset.")
 @click.option(

@@ -16,6 +16,7 @@ Offsets = dict[TopicPartition, int]
 
 def new_offsets(admin: Admin, group: str, partitions: Collection[TopicPartition], given: Mapping[str, Any]) -> Offsets:
     """The offsets that the options select. Raises Failure."""
+    given = resets.resolve_latest(given)
     if given["to_latest"]:
         return list_offsets(admin, partitions, LATEST)
     if given["to_datetime"] is not None:

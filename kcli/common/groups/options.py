@@ -36,7 +36,9 @@ _from_file = click.option(
 _to_earliest = click.option("--to-earliest", is_flag=True, help="Reset to the start.")
 _to_latest = click.option("--to-latest", is_flag=True, help="Reset to the end.")
 _to_datetime = click.option(
-    "--to-datetime", metavar="YYYY-MM-DDThh:mm[:ss.sss]", help="Reset to a time, UTC unless a zone is added."
+    "--to-datetime",
+    metavar="YYYY-MM-DDThh:mm[:ss.sss]",
+    help="Reset to a time, UTC unless a zone is added; or to -1h, now.",
 )
 scenarios_of_share_groups = together(_to_offset, _to_earliest, _to_latest, _to_current, _to_datetime, _from_file)
 scenarios = together(

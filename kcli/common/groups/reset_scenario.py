@@ -23,7 +23,7 @@ class ResetScenario:
 
     def __init__(self, given: Mapping[str, Any]) -> None:
         """Raises Failure: a time or a duration is not valid."""
-        self._given = given
+        self._given = given = plan.resolve_latest(given)
         self.without_record: list[TopicPartition] = []
         self._time_ms: int | None = None
         if given["to_datetime"] is not None:
