@@ -142,8 +142,9 @@ def test_a_wheel_brings_nothing_but_kclis_names(wheel: Path) -> None:
     with ZipFile(wheel) as archive:
         names = archive.namelist()
     packages = {name.partition("/")[0] for name in names if ".dist-info/" not in name}
-    assert packages == {"kcli", "kcli_protocol", "kcli_security", "kcli_server"}
+    assert packages == {"kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server"}
     assert "kcli/schemas/output/topics.schema.json" in names  # a link in the repository, files for its users
+    assert "kcli_schemas/include/confluent/meta.proto" in names
     assert "kcli/monitor/page/uplot/LICENSE" in names
 
 
