@@ -29,6 +29,8 @@ test "$(kcli console-consumer --topic orders --from-beginning --until latest | w
 kcli console-consumer --topic orders --from-beginning --max-messages 10 --group readers --output json
 kcli consumer-groups --describe --group readers --output yaml
 kcli producer-perf-test --topic orders --num-records 10000 --output json
+echo 'syntax = "proto3"; import "google/type/date.proto"; message Day { google.type.Date date = 1; }' > day.proto
+echo '{"date": {"year": 2026}}' | kcli console-producer --topic orders --value-schema day.proto
 kcli monitor --once
 secured=$(kcli cluster up --dir secured --port 0 --secure --output json | address)
 kcli topics --list --bootstrap-server "$secured" --command-config secured/admin.properties

@@ -25,7 +25,7 @@ from kcli.ssh import host_packages
 from kcli.ssh.remote.host_state import program_for
 
 DISTRIBUTION = "kcli-kafka"
-OWN_PACKAGES = ("kcli", "kcli_protocol", "kcli_security", "kcli_server")
+OWN_PACKAGES = ("kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server")
 EXCLUDED = frozenset({"__pycache__", "bin", "..", "tests", "test"})  # folders of packages that hosts do not need
 WITHOUT_WHEELS = frozenset({"hdrhistogram"})  # on most platforms; it reads and writes files of measured latencies
 REQUIREMENT = re.compile(r"[A-Za-z0-9._-]+")

@@ -75,3 +75,26 @@ def test_an_invalid_line_is_named_by_its_number(line: str, problem: str) -> None
     with pytest.raises(Failure) as refused:
         parse(line)
     assert refused.value.message.startswith(f"Line 7 {problem}")
+
+
+@pytest.mark.parametrize(
+    ("line", "as_bytes", "to_encode"),
+    [
+        (b'{"offset":1,"value_base64":"AAE=","value_decoded":{"id":2},"value_schema":{}}', b"\0\1", b'{"id":2}'),
+        (b'{"offset":1,"value":"{\\"id\\":2}"}', b'{"id":2}', b'{"id":2}'),
+        (b'{"value":"text"}', b"text", b'"text"'),
+        (b'{"value":12345678901234567890.10}', b"12345678901234567890.10", b"12345678901234567890.10"),
+    ],
+)
+def test_a_value_is_its_bytes_unless_it_will_be_encoded(line: bytes, as_bytes: bytes, to_encode: bytes) -> None:
+    assert JsonRecordParser().parse(line, 1).value == as_bytes
+    assert JsonRecordParser(encoded=["value"]).parse(line, 1).value == to_encode
+
+
+@pytest.mark.parametrize(
+    ("line", "problem"),
+    [('{"value_decoded":{}}', "only value_decoded, which needs --schema"), ('{"a":1,"b":2}', "neither a key nor")],
+)
+def test_a_line_without_bytes_is_refused(line: str, problem: str) -> None:
+    with pytest.raises(Failure, match=problem):
+        parse(line)
