@@ -20,6 +20,12 @@ CLUSTER_ID = "8oKgTfwXTvOPGWGdX6gbcQ"
 HOST = "127.0.0.1"
 START_S, STOP_S = 180, 60  # on a busy machine, a JVM takes its time
 
+# A node that stores ACLs, and lets clients without a login do everything.
+OPEN_WITH_ACLS = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+}
+
 
 class Node:
     """Use as a context manager: formats and starts on entry, stops on exit."""

@@ -36,18 +36,18 @@ def load(paths: Sequence[str], refused_from: Severity = Severity.BROKEN_RULE) ->
     return manifest
 
 
-def credentials(manifest: Manifest, changes: Iterable[Change]) -> tuple[dict[str, list[NewScram]], list[str]]:
-    """The new credentials of each user, and a line for each password that cannot be read."""
-    by_user, errors = dict[str, list[NewScram]](), list[str]()
+def credentials(manifest: Manifest, changes: Iterable[Change]) -> tuple[dict[tuple[str, str], NewScram], list[str]]:
+    """The new credentials by user and mechanism, and a line for each password that cannot be read."""
+    salted, errors = dict[tuple[str, str], NewScram](), list[str]()
     for change in changes:
         for mechanism, iterations in change.new.items() if change.step == Step.SET_PASSWORDS else ():
             user = change.resource.name
             node = manifest.passwords[user, mechanism]
             try:
-                by_user.setdefault(user, []).append(new_credential(mechanism, int(str(iterations)), _password(node)))
+                salted[user, mechanism] = new_credential(mechanism, int(str(iterations)), _password(node))
             except (ValueError, Failure) as error:
                 errors.append(f"{node.file}, line {node.line}: users.{user}.{mechanism.lower()}: {error}")
-    return by_user, errors
+    return salted, errors
 
 
 def _password(node: Node) -> str:

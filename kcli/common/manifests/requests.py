@@ -12,7 +12,7 @@ from kcli.model.manifests import ID, PARTITIONS, REPLICAS, Change, Step
 from kcli.model.quotas import NewScram
 
 Refusals = list[tuple[Change, Refused]]  # each with the part of a change that was not made
-Credentials = Mapping[str, Sequence[NewScram]]  # by user
+Credentials = Mapping[tuple[str, str], NewScram]  # by user and mechanism
 
 
 def send(admin: Admin, changes: Sequence[Change], credentials: Credentials) -> Refusals:
@@ -26,12 +26,7 @@ def send(admin: Admin, changes: Sequence[Change], credentials: Credentials) -> R
         responses = admin.delete_topics([change.resource.name for change in changes])
         return _refusals(changes, [responses[change.resource.name] for change in changes])
     assert step in (Step.SET_PASSWORDS, Step.DELETE_PASSWORDS), step
-
-    def alter_credentials(change: Change) -> None:
-        user, is_set = change.resource.name, step == Step.SET_PASSWORDS
-        admin.alter_user_scram_credentials(user, credentials[user] if is_set else (), () if is_set else [*change.new])
-
-    return _one_by_one(changes, alter_credentials)
+    return _alter_credentials(admin, changes, credentials)
 
 
 def validate(admin: Admin, changes: Sequence[Change]) -> Refusals:
@@ -95,6 +90,17 @@ def _upgrade_features(admin: Admin, changes: Sequence[Change], validate_only: bo
     levels = {name: int(str(level)) for name, level in change.new.items()}
     responses = admin.update_features(levels, "upgrade", validate_only=validate_only)
     return [(change.part([name]), refused) for name, refused in responses.items() if refused is not None]
+
+
+def _alter_credentials(admin: Admin, changes: Sequence[Change], credentials: Credentials) -> Refusals:
+    """Kafka refuses a request that has the same user twice, even with different mechanisms."""
+
+    def alter(change: Change) -> None:
+        user = change.resource.name
+        new = [credentials[user, mechanism] for mechanism, iterations in change.new.items() if iterations]
+        admin.alter_user_scram_credentials(user, new, () if new else [*change.new])
+
+    return _one_by_one([change.part([mechanism]) for change in changes for mechanism in change.new], alter)
 
 
 def _alter_acls(admin: Admin, changes: Sequence[Change]) -> Refusals:

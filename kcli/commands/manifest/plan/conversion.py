@@ -175,6 +175,13 @@ def _acls(principal: str, grant: Grant) -> list[Acl]:
     return [Acl(pattern, AclEntry(principal, grant.host, operation, permission)) for operation in operations]
 
 
+def overriding(earlier: Mapping[str, Source], later: Mapping[str, Source]) -> dict[str, Source]:
+    """The values of both. Those that are overridden have no effect in the other tool either, and are not listed."""
+    for key in earlier.keys() & later.keys():
+        earlier[key].is_used = True
+    return {**earlier, **later}
+
+
 def flatten(documents: Iterable[Source]) -> Iterator[tuple[str, Source]]:
     """Resources in the style of Kubernetes, each with its kind; also the items of lists, such as KafkaTopicList."""
     for document in documents:

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source, flatten
+from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source, flatten, overriding
 from kcli.model.manifests import PARTITIONS, REPLICAS
 from kcli.model.quotas import CLIENT, USER
 from kcli_security.scram import MECHANISMS
@@ -58,7 +58,7 @@ def _topic(conversion: Conversion, name: str, resource: Source, referred: Referr
     spec = resource["spec"]
     fields = {PARTITIONS: spec["partitions"], REPLICAS: spec["replicas"], **spec["configs"].items()}
     for config_map in _resolve(conversion, spec["configMapRefs"], "ConfigMap", referred):
-        fields |= config_map["data"].items()
+        fields = overriding(fields, config_map["data"].items())
     conversion.topic(resource, name, fields)
 
 

@@ -3,7 +3,7 @@ for each topic."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source
+from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source, overriding
 from kcli.common.manifests.plan.acl_sentences import LITERAL, PREFIXED
 from kcli.common.manifests.plan.layers import TOPIC_FIELDS
 from kcli.common.manifests.plan.names import USER_TYPE
@@ -51,7 +51,7 @@ def _topic(
     plan, settings = topic["plan"].text(), topic["config"].items()
     if plan in plans:
         plans[plan].ignore("alias")
-        settings = {**plans[plan]["config"].items(), **settings}
+        settings = overriding(plans[plan]["config"].items(), settings)
     elif plan:
         conversion.skip(topic["plan"], f"the settings of the plan {plan}: name the file of the plans, too")
     topic.ignore("metadata")

@@ -7,6 +7,7 @@ from kcli.errors import Setup, few_of
 from kcli.model.acls import EVERY
 from kcli.model.manifests import (
     ACLS,
+    ALL_BROKERS,
     BROKERS,
     FEATURES,
     GROUPS,
@@ -28,6 +29,7 @@ from kcli.model.manifests import (
     Step,
     Values,
 )
+from kcli.plan.topics import MIN_ISR
 from kcli.render.units import count_of
 from kcli.report import printable
 from kcli_security.scram import MIN_ITERATIONS
@@ -92,6 +94,8 @@ def _edit(resource: Resource, desired: Values, current: Values | None, set_passw
 
 
 def _removal(resource: Resource, desired: Values | None, current: Values) -> Edit:
+    if resource == (BROKERS, ALL_BROKERS):  # controllers set this themselves, and refuse to remove it (KIP-966)
+        desired = {MIN_ISR: "", **(desired or {})}
     if desired is None:
         return dict.fromkeys(current)
     return dict.fromkeys(field for field in current if field not in desired and field not in NEVER_EXTRA)
