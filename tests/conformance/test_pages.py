@@ -48,6 +48,13 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r"^Completed updating config for broker-logger 0\.$",
         ],
     },
+    "schemas": {
+        "docs/schema-registry.md": [
+            r'^\{"id":7\}$',
+            r"^purchases-value +AVRO +2 +2 +BACKWARD$",
+            r"^Schema 4711: AVRO; legacy-value version 3$",
+        ],
+    },
     "manifests": {
         "docs/manifest.md": [
             r"^\+ topic orders\.state \(partitions 12, replicas 3, ",

@@ -26,6 +26,7 @@ FOR_JAVA = (
 )
 NO_SETTINGS = {*FOR_JAVA, "KAFKA_OPTS", "KAFKA_VERSION"}
 JMX_PORT = "KAFKA_JMX_PORT"  # becomes an unknown setting, as with Apache Kafka
+REGISTRY = "KAFKA_SCHEMA_REGISTRY_LISTENER"
 BITNAMI_PREFIX = "KAFKA_CFG_"
 # The variable that names a file in the folder of secrets, and the one that gets the file's path or content.
 STORE = (
@@ -40,10 +41,13 @@ TRUST = (
 
 
 def server_properties(given: Mapping[str, str], mounted: str, default: str) -> str:
-    """The text of a node's server.properties: the mounted file and the variables; the default if both are empty."""
-    rows = (f"\n{_setting(name)}={value}" for name, value in sorted(given.items()) if _is_setting(name))
-    text = mounted + "".join(rows)
-    return text if text.strip() else default
+    """The text of a node's server.properties: the mounted file and the variables; the default if both are empty.
+
+    The variable of the schema registry, which apache/kafka does not have, adds to the default.
+    """
+    rows = {name: f"\n{_setting(name)}={value}" for name, value in sorted(given.items()) if _is_setting(name)}
+    is_configured = mounted.strip() or rows.keys() - {REGISTRY}
+    return (mounted if is_configured else default) + "".join(rows.values())
 
 
 def _is_setting(name: str) -> bool:

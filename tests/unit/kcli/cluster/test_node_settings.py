@@ -217,3 +217,18 @@ def test_controllers_and_the_last_broker_cannot_be_removed() -> None:
         node_settings.check_removable(THREE, {0, 1})
     with pytest.raises(Failure, match="A cluster needs a broker"):
         node_settings.check_removable(THREE[1:], {1})
+
+
+def test_each_broker_has_its_own_port_for_the_schema_registry() -> None:
+    places = node_settings.NodeAddresses(port=9092, host="::", registry_port=8081)
+    nodes = node_settings.plan_nodes(2, 1, places, lambda port: port)
+    settings = node_settings.server_properties(nodes, nodes[1], "/d", {})
+    assert settings["schema.registry.listener"] == "[::]:8082"
+    assert node_settings.node_of(settings).registry_port == 8082
+    added = node_settings.plan_new_brokers(nodes, [3], None, lambda port: port)
+    assert node_settings.settings_of_new_broker(settings, added[0], "/d", {})["schema.registry.listener"] == "[::]:8083"
+    assert node_settings.registry_urls([*nodes, *added]) == {
+        node: f"http://localhost:{port}" for node, port in ((0, 8081), (1, 8082), (3, 8083))
+    }
+    with pytest.raises(Failure, match="Port 9093 would be a node's and the schema registry's"):
+        node_settings.plan_nodes(2, 1, places._replace(registry_port=9093), lambda port: port)

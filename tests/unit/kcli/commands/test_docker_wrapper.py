@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from kcli.commands.docker_wrapper.plan import server_properties
 from tests.support.world import run
 
 SETUP = "run-class kafka.docker.KafkaDockerWrapper setup -D default -M mounted -F final"
@@ -59,3 +60,8 @@ def test_missing_settings_come_with_advice_about_variables(home: Path, monkeypat
 
 def test_a_container_without_a_node_is_not_healthy(home: Path) -> None:
     assert run(["docker-wrapper", "health"], None, home) == ("", "No node runs here.\n", 1)
+
+
+def test_a_schema_registry_is_added_to_the_default_settings() -> None:
+    given = {"KAFKA_SCHEMA_REGISTRY_LISTENER": "0.0.0.0:8081"}
+    assert server_properties(given, "", "node.id=1") == "node.id=1\nschema.registry.listener=0.0.0.0:8081"

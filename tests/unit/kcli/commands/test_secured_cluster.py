@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from kcli import cli
 from tests.support.broker import kcli
 
 ACL = ["--allow-principal", "User:user", "--operation", "All", "--topic", "*", "--group", "*"]
@@ -14,7 +15,7 @@ ACL = ["--allow-principal", "User:user", "--operation", "All", "--topic", "*", "
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     folder = tmp_path_factory.mktemp("secured") / "cluster"
-    result = kcli("cluster", "up", "--secure", "--port", "0", "--dir", str(folder))
+    result = kcli("cluster", "up", "--secure", "--port", "0", "--dir", str(folder), "--schema-registry")
     assert result.returncode == 0, result.stderr
     yield folder
     moved = folder if folder.exists() else folder.with_name("moved")
@@ -51,6 +52,23 @@ def test_new_users_get_a_password(folder: Path) -> None:
     assert (folder / "ann.properties").read_text() != before
     assert run(folder, "ann", "topics", "--list")[0] == 0
     assert kcli("cluster", "user", "admin", "--dir", str(folder)).returncode == 1
+
+
+def test_the_schema_registry_takes_the_passwords_and_acls_of_the_cluster(folder: Path, capsys) -> None:
+    def as_user(user: str, *words: str) -> tuple[int, str]:
+        code = cli.run([*words, "--command-config", str(folder / f"{user}.properties")])
+        return code, "".join(capsys.readouterr())
+
+    assert cli.run(["cluster", "user", "bob", "--dir", str(folder)]) == 0
+    assert "User:bob lacks the right Read on the topic _schemas" in as_user("bob", "schemas", "list")[1]
+    read_right = ("--allow-principal", "User:bob", "--operation", "Read", "--topic", "_schemas")
+    assert run(folder, "admin", "acls", "--add", *read_right)[0] == 0
+    assert as_user("bob", "schemas", "compatibility") == (0, "BACKWARD\n")
+    change = ("schemas", "compatibility", "--set", "FULL")
+    assert "lacks the right Write" in as_user("bob", *change)[1]
+    assert as_user("admin", *change)[0] == 0
+    code, output = as_user("bob", "schemas", "list", "--command-property", "basic.auth.user.info=bob:guess")
+    assert (code, "refuses the login: Unauthorized" in output) == (1, True)
 
 
 def test_only_the_owner_can_read_passwords_and_records(folder: Path) -> None:
