@@ -64,12 +64,13 @@ class _PlainHandler(HTTPHandler):
 
 class _TlsHandler(HTTPSHandler):
     def __init__(self, deadline: float, tls: ssl.SSLContext | None) -> None:
-        super().__init__()
+        # Loading the system's certificates takes longer than most requests, so it waits for one that needs them.
+        super().__init__(context=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
         self._connection: Any = partial(_connection, HTTPSConnection, deadline)
-        self._tls = tls or ssl.create_default_context()
+        self._tls = tls
 
     def https_open(self, request: Request) -> Any:
-        return self.do_open(self._connection, request, context=self._tls)
+        return self.do_open(self._connection, request, context=self._tls or ssl.create_default_context())
 
 
 def _connection(connection_class: Any, deadline: float, *args: Any, **kwargs: Any) -> Any:
