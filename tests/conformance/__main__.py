@@ -28,6 +28,7 @@ from tests.conformance import (
     recording,
     safe_moves,
     streams,
+    updates,
     walking,
 )
 from tests.conformance.checks import Bench, Skipped
@@ -81,6 +82,10 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("moving share groups there and back, twice", moving.move_shares),
     ("a clone of Kafka over TLS and SCRAM, and Kafka on the clone", cloning.clone_of(KafkaBroker)),
     ("a clone of our broker over TLS and SCRAM, and Kafka on the clone", cloning.clone_of(Broker)),
+    ("update: from 4.3.1 through ours to 4.4.0 and back to ours", updates.through_both_releases),
+    ("update: folders that the other side has only formatted", updates.only_formatted),
+    ("update: from kcli 0.1, all nodes at once", updates.from_release(updates.VERSION_0_1, node_by_node=False)),
+    ("update: from kcli 0.2, node by node", updates.from_release(updates.VERSION_0_2, node_by_node=True)),
     ("kafka-python's own tests, on both brokers", kafka_python.as_client_of("4.3.1")),
     ("kafka-python's own tests, as a client of 2.1", kafka_python.as_client_of("2.1.0")),
     ("Java's clients, on both brokers", programs.walk("java")),

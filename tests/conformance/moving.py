@@ -87,7 +87,7 @@ def offsets(node: Node) -> Offsets:
     return committed
 
 
-def _agrees(node: Node, expected: Offsets) -> None:
+def wait_for_offsets(node: Node, expected: Offsets) -> None:
     """A node that has just started may not list all groups yet."""
     until(lambda: offsets(node) == expected, WAIT_S, f"{len(expected)} groups with their offsets on {node.bootstrap}")
 
@@ -126,7 +126,7 @@ def _groups_move(bench: Bench, source: Path, committed: Offsets, kinds: tuple[ty
     expected = dict(committed)
     for number, kind in enumerate(kinds):
         node = bench.moved(kind, f"{name}-groups-{number}", source)
-        _agrees(node, expected)
+        wait_for_offsets(node, expected)
         deleted_group, changed = GROUPS[2 * number], GROUPS[2 * number + 1]
         admin = librdkafka_admin(node.bootstrap)
         admin.delete_consumer_groups([deleted_group])[deleted_group].result(WAIT_S)
@@ -134,7 +134,7 @@ def _groups_move(bench: Bench, source: Path, committed: Offsets, kinds: tuple[ty
         del expected[deleted_group]
         expected[changed] = {0: 1000, 1: 1001}
         node.restart()
-        _agrees(node, expected)
+        wait_for_offsets(node, expected)
         node.stop()
         source = node.data
     return f"{len(expected)} groups there and back"

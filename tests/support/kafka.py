@@ -16,6 +16,7 @@ from tests.support.nodes import CLUSTER_ID, Node
 
 ROOT = Path(__file__).parent.parent.parent
 VERSION = "4.4.0"
+FORMER_VERSION = "4.3.1"
 LOG4J = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.4"  # prints the tools' log lines as Kafka's distribution does
 STREAMS = f"org.apache.kafka:kafka-streams:{VERSION}"  # brings RocksDB, which is large: only applications need it
 SPRING = "org.springframework.kafka:spring-kafka:3.3.8"
@@ -144,9 +145,12 @@ def java(name: str, *options: str, also: Sequence[Path] = (), version: str = VER
     return [program, *options, "-cp", os.pathsep.join([*map(str, also), f"{libs(version)}/*"]), name]
 
 
-def tool_command(name: str, *args: str) -> list[str]:
+def tool_command(name: str, *args: str, version: str = VERSION) -> list[str]:
     options = (f"-Dlog4j2.configurationFile={libs().parent}/tools.xml", "-Dorg.jline.terminal.dumb=true")
-    return [*java(TOOLS[name], "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *options), *args]
+    return [
+        *java(TOOLS[name], "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *options, version=version),
+        *args,
+    ]
 
 
 def tool(
@@ -159,9 +163,17 @@ def tool(
 
 
 class KafkaBroker(Node):
+    version = VERSION
+
     def start_command(self) -> list[str]:
         logging = f"-Dlog4j2.configurationFile={libs().parent}/broker.xml"
-        return [*java("kafka.Kafka", "-Xmx512m", "-Xms512m", logging), str(self.config)]
+        return [*java("kafka.Kafka", "-Xmx512m", "-Xms512m", logging, version=self.version), str(self.config)]
 
     def format_command(self) -> list[str]:
-        return tool_command("storage", "format", "-t", CLUSTER_ID, "-c", str(self.config))
+        return tool_command("storage", "format", "-t", CLUSTER_ID, "-c", str(self.config), version=self.version)
+
+
+class FormerKafkaBroker(KafkaBroker):
+    """The release before, for clusters that are updated."""
+
+    version = FORMER_VERSION

@@ -47,6 +47,14 @@ class Node:
         self._log: IO[bytes] | None = None
         self.folder.mkdir(parents=True, exist_ok=True)
 
+    @classmethod
+    def in_place_of(cls, other: "Node") -> Self:
+        """The same node, run by another server: its folder, configuration and ports."""
+        node = cls(other.folder, node_id=other.node_id, roles=other.roles)
+        node.port, node.controller_port, node.bootstrap = other.port, other.controller_port, other.bootstrap
+        node.properties = other.properties
+        return node
+
     # -- what the two kinds differ in
 
     def start_command(self) -> list[str]:

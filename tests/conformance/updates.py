@@ -1,0 +1,196 @@
+"""Clusters that change their version: from one release of Apache Kafka through ours to the next, and from ours."""
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from tests.conformance import moving
+from tests.conformance.checks import Bench, Skipped
+from tests.support.broker import ROOT, Broker, kcli
+from tests.support.clients import create_topic, produce
+from tests.support.cluster import Cluster
+from tests.support.kafka import FormerKafkaBroker, KafkaBroker
+from tests.support.nodes import HOST, Node
+from tests.support.waiting import free_port, until
+from tests.support.workload import Workload
+
+WAIT_S = 120
+ROUND = 100  # records that are acknowledged between two steps of an update
+SCRAM = "SCRAM-SHA-256"
+LOGIN_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+LEVELS_4_3, LEVELS_4_4 = {"metadata.version": 30, "share.version": 1}, {"metadata.version": 33, "share.version": 2}
+VERSION_0_1, VERSION_0_2 = "821f4fb", "ccaefbe0"  # the commits of kcli's releases
+
+
+def through_both_releases(bench: Bench) -> str:
+    """One folder is used by 4.3.1, ours, 4.4.0 and ours again, with the records, offsets and users of all before."""
+    node: Node = _with_users(FormerKafkaBroker(bench.folder / "both-releases"))
+    _format(node, "--add-scram", _credential("user-0"))
+    bench.stack.callback(lambda: node.stop())
+    node.start()
+    moving.filled(node, transactions=True)
+    users = ["user-0"]
+    for number, (kind, levels) in enumerate(((Broker, LEVELS_4_3), (KafkaBroker, LEVELS_4_4), (Broker, LEVELS_4_4)), 1):
+        users.append(f"user-{number}")
+        _run(node, "configs", "--alter", "--user", users[-1], "--add-config", f"{SCRAM}=[password={users[-1]}]")
+        produce(node.bootstrap, "codecs", [b"step %d" % number])
+        moving.commit(node, f"step-{number}", number)
+        records, offsets = moving.content(node), moving.offsets(node)
+        node.stop()
+        node = kind.in_place_of(node)
+        node.start()
+        assert moving.content(node) == records, f"{kind.__name__} has other records"
+        moving.wait_for_offsets(node, offsets)
+        for user in users:
+            _log_in(node, user)
+        assert _levels(node) == levels, f"{kind.__name__} has {_levels(node)}"
+        if levels == LEVELS_4_3:
+            _upgrade(node)
+    return f"{sum(map(len, records.values()))} records, {len(offsets)} groups, {len(users)} users"
+
+
+def only_formatted(bench: Bench) -> str:
+    """The first start takes the features and users that `format` was told, whichever side formats and starts."""
+    pairs = ((FormerKafkaBroker, Broker), (KafkaBroker, Broker), (Broker, KafkaBroker))
+    for formatter, server in pairs:
+        formatted = _with_users(formatter(bench.folder / f"formatted-by-{formatter.__name__}"))
+        _format(
+            formatted, "--release-version", "4.2", "--feature", "share.version=0", "--add-scram", _credential("ann")
+        )
+        node = server.in_place_of(formatted)
+        bench.stack.callback(node.stop)
+        node.start()
+        _log_in(node, "ann")
+        assert _levels(node) == {"metadata.version": 29, "share.version": 0}, (formatter.__name__, _levels(node))
+        node.stop()
+    return f"{len(pairs)} folders"
+
+
+def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
+    """Three nodes of a release of kcli are updated under load, and their features are upgraded."""
+
+    def check(bench: Bench) -> str:
+        settings = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3"}
+        make = _release(commit, bench.folder / f"source-{commit}")
+        with Cluster(bench.folder / f"release-{commit}", properties=settings, make=make) as cluster:
+            topic = create_topic(cluster.bootstrap, "codecs", partitions=3, replicas=3)
+            for number, group in enumerate(moving.GROUPS[:8]):
+                moving.commit(cluster.nodes[0], group, number)
+            offsets = moving.offsets(cluster.nodes[0])
+            load = Workload(cluster.bootstrap, topic, 3, producers=1, value_bytes=100)
+            load.start()
+            try:
+                _update(cluster, load, node_by_node=node_by_node)
+                assert _levels(cluster.nodes[0])["metadata.version"] == LEVELS_4_3["metadata.version"]
+                _upgrade(cluster.nodes[0])
+                _wait_until_healthy(cluster, load)
+            finally:
+                load.stop()
+            anomalies = load.judge()
+            assert not anomalies, f"{len(anomalies)} anomalies: {anomalies[:3]}"
+            moving.wait_for_offsets(cluster.nodes[0], offsets)
+            for node in cluster.nodes:
+                assert "Traceback" not in node.log, node.log[-4000:]
+        return f"{load.acknowledged} acknowledged records and {len(offsets)} groups are there"
+
+    return check
+
+
+def _update(cluster: Cluster, load: Workload, *, node_by_node: bool) -> None:
+    """While both versions run, all nodes are killed: then the controller asks the others for the ends of their logs."""
+    nodes = cluster.nodes
+    for indexes in ([0], [1], [2]) if node_by_node else ([0, 1, 2],):
+        _wait_until_healthy(cluster, load)
+        for index in indexes:
+            nodes[index].stop()
+            nodes[index] = cluster.brokers[index] = Broker.in_place_of(nodes[index])
+        _start([nodes[index] for index in indexes])
+        _wait_until_healthy(cluster, load)
+        if not all(type(node) is Broker for node in nodes):
+            for node in nodes:
+                node.kill()
+            _start(nodes)
+
+
+def _start(nodes: list[Node]) -> None:
+    for node in nodes:
+        node.launch()
+    for node in nodes:
+        node.wait_ready()
+
+
+def _wait_until_healthy(cluster: Cluster, load: Workload) -> None:
+    goal = load.acknowledged + ROUND
+    until(lambda: load.acknowledged >= goal, WAIT_S, f"{ROUND} more acknowledgements")
+    until(lambda: (view := cluster.view()) is not None and not view.lagging, WAIT_S, "all replicas to be in sync")
+
+
+def _release(commit: str, source: Path) -> type[Node]:
+    """Nodes that run the code of a commit. Raises Skipped."""
+    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=False)
+    if archive.returncode:
+        raise Skipped(f"it needs a clone with the commit {commit}")
+    source.mkdir()
+    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=source, check=True)
+    paths = [source, source / "server"] if (source / "server" / "kcli_server").is_dir() else [source]
+
+    class ReleasedBroker(Broker):
+        def start_command(self) -> list[str]:
+            return [sys.executable, "-m", "kcli_server" if len(paths) > 1 else "server", str(self.config)]
+
+        def environment(self) -> dict[str, str]:
+            return {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, paths))}
+
+    return ReleasedBroker
+
+
+def _with_users(node: Node) -> Node:
+    """Add a listener at which clients log in."""
+    listener, properties = f"USERS://{HOST}:{free_port()}", node.properties
+    properties |= {name: f"{properties[name]},{listener}" for name in ("listeners", "advertised.listeners")}
+    properties["listener.security.protocol.map"] += ",USERS:SASL_PLAINTEXT"
+    properties["listener.name.users.sasl.enabled.mechanisms"] = SCRAM
+    properties[f"listener.name.users.{SCRAM.lower()}.sasl.jaas.config"] = f"{LOGIN_MODULE};"
+    return node
+
+
+def _credential(user: str) -> str:
+    return f"{SCRAM}=[name={user},password={user}]"
+
+
+def _format(node: Node, *options: str) -> None:
+    node.write_config()
+    command = [*node.format_command(), *options]
+    result = subprocess.run(command, env=node.environment(), capture_output=True, text=True, check=False)
+    assert result.returncode == 0, f"format failed:\n{result.stdout}{result.stderr}"
+
+
+def _log_in(node: Node, user: str) -> None:
+    settings = node.folder / "client.properties"
+    settings.write_text(
+        f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={SCRAM}\n"
+        f'sasl.jaas.config={LOGIN_MODULE} username="{user}" password="{user}";\n'
+    )
+    address = node.properties["listeners"].rpartition("://")[2]
+    result = kcli("topics", "--list", "--bootstrap-server", address, "--command-config", str(settings))
+    assert result.returncode == 0, f"{user} cannot log in: {result.stderr.decode()}"
+
+
+def _run(node: Node, tool: str, *words: str) -> str:
+    result = kcli(tool, "--bootstrap-server", node.bootstrap, *words, XDG_STATE_HOME=str(node.folder / "state"))
+    assert result.returncode == 0, f"kcli {tool} {' '.join(words)}: {(result.stdout + result.stderr).decode()}"
+    return result.stdout.decode()
+
+
+def _levels(node: Node) -> dict[str, int]:
+    """The levels of the features that differ between 4.3 and 4.4."""
+    features = json.loads(_run(node, "features", "describe", "--output", "json"))["features"]
+    return {row["feature"]: row["level"] for row in features if row["feature"] in LEVELS_4_4}
+
+
+def _upgrade(node: Node) -> None:
+    _run(node, "features", "upgrade", "--release-version", "4.4")
+    until(lambda: _levels(node) == LEVELS_4_4, WAIT_S, "the levels of 4.4")
