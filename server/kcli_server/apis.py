@@ -96,7 +96,7 @@ TABLE: Mapping[int, Api] = {
         Api(38, "create_delegation_token", token_rules.create_token, BOTH, forwarded=True, shared=True),
         Api(39, "renew_delegation_token", cluster_rules.allow_everybody, BOTH, forwarded=True, shared=True),
         Api(40, "expire_delegation_token", cluster_rules.allow_everybody, BOTH, forwarded=True, shared=True),
-        Api(41, "describe_delegation_token", token_rules.describe_tokens),
+        Api(41, "describe_delegation_token", token_rules.describe_tokens, BOTH),
         Api(42, "delete_groups", group_rules.delete_groups),
         Api(43, "elect_leaders", cluster_rules.require_on_cluster(Op.ALTER), BOTH, forwarded=True, timed=True),
         Api(
@@ -119,7 +119,7 @@ TABLE: Mapping[int, Api] = {
         Api(47, "offset_delete", group_rules.require_on_group(Op.DELETE, topics=Op.READ)),
         Api(48, "describe_client_quotas", cluster_rules.require_on_cluster(Op.DESCRIBE_CONFIGS)),
         Api(49, "alter_client_quotas", cluster_rules.require_on_cluster(Op.ALTER_CONFIGS), BOTH, forwarded=True),
-        Api(50, "describe_user_scram_credentials", cluster_rules.require_on_cluster(Op.DESCRIBE)),
+        Api(50, "describe_user_scram_credentials", cluster_rules.require_on_cluster(Op.DESCRIBE), BOTH),
         Api(51, "alter_user_scram_credentials", cluster_rules.require_on_cluster(Op.ALTER), BOTH, forwarded=True),
         Api(52, "vote", cluster_rules.nodes_only, CONTROLLER),
         Api(53, "begin_quorum_epoch", cluster_rules.nodes_only, CONTROLLER),
