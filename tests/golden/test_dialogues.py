@@ -1,4 +1,4 @@
-"""The responses to group members, compared with those of Apache Kafka 4.3.1.
+"""The responses to group members, compared with those of Apache Kafka 4.4.0.
 
 The texts are Kafka's own words: `pytest tests/golden/test_dialogues.py --kafka --rewrite` asks it again. The settings
 of the broker that a text needs are in its first lines, `# name=value`.

@@ -1,4 +1,4 @@
-"""Every version of a request is answered as Apache Kafka 4.3.1 answers it (tests/golden/questions).
+"""Every version of a request is answered as Apache Kafka 4.4.0 answers it (tests/golden/questions).
 
 `pytest tests/golden/test_questions.py --kafka --rewrite` asks Apache Kafka anew.
 """

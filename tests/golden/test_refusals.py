@@ -1,4 +1,4 @@
-"""The responses to clients without sufficient rights are those of Apache Kafka 4.3.1 (tests/golden/refusals).
+"""The responses to clients without sufficient rights are those of Apache Kafka 4.4.0 (tests/golden/refusals).
 
 What `--explain` makes of such answers is the same on both (tests/golden/explained).
 

@@ -1,4 +1,4 @@
-"""The responses to transactional producers, compared with those of Apache Kafka 4.3.1.
+"""The responses to transactional producers, compared with those of Apache Kafka 4.4.0.
 
 The texts are Kafka's own words: `pytest tests/golden/test_txn_dialogues.py --kafka --rewrite` asks it again.
 """

@@ -52,6 +52,7 @@ KAFKA: Mapping[str, str] = {
     "org.apache.kafka.storage.internals.log.LogCleaner": "kcli_server.log.log_cleaner",
     "org.apache.kafka.storage.internals.log.LogCleaner$CleanerThread": "kcli_server.log.log_cleaner",
     "org.apache.kafka.storage.internals.log.LogLoader": "kcli_server.log.log_loader",
+    "org.apache.kafka.storage.internals.log.LogManager": "kcli_server.log.log_dir",
     "org.apache.kafka.storage.internals.log.LogSegment": "kcli_server.log.log_segment",
     "org.apache.kafka.storage.internals.log.UnifiedLog": "kcli_server.log.partition_log",
     "state.change.logger": "kcli_server.broker.replica_manager",

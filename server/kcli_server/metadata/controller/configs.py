@@ -305,5 +305,5 @@ def _check_values(
             group.check_client_metrics(new_values)
         case _:
             values = {key: value for key, value in changes.items() if value is not None}
-            if error := dynamic.refusal(values, one_broker=name != CLUSTER):
+            if error := dynamic.refusal(values, one_broker=name != CLUSTER) or dynamic.duplicate_in_list(values):
                 raise Rejected(ErrorCode.INVALID_REQUEST, error)

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 
 from kcli_protocol.errors import Rejected
 from kcli_server.model.settings.broker import DYNAMIC
-from kcli_server.model.settings.definition import Mode, Setting, Type, parse
+from kcli_server.model.settings.definition import Mode, Setting, Type, parse, read
 
 # These determine the identity of a listener, so they can only be changed for one listener at a time.
 KEY_STORES = frozenset(
@@ -64,6 +64,15 @@ def applicable(values: Mapping[str, str], *, one_broker: bool) -> Mapping[str, s
     if refusal(values, one_broker=one_broker) is None:
         return values
     return {name: text for name, text in values.items() if refusal({name: text}, one_broker=one_broker) is None}
+
+
+def duplicate_in_list(values: Mapping[str, str]) -> str | None:
+    """Kafka's message if a new value is a list that names something twice. Values that are stored may do so."""
+    for name, text in values.items():
+        value = read(DYNAMIC[name], text) if name in DYNAMIC else None
+        if isinstance(value, tuple) and len(set(value)) < len(value):
+            return f"Configuration '{name}' values must not be duplicated."
+    return None
 
 
 def _invalid_value(setting: Setting | None, text: str) -> str | None:
