@@ -22,6 +22,7 @@ ERROR_CODES = {
 
 
 CREATE_TOPICS = 19
+ALTER_CONFIGS = (33, 44)  # and IncrementalAlterConfigs
 # Produce, CreatePartitions, DescribeClientQuotas, DescribeUserScramCredentials, ConsumerGroupHeartbeat,
 # ShareGroupHeartbeat, ShareFetch, ShareAcknowledge, StreamsGroupHeartbeat
 WITHOUT_MESSAGE = (0, 37, 48, 50, 68, 76, 78, 79, 88)
@@ -29,7 +30,7 @@ WITHOUT_MESSAGE = (0, 37, 48, 50, 68, 76, 78, 79, 88)
 
 def refusal_message(code: ErrorCode, api_key: int) -> str | None:
     """Kafka's message for an authorization error, in responses that have a field for it."""
-    if api_key in WITHOUT_MESSAGE:
+    if api_key in WITHOUT_MESSAGE or (api_key in ALTER_CONFIGS and code is ErrorCode.CLUSTER_AUTHORIZATION_FAILED):
         return None
     resource = code.name.removesuffix("_AUTHORIZATION_FAILED").capitalize().replace("_", " ")
     return "Authorization failed." if api_key == CREATE_TOPICS else f"{resource} authorization failed."

@@ -14,6 +14,8 @@ from tests.support.one_node import OneNode
 
 # Told with their first event; the simulated disk syncs nothing beside the loop before that.
 LATER = {
+    "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total",
+    "kcli_sharegroups_deadletterslostbygroup_total",
     "kafka_log_logflushstats_logflushrateandtimems",
     "kafka_server_quota_throttle_time",
     "kafka_server_socket_server_metrics_connections",
