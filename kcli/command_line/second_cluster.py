@@ -11,7 +11,7 @@ import click
 
 from kcli.command_line import connecting, suggestions
 from kcli.connection import Connection, contexts, properties, target
-from kcli.errors import Failure, Refused, Setup
+from kcli.errors import NO_BROKER, Failure, Refused, Setup
 from kcli.render import shell_commands
 from kcli.transport import request_trace
 
@@ -30,6 +30,8 @@ class NamedCluster(NamedTuple):
             yield
         except Failure as failure:
             failure.message = self.label + failure.message
+            if self.label and failure.advice == NO_BROKER:  # it names the options of the first cluster
+                failure.advice = "Check its address, and whether it is running."
             if failure.command:
                 command = shell_commands.line(failure.command, suggestions.printable_options(self.options))
                 failure.advice, failure.command = " ".join(filter(None, (failure.advice, command))), ()

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
 from kcli.errors import Setup
-from kcli.model import NewTopic, Setting, Topic
+from kcli.model import INTERNAL_TOPICS, NewTopic, Setting, Topic
 
 TIMESTAMP_TYPE, APPEND_TIME = "message.timestamp.type", "LogAppendTime"
 MIN_ISR = "min.insync.replicas"
@@ -57,7 +57,11 @@ class Totals(NamedTuple):
 
 
 def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | None) -> dict[str, str]:
-    return {source: (to_prefix or "") + source if to_topic is None else to_topic for source in sources}
+    """The target of each source. Raises Setup."""
+    names = {source: (to_prefix or "") + source if to_topic is None else to_topic for source in sources}
+    if internal := sorted(set(names.values()) & set(INTERNAL_TOPICS)):
+        raise Setup(f"Only brokers write to {internal[0]}.", "Name another target with --to-topic or --to-prefix.")
+    return names
 
 
 def refuse_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> None:

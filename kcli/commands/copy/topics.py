@@ -59,7 +59,7 @@ def plan_creation(admin: Admin, sources: ClusterTopics, source: str, name: str) 
     topic = plan.new_topic(name, sources.topics[source], settings, len(admin.describe_cluster().brokers))
     plain = validate({})
     if isinstance(plain, Refused):
-        raise plain
+        raise Refused(plain.code, f"Cannot create topic {name}: {plain.message}")
     configs = {**topic.configs, **plan.needed_overrides(settings, plain.settings)}
     if isinstance(validate(configs), Refused):
         refused = [setting for setting, value in configs.items() if isinstance(validate({setting: value}), Refused)]

@@ -9,6 +9,7 @@ from kcli.commands.dead_letters.plan import Letter
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.errors import Refused
+from kcli.model import INTERNAL_TOPICS
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
@@ -29,8 +30,8 @@ class Origins:
         """The number of partitions; 0: see `problems`. No topic is created. Raises Failure."""
         if topic not in self._partitions:
             self._partitions[topic] = 0
-            if len(topic) > MAX_NAME_LENGTH:
-                self.problems[topic] = "The origin is no topic name"
+            if len(topic) > MAX_NAME_LENGTH or topic in INTERNAL_TOPICS:
+                self.problems[topic] = "the origin is no topic that clients can write to"
                 return 0
             try:
                 self._partitions[topic] = len(self._cluster.partitions([topic]))

@@ -121,6 +121,12 @@ def test_whatever_the_source_has_removed_no_record_is_lost_and_duplicates_stay_w
             assert sum(index < arrived for index in available[skipped:]) <= limit
 
 
+def test_an_internal_topic_is_no_target() -> None:
+    """--create would give it the wrong number of partitions."""
+    with pytest.raises(Setup, match="Only brokers write to __consumer_offsets"):
+        plan.target_names(["consumer_offsets"], None, "__")
+
+
 def test_topics_of_two_clusters_with_one_id_are_told_apart_by_their_own_ids() -> None:
     plan.refuse_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "2", ())})
     with pytest.raises(Setup, match="Topic a would be copied onto itself"):
