@@ -34,9 +34,13 @@ class RefusalListener:
         self.findings = self._rights.missing  # worker processes add theirs
         self._settings: Mapping[str, str] | None = None
         self.cluster: tuple[str, ...] = ()
+        self._assigned: dict[object, tuple[tuple[str, ...], Mapping[str, str]]] = {}
 
     def on_login(self, settings: Mapping[str, str]) -> None:
         self._settings = settings
+
+    def assign(self, findings: Sequence[object], cluster: tuple[str, ...], settings: Mapping[str, str]) -> None:
+        self._assigned = dict.fromkeys(findings, (cluster, settings)) | self._assigned
 
     def on_response(self, api: int, version: int, request: Sequence[Buffer], answer: Buffer) -> None:
         try:
@@ -54,19 +58,17 @@ class RefusalListener:
             if failed:
                 yield NOTHING_REFUSED
             return
-        principal = sasl.principal(self._settings)
         yield "This ACL is missing:" if len(missing) == 1 else "These ACLs are missing:"
-        questions = [
-            AccessQuestion(
-                principal or UNKNOWN_PRINCIPAL, EVERY, right.operation, right.kind, right.name or UNKNOWN_NAME
-            )
-            for right in missing
-        ]
-        for question in questions:
-            yield f"  {line(rights.allow_command(question), self.cluster)}"
+        questions = []
+        for right in missing:
+            cluster, settings = self._assigned.get(right, (self.cluster, self._settings))
+            principal, name = sasl.principal(settings) or UNKNOWN_PRINCIPAL, right.name or UNKNOWN_NAME
+            questions.append((AccessQuestion(principal, EVERY, right.operation, right.kind, name), cluster))
+        for question, cluster in questions:
+            yield f"  {line(rights.allow_command(question), cluster)}"
         yield DENIED
-        yield f"  {line(rights.check_command(questions[0]), self.cluster)}"
-        if principal is None:
+        yield f"  {line(rights.check_command(questions[0][0]), questions[0][1])}"
+        if any(question.principal == UNKNOWN_PRINCIPAL for question, _ in questions):
             yield PRINCIPAL_NOTE
         if any(right.name is None for right in missing):
             yield TOPIC_NOTE

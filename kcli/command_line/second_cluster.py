@@ -11,7 +11,7 @@ import click
 
 from kcli.command_line import connecting, suggestions
 from kcli.connection import Connection, contexts, properties, target
-from kcli.errors import NO_BROKER, Failure, Refused, Setup
+from kcli.errors import NO_BROKER, Failure, Setup
 from kcli.render import shell_commands
 from kcli.transport import request_trace
 
@@ -26,6 +26,8 @@ class NamedCluster(NamedTuple):
     @contextmanager
     def named_in_failures(self) -> Iterator[None]:
         """Let failures in this block, their advice and --explain refer to this cluster; the innermost block counts."""
+        tracer = request_trace.tracer
+        former_findings = 0 if tracer is None else len(tracer.findings)
         try:
             yield
         except Failure as failure:
@@ -35,11 +37,11 @@ class NamedCluster(NamedTuple):
             if failure.command:
                 command = shell_commands.line(failure.command, suggestions.printable_options(self.options))
                 failure.advice, failure.command = " ".join(filter(None, (failure.advice, command))), ()
-            if isinstance(failure, Refused) and request_trace.tracer is not None:
-                request_trace.tracer.cluster = ("--bootstrap-server", self.connection.named)
-                request_trace.tracer.on_login(self.connection.settings)
-                request_trace.tracer = None
             raise
+        finally:
+            if tracer is not None:
+                cluster = "--bootstrap-server", self.connection.named
+                tracer.assign(list(tracer.findings)[former_findings:], cluster, self.connection.settings)
 
 
 def cluster_options(prefix: str, role: str) -> connecting.Decorator:

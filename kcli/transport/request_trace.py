@@ -23,6 +23,9 @@ class RequestTracer(Protocol):
     def on_login(self, settings: Mapping[str, str]) -> None:
         """A connection was opened with these settings."""
 
+    def assign(self, findings: Sequence[Any], cluster: tuple[str, ...], settings: Mapping[str, str]) -> None:
+        """For commands with two clusters: these findings are about this one, unless they were assigned before."""
+
     def on_response(self, api: int, version: int, request: Sequence[Buffer], answer: Buffer) -> None:
         """The body of a request, in pieces, and that of its response."""
 
