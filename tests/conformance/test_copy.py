@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 
 from tests.support.broker import Broker
-from tests.support.clients import consume, create_topic, produce
+from tests.support.clients import consume, create_topic, librdkafka_admin, produce
 from tests.support.secured import Secured
 
 SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/copy.schema.json").read_text())
@@ -68,6 +68,20 @@ def test_a_copy_continues_at_the_record_that_the_target_refused(broker, copy, kc
     copies = contents(broker, target)
     assert copies.pop(70)[2] == b"of another producer"
     assert copies == contents(broker, source)
+
+
+def test_records_that_the_source_deletes_during_an_interruption_are_reported(broker, copy, kcli) -> None:
+    source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, max_message_bytes="1000")
+    values = [*VALUES[:70], bytes(2000), *VALUES[70:]]
+    produce(broker.bootstrap, source, values)
+    copy(f"{source} --to-topic {target}", exit_code=1)
+    admin = librdkafka_admin(broker.bootstrap)
+    for deletion in admin.delete_records([confluent_kafka.TopicPartition(source, 0, 10)]).values():
+        deletion.result(30)
+    assert kcli(f"configs --alter --topic {target} --add-config max.message.bytes=9000")[2] == 0
+    result = copy(f"{source} --to-topic {target}", exit_code=1)["result"]
+    assert (result["complete"], result["possibleDuplicates"], result["deleted"][0]["endOffset"]) == (True, 10, 10)
+    assert [value for _, _, value, _ in contents(broker, target)] == values
 
 
 def test_aborted_records_are_left_out_and_open_transactions_are_named(broker, copy) -> None:

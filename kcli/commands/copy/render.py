@@ -9,7 +9,6 @@ from kcli.errors import few_of
 from kcli.model import NewTopic
 from kcli.render.units import count_of, format_duration, format_size
 
-CONTINUE = "The same command continues the copy, without a gap or a duplicate."
 CANNOT_CONTINUE = "Only the target can tell how far the interrupted copy has come. --restart copies everything again."
 NOT_READABLE = "The target may not be read: the copy is not compared, and cannot be continued after an interruption."
 
@@ -45,6 +44,11 @@ class CopyResult(NamedTuple):
     deleted: Sequence[OffsetRange]
     warnings: Sequence[str]
     errors: Sequence[str]
+
+
+def how_to_continue(*, is_restart: bool) -> str:
+    command = "The same command without --restart" if is_restart else "The same command"
+    return f"{command} continues the copy, without a gap or a duplicate."
 
 
 def by_key(route: Route) -> str:

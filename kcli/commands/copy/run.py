@@ -193,7 +193,7 @@ class CopyRun:
             copier.warnings,
             errors,
         )
-        advice = None if last.is_complete else render.CONTINUE
+        advice = None if last.is_complete else render.how_to_continue(is_restart=request.restart)
         data = render.data(copy_plan, result)
         return Report(render.text(result), data, render.failures(result), exit_code=exit_code, advice=advice)
 

@@ -14,6 +14,7 @@ MAX_SHOWN_GROUPS, MAX_SHOWN_CHARACTERS = 20, 200  # in the text
 MAX_LISTED = 1_000  # letters that are left for one reason
 UNKNOWN_HEADERS = "No known header names the origin of some letters. If yours do: --origin-header NAME."
 CONTINUE = "The same command sends the others, and none of these again."
+STARTS_OVER = "With --again, another run starts at the first letter."
 
 
 class Example(NamedTuple):
@@ -176,4 +177,4 @@ def replay_report(result: ReplayResult, *, error: str | None = None, exit_code: 
         "failed": failures,
     }
     text = "".join(f"{line}\n" for line in replay_lines(result))
-    return Report(text, data, tuple(failures), exit_code=exit_code, advice=CONTINUE if error or exit_code else None)
+    return Report(text, data, tuple(failures), exit_code=exit_code)

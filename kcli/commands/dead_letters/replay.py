@@ -70,14 +70,15 @@ class Replay:
             question = "Every consumer of these topics will get the records again. Replay them?"
             confirmation.confirm_plan(render.replay_lines(preview), question, yes=False)
         result = ReplayResult(self._selection.topic, dry_run=False)
+        advice = render.STARTS_OVER if self._rules.again else render.CONTINUE
         try:
             with stop_on_signals():
                 for records in _portions(self._outgoing(result)):
                     self._write(records, result)
         except Stopped as stopped:
-            return render.replay_report(result, exit_code=stopped.exit_code)
+            return render.replay_report(result, exit_code=stopped.exit_code)._replace(advice=advice)
         except Failure as failure:
-            return render.replay_report(result, error=suggestions.failure_text(failure))
+            return render.replay_report(result, error=suggestions.failure_text(failure))._replace(advice=advice)
         return render.replay_report(result)
 
     def _preview(self) -> ReplayResult:

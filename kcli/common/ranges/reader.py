@@ -11,6 +11,7 @@ from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.fetcher import Fetcher, OffsetOutOfRange
 from kcli.pipeline.network import FOREVER_MS, Network
 from kcli.transport.deadlines import in_seconds
+from kcli_protocol.errors import ErrorCode
 
 # A request for the offset after a log's last record waits at the broker, and delays later ones on its connection.
 SHORT_WAIT_MS = 2
@@ -51,6 +52,7 @@ class RangeReader:
         self._unfinished: dict[Key, int] = {}  # with their positions after the last poll
         self._topic_ids = {name: view.topic.id for name, view in network.topology.topics.items() if view.leaders}
         self._checked_metadata_ms = network.metadata_at
+        self._missing_topics: set[str] = set()
         self._records = self._bytes = 0
         self._paused_until_ms = self._waited_ms = 0.0
         self._is_stopped = False
@@ -164,5 +166,8 @@ class RangeReader:
         self._checked_metadata_ms = self._network.metadata_at
         for name in {topic for topic, _ in self._unfinished}:
             view = self._network.topology.topics[name]
+            if view.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION and name not in self._missing_topics:
+                self._missing_topics.add(name)
+                self._network.notice(f"Topic {name} seems to be deleted; waiting for it")
             if not view.error and self._topic_ids.setdefault(name, view.topic.id) != view.topic.id:
                 raise Failure(f"Topic {name} was deleted and created again while it was read.")
