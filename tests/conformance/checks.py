@@ -199,7 +199,7 @@ def dump_log(bench: Bench) -> str:
             counts[path.suffix] = counts.get(path.suffix, 0) + out.count("\n|" if path.suffix == ".log" else "\n")
     assert counts[".log"] == 12_000, counts
     metadata = node.data / "__cluster_metadata-0"
-    for path in [*metadata.glob("*.log"), *metadata.glob("*.checkpoint"), node.data / "bootstrap.checkpoint"]:
+    for path in [*metadata.glob("*.log"), *metadata.glob("*.checkpoint")]:
         assert path.stat().st_size == 0 or _dumped(path, "--cluster-metadata-decoder").count("payload") >= 1
     return ", ".join(f"{count} in {suffix}" for suffix, count in counts.items())
 

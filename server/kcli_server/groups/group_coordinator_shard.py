@@ -47,7 +47,6 @@ from kcli_server.groups.classic.classic_group_requests import JoinGroupCaller
 from kcli_server.groups.consumer import classic_members, consumer_group_heartbeat, migration
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
-from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH
 from kcli_server.groups.consumer.consumer_group_records import CONSUMER_TYPES
 from kcli_server.groups.consumer.consumer_group_update import ConsumerGroupUpdate
 from kcli_server.groups.decision_builder import DecisionBuilder
@@ -58,6 +57,7 @@ from kcli_server.groups.modern_group import Topics
 from kcli_server.groups.modern_group_records import EpochKey, GroupKey
 from kcli_server.groups.offset_records import OFFSET_TYPES
 from kcli_server.groups.offset_store import OffsetStore, offset_tombstone
+from kcli_server.groups.reconciliation import JOIN_EPOCH
 from kcli_server.groups.share import share_group_heartbeat, share_partition_states
 from kcli_server.groups.share.share_group import PartitionsByTopic, ShareGroup
 from kcli_server.groups.share.share_group_heartbeat import ShareHeartbeatResult

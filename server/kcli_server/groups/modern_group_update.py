@@ -4,11 +4,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, Generic, TypeVar
 
-from kcli_server.groups.consumer.consumer_group_member import STATIC_LEAVE_EPOCH
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.modern_group import ReconcilingGroup
 from kcli_server.groups.modern_group_records import CurrentKey, GroupKey, TargetEpochKey, TargetEpochValue, TargetKey
-from kcli_server.groups.reconciliation import MemberState, ReconciliationStep
+from kcli_server.groups.reconciliation import STATIC_LEAVE_EPOCH, MemberState, ReconciliationStep
 from kcli_server.model.coordinator_records import RecordTypes
 
 # Timers of a member: it sends no heartbeats; it does not give up partitions. And one of the group: a new target

@@ -17,7 +17,7 @@ from kcli_protocol.messages.consumer_group_heartbeat import (
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.coordinators.group_coordinator import check_consumer_protocol
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
-from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH
+from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH
 from kcli_server.request_context import RequestContext
 
 FIRST_OWN_ID_VERSION = 1

@@ -17,7 +17,7 @@ from kcli_server.broker.broker import Broker
 from kcli_server.broker.coordinators.group_coordinator import check_share_protocol
 from kcli_server.broker.requests.share_acknowledgements import MEMBER_ID_LETTERS
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
-from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH, LEAVE_EPOCH
+from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH
 from kcli_server.request_context import RequestContext
 from kcli_server.shares.share_coordinator_shard import NONE_YET, SharePartitionKey
 

@@ -22,7 +22,7 @@ from kcli_server.broker.coordinators.group_coordinator import check_streams_prot
 from kcli_server.broker.membership.controller_channel import NO_CONTROLLER
 from kcli_server.broker.topics.auto_topic_creation import CREATED
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
-from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH, STATIC_LEAVE_EPOCH
+from kcli_server.groups.reconciliation import JOIN_EPOCH, STATIC_LEAVE_EPOCH
 from kcli_server.groups.streams.configured_topology import MAX_LISTED_TOPICS
 from kcli_server.groups.streams.configured_topology import StreamsGroupStatus as Code
 from kcli_server.groups.streams.streams_group_heartbeat import StreamsHeartbeatResult

@@ -18,9 +18,6 @@ from kcli_protocol.messages.consumer_group_heartbeat import (
 )
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.consumer.consumer_group_member import (
-    JOIN_EPOCH,
-    LEAVE_EPOCH,
-    STATIC_LEAVE_EPOCH,
     ConsumerGroupMember,
     TopicIdPartitions,
     partitions_by_topic,
@@ -30,7 +27,7 @@ from kcli_server.groups.consumer.joining_member import joining_member
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION
-from kcli_server.groups.reconciliation import MemberState
+from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH, MemberState
 
 # A member may wait for partitions that another one gives up, and each of them learns that by a heartbeat. So members
 # are told to come back soon while a target assignment is new: until all know it, and for some time after that.

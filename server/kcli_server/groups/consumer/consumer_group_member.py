@@ -13,7 +13,6 @@ from kcli_server.groups.reconciliation import MemberState, ReconcilingMember
 
 TopicIdPartitions = frozenset[TopicIdPartition]
 NO_PARTITIONS: TopicIdPartitions = frozenset()
-LEAVE_EPOCH, STATIC_LEAVE_EPOCH, JOIN_EPOCH = -1, -2, 0  # member epochs in requests that have a special meaning
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,7 +21,7 @@ from kcli_server.groups.consumer.consumer_group import (
     subscribed_topics,
     target_value,
 )
-from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH, NO_PARTITIONS, ConsumerGroupMember
+from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, ConsumerGroupMember
 from kcli_server.groups.consumer.migration import can_downgrade, downgrade_to_classic_group
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
@@ -33,7 +33,7 @@ from kcli_server.groups.modern_group_records import (
     member_tombstones,
 )
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION, ModernGroupUpdate
-from kcli_server.groups.reconciliation import ReconciliationStep
+from kcli_server.groups.reconciliation import JOIN_EPOCH, ReconciliationStep
 
 # More timers of a member: it does not join again although it was told to; it does not fetch its assignment.
 REJOIN, SYNC = "member rejoin", "member sync"

@@ -5,9 +5,10 @@ Source: KIP-848 (static membership), KIP-345.
 
 from dataclasses import replace
 
-from kcli_server.groups.consumer.consumer_group_member import JOIN_EPOCH, STATIC_LEAVE_EPOCH, ConsumerGroupMember
+from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember
 from kcli_server.groups.consumer.consumer_group_update import ConsumerGroupUpdate
 from kcli_server.groups.modern_group import unreleased_instance_error
+from kcli_server.groups.reconciliation import JOIN_EPOCH, STATIC_LEAVE_EPOCH
 
 
 def joining_member(
