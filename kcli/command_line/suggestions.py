@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from kcli.connection import target
-from kcli.connection.properties import SECRET
+from kcli.connection.properties import SECRET, hide_url_passwords
 from kcli.errors import Failure, Setup
 from kcli.render import shell_commands
 
@@ -85,4 +85,4 @@ def _is_temporary(value: str) -> bool:
 
 def _without_secret(word: str) -> str:
     name, equals, _ = word.partition("=")
-    return f"{name}=..." if equals and SECRET.search(name) else word
+    return f"{name}=..." if equals and SECRET.search(name) else hide_url_passwords(word)

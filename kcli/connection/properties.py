@@ -103,9 +103,14 @@ def read_secret(value: str) -> str:
     return data.decode(json.detect_encoding(data), "surrogateescape").rstrip("\r\n")
 
 
+def hide_url_passwords(text: str) -> str:
+    """Hide the passwords in addresses such as https://ann:secret@registry."""
+    return re.sub(r"(?<=://)([^/:@]*):[^/]*@", r"\1:...@", text)
+
+
 def hide_secrets(word: str) -> str:
     """A word of a command line without its secrets: everything after the first one is left out, too."""
-    word = re.sub(r"(?<=://)([^/:@]*):[^/]*@", r"\1:***@", word)  # the password in a URL
+    word = hide_url_passwords(word)
     match = _SHOWN.match(word)
     return f"{match[1]}***{']' * word.endswith(']')}" if match else word
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from kcli.connection.properties import HIDDEN, SECRET
+from kcli.connection.properties import HIDDEN, SECRET, hide_url_passwords
 from kcli.model.measures import MB, SHARES, Latencies, StatsWindow, per_second
 from kcli.perf import hdr_histogram
 from kcli.perf.consumer_run import ConsumerResult
@@ -66,7 +66,7 @@ def histogram(latencies: Latencies) -> dict[str, Any]:
 
 def settings(texts: Mapping[str, str]) -> dict[str, str]:
     """The client's settings without secrets."""
-    return {name: HIDDEN if SECRET.search(name) else text for name, text in sorted(texts.items())}
+    return {name: HIDDEN if SECRET.search(name) else hide_url_passwords(text) for name, text in sorted(texts.items())}
 
 
 def metrics(measurements: Mapping[str, float | str]) -> dict[str, Any]:

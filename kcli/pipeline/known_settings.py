@@ -89,7 +89,8 @@ _OF_OTHER_CLIENTS = frozenset(
         "statestore.cache.max.bytes", "task.assignor.class", "task.timeout.ms", "topology.optimization", "upgrade.from",
         "window.size.ms", "windowed.inner.class.serde", "windowstore.changelog.additional.retention.ms",
         # Settings of serializers, which are in every file for a schema registry.
-        "auto.register.schemas", "specific.avro.reader", "use.latest.version",
+        "auto.register.schemas", "http.connect.timeout.ms", "http.read.timeout.ms", "specific.avro.reader",
+        "use.latest.version",
     }
 )  # fmt: skip
 _PREFIXES_OF_OTHER_CLIENTS = (

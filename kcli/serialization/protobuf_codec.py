@@ -5,10 +5,10 @@ from collections.abc import Collection, Iterator, Sequence
 from google.protobuf import message_factory
 from google.protobuf.descriptor import Descriptor
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
-from google.protobuf.message import DecodeError, EncodeError
+from google.protobuf.message import DecodeError
 
 from kcli.errors import few_of
-from kcli.serialization import InvalidValue, JsonValue, Notation, Undecodable, protobuf_json
+from kcli.serialization import JsonValue, Notation, Undecodable, protobuf_json
 from kcli_schemas import InvalidSchema
 from kcli_schemas.proto_compiler import CompiledProto
 
@@ -31,10 +31,7 @@ class ProtobufCodec:
     def encode(self, value: JsonValue) -> bytes:
         message = self._message_class()
         protobuf_json.fill(message, value)
-        try:
-            return message.SerializeToString(deterministic=True)
-        except EncodeError as error:
-            raise InvalidValue(str(error)) from error  # it names the required fields that are missing
+        return protobuf_json.serialize(message)
 
 
 class ProtobufSchema:

@@ -11,7 +11,7 @@ from typing import Any
 
 from google.protobuf import json_format, message_factory
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
-from google.protobuf.message import Message
+from google.protobuf.message import EncodeError, Message
 
 from kcli.errors import few_of
 from kcli.names.spelling import did_you_mean
@@ -20,7 +20,7 @@ from kcli.serialization import InvalidValue, JsonValue, Notation, Undecodable, d
 ANY, DECIMAL, WELL_KNOWN = "google.protobuf.Any", "confluent.type.Decimal", "google.protobuf."
 CACHED_MESSAGES = 4_096
 Convert = Callable[[Any], JsonValue]
-_PARSE_ERRORS = (json_format.ParseError, TypeError, ValueError, AttributeError, OverflowError)
+_PARSE_ERRORS = (json_format.ParseError, EncodeError, TypeError, ValueError, AttributeError, OverflowError)
 _PLACE = re.compile(r"^(Failed to parse \w+ field: )+| at [\w.\[\]-]+?\.*$|\.+$")
 
 
@@ -115,14 +115,26 @@ def _map_key(key: str | int) -> str:
 
 
 def _any(notation: Notation, packed: Any) -> JsonValue:
-    try:
-        descriptor = packed.DESCRIPTOR.file.pool.FindMessageTypeByName(packed.type_url.rpartition("/")[2])
-    except KeyError:
+    descriptor = _packed_type(packed, packed.type_url)
+    if descriptor is None:
         return {"@type": packed.type_url, "@bytes": json_values.from_bytes(packed.value)} if packed.type_url else {}
-    if descriptor.full_name.startswith(WELL_KNOWN) or descriptor.full_name == DECIMAL:
+    if _has_short_form(descriptor):
         return _standard(packed)
     content = _message(notation, message_factory.GetMessageClass(descriptor).FromString(packed.value))
     return {"@type": packed.type_url, **content} if isinstance(content, dict) else content
+
+
+def _packed_type(packed: Any, type_url: str) -> Descriptor | None:
+    """The type of the message in an `Any`; None: the schema does not have it."""
+    try:
+        descriptor: Descriptor = packed.DESCRIPTOR.file.pool.FindMessageTypeByName(type_url.rpartition("/")[2])
+    except KeyError:
+        return None
+    return descriptor
+
+
+def _has_short_form(descriptor: Descriptor) -> bool:
+    return descriptor.full_name.startswith(WELL_KNOWN) or descriptor.full_name == DECIMAL
 
 
 def fill(message: Message, value: JsonValue) -> None:
@@ -140,8 +152,8 @@ def _fill(message: Any, value: JsonValue) -> None:
     if descriptor.full_name == DECIMAL and not isinstance(value, dict):
         unscaled, message.scale = decimals.parse(value)
         message.value = decimals.shortest_bytes(unscaled)
-    elif descriptor.full_name == ANY and isinstance(value, dict) and value.keys() == {"@type", "@bytes"}:
-        message.type_url, message.value = str(value["@type"]), json_values.to_bytes(value["@bytes"])
+    elif descriptor.full_name == ANY and isinstance(value, dict) and "@type" in value:
+        _fill_any(message, value)
     elif descriptor.full_name.startswith(WELL_KNOWN):
         _parse(message, value)
     elif not isinstance(value, dict):
@@ -154,6 +166,27 @@ def _fill(message: Any, value: JsonValue) -> None:
                 raise error.inside(name) from None
 
 
+def _fill_any(packed: Any, value: dict[str, JsonValue]) -> None:
+    type_url = str(value["@type"])
+    descriptor = _packed_type(packed, type_url)
+    if value.keys() == {"@type", "@bytes"}:
+        packed.type_url, packed.value = type_url, json_values.to_bytes(value["@bytes"])
+    elif descriptor is None or _has_short_form(descriptor):
+        _parse(packed, value)
+    else:
+        content = message_factory.GetMessageClass(descriptor)()
+        _fill(content, {name: item for name, item in value.items() if name != "@type"})
+        packed.type_url, packed.value = type_url, serialize(content)
+
+
+def serialize(message: Message) -> bytes:
+    """Raises InvalidValue: required fields are missing."""
+    try:
+        return message.SerializeToString(deterministic=True)
+    except EncodeError as error:
+        raise InvalidValue(str(error)) from error
+
+
 def _fill_field(message: Message, name: str, content: JsonValue) -> None:
     field = _fields_by_any_name(message.DESCRIPTOR).get(name)
     if field is None and not name.startswith("["):
@@ -164,6 +197,8 @@ def _fill_field(message: Message, name: str, content: JsonValue) -> None:
     if oneof is not None and (other := message.WhichOneof(oneof.name)):
         raise InvalidValue(f"only one field of the oneof {oneof.name} may be set, and {other} is")
     if field is None or content is None or (_map_value(field) or field).message_type is None:
+        if field is not None:
+            _refuse_booleans(_map_value(field) or field, content)
         _parse(message, {name: content})
         return
     for step, part, part_value in _parts(message, field, content):
@@ -171,6 +206,14 @@ def _fill_field(message: Message, name: str, content: JsonValue) -> None:
             _fill(part, part_value)
         except InvalidValue as error:
             raise error if step is None else error.inside(step) from None
+
+
+def _refuse_booleans(field: FieldDescriptor, content: JsonValue) -> None:
+    """json_format takes true and false for numbers and enums."""
+    items = content.values() if isinstance(content, dict) else content if isinstance(content, list) else [content]
+    for item in items:
+        if isinstance(item, bool) and field.type != field.TYPE_BOOL:
+            json_values.refuse("a value of the field's type", item)
 
 
 def _parts(

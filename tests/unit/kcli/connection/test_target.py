@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.connection import contexts, target
+from kcli.connection import contexts, properties, target
 from kcli.errors import Setup
 
 LOGIN = "security.protocol=SASL_SSL\nsasl.jaas.config="
@@ -182,3 +182,11 @@ def test_the_login_of_one_registry_does_not_reach_another(home: Home) -> None:
     assert registry(None, None, f"{url}=https://c") == ("https://c", None)
     assert registry("other:1", file, f"{url}=https://c") == ("https://c", None)
     assert registry("other:1", None) == (None, None)
+
+
+@pytest.mark.parametrize(
+    "pair",
+    ["schema.registry.url=https://ann:hunter2@a", "bearer.auth.token=hunter2", "bearer.auth.client.secret=hunter2"],
+)
+def test_printed_command_lines_have_no_secret_of_a_registry(pair: str) -> None:
+    assert "hunter2" not in properties.hide_secrets(pair)

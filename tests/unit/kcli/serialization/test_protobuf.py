@@ -128,6 +128,8 @@ def test_indexes_count_the_messages_of_the_text_and_else_those_of_the_descriptor
             {"card": "1", "token": ""},
             "value.token: only one field of the oneof payment may be set, and card is",
         ),
+        ("Order", {"state": True}, "value.state: expected a value of the field's type, not true"),
+        ("Known", {"detail": {"@type": "a/shop.Known", "price": "x"}}, "value.detail.price: expected a decimal"),
         ("Order", {"rnak": 1}, "value.rnak: shop.Order has no such field. Did you mean rank?"),
         ("Known", {"at": "today"}, "value.at: Failed to parse timestamp"),
     ],
