@@ -54,6 +54,13 @@ class File(Protocol):
         """Read up to `size` bytes; fewer only at the end of the file."""
         ...
 
+    def is_cached(self, size: int, offset: int) -> bool:
+        """Whether these bytes can be read without waiting for the disk; True where the system does not tell.
+
+        Raises nothing: an error is found by the next read.
+        """
+        ...
+
     def send(self, socket: int, size: int, offset: int) -> int:
         """Let the system send up to `size` bytes to a non-blocking socket; return how many it accepted.
 

@@ -3,7 +3,9 @@
 Beside it how long the work itself takes: compaction of small records, removal of many segments, and so on.
 """
 
+import os
 import socket
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
 from functools import partial
@@ -30,6 +32,7 @@ from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchR
 from tests.perf import thousands
 from tests.perf.asker import Asked, Asker
 from tests.perf.bench import AT_ONCE, Bench, Row, each, in_turn
+from tests.perf.measures import process
 from tests.perf.stock import StockKafka
 from tests.perf.trio import Trio
 from tests.support.asking import Asking
@@ -57,6 +60,7 @@ def stalls(bench: Bench) -> Iterator[Row]:
         ("compaction of 100 MB, 100 keys", partial(_compaction, bench.records(1_000_000), 100, "none")),
         ("compaction of 100 MB, 500,000 keys", partial(_compaction, bench.records(1_000_000), 0, "none")),
         ("compaction of 100 MB, 500,000 keys, zstd", partial(_compaction, bench.records(1_000_000), 0, "zstd")),
+        ("500 MB read that are not in the page cache", partial(_uncached, bench.records(500_000))),
         ("retention of 300 segments", partial(_retention, 300)),
         ("look-up by time in 60 partitions of small records", partial(_times, bench.records(900_000))),
         ("batches of 400,000 tiny records, compacted topic", partial(_tiny, 400_000)),
@@ -94,6 +98,19 @@ def _compaction(count: int, keys: int, codec: str, node: Node) -> Asked:
         until_done(lambda: sum(sizes(node, topic).values()) <= expected)
         seconds = perf_counter() - started
     return Asked(seconds / size * 100e6, asker.longest_s * 1000)
+
+
+def _uncached(count: int, node: Node) -> Asked:
+    topic = create_topic(node.bootstrap)
+    write(node, topic, ((b"", bytes(1000)) for _ in range(count)))
+    for path in (node.data / f"{topic}-0").glob("*.log"):
+        with path.open("rb") as file:
+            os.fsync(file)
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    options = ("--topic", topic, "--num-records", str(count), "--count-only", "--bootstrap-server", node.bootstrap)
+    with Asker(node) as asker:
+        seconds = process([sys.executable, "-m", "kcli", "consumer-perf-test", *options]).seconds
+        return Asked(seconds, asker.longest_s * 1000)
 
 
 def _retention(segments: int, node: Node) -> Asked:

@@ -4,6 +4,7 @@
     disk.crash(rng)                          # the power goes: what was not synced is kept, torn or lost
     disk.crash(rng, Temper.KEEP)             # kill -9: the page cache stays, open files and locks do not
     after = disk.crashed(rng)                # the same on a copy, so that one state can be crashed a thousand ways
+    disk.drop_caches()                       # no file is in the page cache any more, as after a power cut
     disk.fail(EIO, "write", "/data/t-0/*")   # each write there fails, until heal()
     disk.fail(EIO, "sync", times=1)          # one sync fails, and what it should have written is lost for good
     disk.volume("/data2", 1 << 20)           # a volume of its own, of that many bytes: ENOSPC beyond
@@ -73,7 +74,11 @@ class MemoryFile:
         self._disk.faults_for("read", self._path)
         if size < 0 or offset < 0:
             raise _error(errno.EINVAL, self._path)
+        self._disk.uncached.discard(self._path)
         return bytes(memoryview(self._inode.seen)[offset : offset + size])
+
+    def is_cached(self, size: int, offset: int) -> bool:
+        return self._path not in self._disk.uncached
 
     def send(self, socket: int, size: int, offset: int) -> int:
         raise NotImplementedError("connections in memory have no socket")
@@ -84,6 +89,8 @@ class MemoryFile:
         if offset < 0:
             raise _error(errno.EINVAL, self._path)
         self._disk.write(self._inode, self._path, data, offset)
+        if not offset:
+            self._disk.uncached.discard(self._path)
         return len(data)
 
     def truncate(self, size: int) -> None:
@@ -133,6 +140,7 @@ class MemoryDisk:
         self.age = 0  # how often it crashed
         self.open_files = 0
         self.locks: set[str] = set()
+        self.uncached: set[str] = set()  # files that are not in the page cache, until they are read
         self._timestamp_ms = timestamp_ms
         self._rng = rng or Random(0)  # only for how much of a failing write lands
         self._names, self._durable = Names(), Names()
@@ -267,9 +275,14 @@ class MemoryDisk:
             if inode is not None:
                 names.nodes[path] = reborn.setdefault(id(inode), inode.after_crash(rng, temper))
         self._names, self._durable, self._unsynced = names, names.copy(), []
+        if temper is not Temper.KEEP:
+            self.drop_caches()
         self.age += 1
         self.open_files = 0
         self.locks = set()
+
+    def drop_caches(self) -> None:
+        self.uncached = set(self._names.nodes)
 
     def crashed(self, rng: Random, temper: Temper | None = None) -> "MemoryDisk":
         """A copy of this disk after a crash; this disk does not change."""

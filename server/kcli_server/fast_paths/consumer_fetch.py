@@ -2,7 +2,7 @@
 
 It skips decoding the request, planning what to read, the handler, and encoding the response; what is left is a read of
 the log. Conditions: no fetch session (librdkafka has none), one partition, read_uncommitted, no rack, a version since
-Kafka 3.5, and at least as many committed bytes after the offset as the consumer waits for.
+Kafka 3.5, and at least as many committed bytes after the offset as the consumer waits for, in the page cache.
 
 Otherwise `serve` returns None without any effect, and the normal way answers: `handlers/fetch`.
 """
@@ -75,6 +75,8 @@ class ConsumerFetch:
             return None
         began_ms = self._clock.now_ms()
         try:
+            if log.uncached_part(offset, self._limit, hw) is not None:
+                return None
             batches = partition.find(offset, self._limit, hw, at_once=AT_ONCE_BYTES)
         except Rejected:  # the normal way finds the same error, and reports it
             return None

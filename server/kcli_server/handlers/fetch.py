@@ -4,7 +4,7 @@ Consumers get committed records: up to the high watermark, or with read_committe
 list of aborted transactions. Followers get all records, and by fetching tell which ones they have. The response is sent
 at once if it has min_bytes, or anything else to report. Otherwise one wait covers all partitions, until records are
 added or max_wait_ms is over. A response with only a new high watermark is delayed a little, because the next records
-include it.
+include it. Records that are not in the page cache are loaded by a thread first, however short max_wait_ms is.
 
 A consumer that names its rack may be referred to a nearer replica, and gets no records then. A follower serves
 consumers up to the high watermark that it knows, and lets them wait for more. Beyond the end of its log it answers
@@ -23,6 +23,8 @@ epochs), KIP-73 (throttles), KIP-219 (quotas), KIP-392 (v11), KIP-951 (v16).
 
 from collections.abc import Awaitable, Iterable
 from dataclasses import dataclass
+from functools import partial
+from itertools import accumulate
 from uuid import UUID
 
 from kcli_protocol.ids import NO_LEADER, NodeId, TopicId
@@ -33,6 +35,7 @@ from kcli_protocol.messages.fetch import (
     NodeEndpoint,
     PartitionData,
 )
+from kcli_server.background.jobs import run_in_thread
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions.purgatory import DelayedFetch
 from kcli_server.broker.requests.fetch_reader import (
@@ -43,6 +46,7 @@ from kcli_server.broker.requests.fetch_reader import (
     read_partitions,
 )
 from kcli_server.broker.requests.leader_hints import end_points
+from kcli_server.log.uncached_reads import READS, load_into_cache
 from kcli_server.quotas.quota_meters import ClientQuotaMeter
 from kcli_server.replication.fetch_sessions import FINAL_EPOCH, FetchPlan, SessionPartition
 from kcli_server.request_context import RequestContext
@@ -77,6 +81,8 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
     if not follows and len(plan.partitions) > PARTITIONS_A_TURN:
         return fetch.run_in_turns(now_ms + request.max_wait_ms)
     result = fetch.read(follower)
+    if result.uncached:
+        return fetch.run_after_loading(result, now_ms + request.max_wait_ms)
     if request.max_wait_ms <= 0 or plan.is_empty or fetch.is_complete(result):
         return _response(broker, ctx, plan, result, by_id, meter)
     wait_ms = min(request.max_wait_ms, WATERMARK_DELAY_MS) if result.lags else request.max_wait_ms
@@ -121,8 +127,8 @@ class _Fetch:
     any_replica: bool
     meter: ClientQuotaMeter | None
 
-    def read(self, follower: Follower | None) -> FetchResult:
-        result = FetchResult(follows=self.request.replica_id >= 0)
+    def read(self, follower: Follower | None, *, is_last_try: bool = False) -> FetchResult:
+        result = FetchResult(follows=self.request.replica_id >= 0, is_last_try=is_last_try)
         self._read_more(result, self.plan.partitions, follower)
         return result
 
@@ -157,18 +163,39 @@ class _Fetch:
             look_again = await delayed_fetch.wait()
             if not look_again and delayed_fetch.quiet and not delayed_fetch.follows:
                 break  # nothing has changed, as for most fetches of idle consumers
-            self.plan = self.plan.after_wait()
-            result = self.read(None)
+            result = self._read_again()
             wait_ms = deadline_ms - self.broker.clock.now_ms()
             if not look_again or wait_ms <= 0 or self.is_complete(result):
                 break
             delayed_fetch = self.start_waiting(result, wait_ms)
         return _response(self.broker, self.ctx, self.plan, result, self.by_id, self.meter)
 
+    def _read_again(self) -> FetchResult:
+        self.plan = self.plan.after_wait()
+        return self.read(None, is_last_try=True)
+
+    async def run_after_loading(self, first_try: FetchResult, deadline_ms: int) -> FetchResponse:
+        await self._load(first_try)
+        result = self._read_again()
+        wait_ms = deadline_ms - self.broker.clock.now_ms()
+        if wait_ms <= 0 or self.is_complete(result):
+            return _response(self.broker, self.ctx, self.plan, result, self.by_id, self.meter)
+        return await self.wait(result, self.start_waiting(result, wait_ms), deadline_ms)
+
+    async def _load(self, result: FetchResult) -> None:
+        """Let a thread wait for the disk, for as many of the missing bytes as one response takes."""
+        sizes_before = accumulate((part.size for part in result.uncached), initial=0)
+        parts = [part for part, size in zip(result.uncached, sizes_before, strict=False) if size <= self.limit]
+        logs = self.broker.logs
+        await run_in_thread(logs.workers, READS, partial(load_into_cache, logs.disk, parts))
+
     async def run_in_turns(self, deadline_ms: int) -> FetchResponse:
         """Read thousands of partitions of one consumer in several turns of the event loop."""
         while True:
-            result = await self._read_in_turns()
+            result = await self._read_in_turns(FetchResult())
+            if result.uncached:
+                await self._load(result)
+                result = await self._read_in_turns(FetchResult(is_last_try=True))
             wait_ms = deadline_ms - self.broker.clock.now_ms()
             if wait_ms <= 0 or self.is_complete(result):
                 break
@@ -178,8 +205,8 @@ class _Fetch:
                     break
         return _response(self.broker, self.ctx, self.plan, result, self.by_id, self.meter)
 
-    async def _read_in_turns(self) -> FetchResult:
-        result, rows = FetchResult(), self.plan.partitions
+    async def _read_in_turns(self, result: FetchResult) -> FetchResult:
+        rows = self.plan.partitions
         for at in range(0, len(rows), PARTITIONS_A_TURN):
             await self.broker.loop_turns.next_turn()
             self._read_more(result, rows[at : at + PARTITIONS_A_TURN], None)

@@ -90,7 +90,7 @@ class LogManager:
         workers        by default heavy work is done at once, by the caller
         """
         self._clock, self._rng, self._settings = clock, rng, settings
-        self._files = OpenFiles(disk, settings.max_open_files)
+        self.disk, self._files = disk, OpenFiles(disk, settings.max_open_files)
         self.workers, self._on_offline = workers or InlineWorkers(disk), on_offline
         self._next_checkpoint_ms = self._next_retention_ms = 0
         self._unchecked: list[PartitionLog] = []  # by the retention check in progress

@@ -16,6 +16,7 @@ from kcli_server.log.file_records import FenceOnError, FileRecords
 from kcli_server.log.log_segment import LogSegment
 from kcli_server.log.log_segments import LogSegments
 from kcli_server.log.txn_index import AbortedTxn
+from kcli_server.log.uncached_reads import UncachedPart
 
 Data = TypeVar("Data", bound=Piece, covariant=True)
 REMEMBERED_ENDS = 64  # readers of one log that continue where they stopped
@@ -70,6 +71,19 @@ class LogReader:
             if start is not None:
                 return self._read_from(segment, start[0], offset, max_bytes, end, minimum_one, at_once, hw)
         return LogSlice(b"", offset, segments.active.base, segments.active.written)
+
+    def uncached_part(self, offset: int, max_bytes: int) -> UncachedPart | None:
+        """The bytes that `find` would read, unless they are in the page cache."""
+        remembered = self._ends.get(offset)
+        if remembered is not None and remembered[1] < remembered[0].written:
+            segment, position = remembered
+        else:
+            segment = self._segments[self._segments.floor(offset)]
+            position = segment.offsets.entry_before(offset - segment.base)[1]
+            max_bytes += batch_scan.HEADERS_CHUNK
+        size = min(max(max_bytes, HEADER_SIZE), segment.written - position)
+        is_cached = size <= 0 or segment.file().is_cached(size, position)
+        return None if is_cached else UncachedPart(segment.log_path, position, size)
 
     def _read_from(
         self,

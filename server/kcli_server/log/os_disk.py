@@ -16,6 +16,9 @@ from kcli_protocol.buffers import Buffer
 
 MAX_BUFFERS = 1024  # what one pwritev takes (IOV_MAX)
 _FLAGS = os.O_RDWR | os.O_CLOEXEC
+CACHE_SAMPLE_BYTES = 512 * 1024
+_NOWAIT: int | None = getattr(os, "RWF_NOWAIT", None)  # preadv2(2) of Linux
+_SAMPLE = (bytearray(1),)
 _FULL: int | None = getattr(fcntl, "F_FULLFSYNC", None)
 _UNSUPPORTED = frozenset({errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL})  # as on network drives
 
@@ -69,6 +72,17 @@ class OsFile:
             parts.append(more)
             have += len(more)
         return b"".join(parts)
+
+    def is_cached(self, size: int, offset: int) -> bool:
+        """Samples some bytes: the system loads and evicts runs of pages, not single ones."""
+        if _NOWAIT is None:
+            return True
+        try:
+            for position in (*range(offset, offset + size - 1, CACHE_SAMPLE_BYTES), offset + size - 1):
+                os.preadv(self._fd, _SAMPLE, position, _NOWAIT)
+        except OSError as error:  # other errors: the file system does not know the flag, or the disk has failed
+            return error.errno != errno.EAGAIN
+        return True
 
     def send(self, socket: int, size: int, offset: int) -> int:
         try:

@@ -16,7 +16,7 @@ from uuid import UUID
 
 from kcli_protocol.buffers import Buffer, Piece
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.records.batch import Header
+from kcli_protocol.records.batch import HEADER_SIZE, Header
 from kcli_server.background.steps import run_to_end
 from kcli_server.log import log_loader, log_reader, producer_snapshots, segment_deletion
 from kcli_server.log import partition_metadata_file as topic_id_file
@@ -30,6 +30,7 @@ from kcli_server.log.log_reader import FoundOffset, LogSlice
 from kcli_server.log.producer_state_manager import AppendOrigin
 from kcli_server.log.segmented_log import SegmentedLog
 from kcli_server.log.txn_index import AbortedTxn
+from kcli_server.log.uncached_reads import UncachedPart
 from kcli_server.model.log_settings import LogSettings
 from kcli_server.ports import REMOVALS
 
@@ -117,10 +118,19 @@ class PartitionLog(AppendableLog):
                 f"Offset {offset} is not within [{self.log_start_offset}, {self.leo}].",
             )
         end = min(end_offset, self._written)
-        if offset >= end:
+        if offset >= end or (max_bytes < HEADER_SIZE and not minimum_one):
             return LogSlice(b"", offset, self._active.base, self._active.written)
         try:
             return self._reader.find(offset, max_bytes, end, minimum_one, at_once, self.hw)
+        except OSError as error:
+            self._fail(error)
+
+    def uncached_part(self, offset: int, max_bytes: int, end_offset: int) -> UncachedPart | None:
+        """For which bytes `find_batches` would wait for the disk; None: for none, or it would fail."""
+        if self.failed or not self.log_start_offset <= offset < min(end_offset, self._written):
+            return None
+        try:
+            return self._reader.uncached_part(offset, max_bytes)
         except OSError as error:
             self._fail(error)
 

@@ -27,6 +27,7 @@ from kcli_server.broker.broker import Broker
 from kcli_server.broker.broker_topic_stats import BrokerTopicMetrics
 from kcli_server.broker.partitions.partition import ANY_EPOCH, Partition
 from kcli_server.broker.requests.leader_hints import current_leader
+from kcli_server.log.uncached_reads import UncachedPart
 from kcli_server.net.connection_limits import PORTION_BYTES
 from kcli_server.replication.fetch_sessions import FetchPlan, SessionPartition
 
@@ -54,9 +55,9 @@ class FetchResult:
     throttled_bytes: int = 0
     is_delayed: bool = False  # the throttle delays further records
     follows: bool = False  # whether a follower fetches
-    read: list[tuple[BrokerTopicMetrics, int]] = field(
-        default_factory=list
-    )  # the metrics of each partition, and how many bytes were read
+    read: list[tuple[BrokerTopicMetrics, int]] = field(default_factory=list)  # the bytes of each partition
+    is_last_try: bool = False  # the first records are read even if that waits for the disk
+    uncached: list[UncachedPart] = field(default_factory=list)  # what was left out, since it is on disk only
 
     def count(self) -> None:
         """Count the result, which is now sent."""
@@ -117,10 +118,8 @@ def read_partitions(
                 if is_throttled and throttle is not None:
                     max_bytes = min(max_bytes, throttle.allowance - result.throttled_bytes)
                     minimum_one = minimum_one and max_bytes > 0
-                max_in_memory = FOLLOWER_AT_ONCE_BYTES if result.follows else AT_ONCE_BYTES
-                in_memory = max(max_in_memory - result.size, 0)
                 row = read_partition(
-                    partition, request, tracked, max_bytes, minimum_one, follower, in_memory, any_replica=any_replica
+                    result, partition, request, tracked, max_bytes, minimum_one, follower, any_replica=any_replica
                 )
                 if is_throttled:
                     result.throttled_bytes += len(row.records or b"")
@@ -231,13 +230,13 @@ def _empty_row(partition: Partition, tracked: SessionPartition) -> PartitionData
 
 
 def read_partition(
+    result: FetchResult,
     partition: Partition,
     request: FetchRequest,
     tracked: SessionPartition,
     limit: int,
     minimum_one: bool,
     follower: Follower | None,
-    in_memory: int = AT_ONCE_BYTES,
     *,
     any_replica: bool = False,
 ) -> PartitionData:
@@ -264,6 +263,12 @@ def read_partition(
         partition.leo if request.replica_id >= 0 else row.last_stable_offset if committed else row.high_watermark
     )
     max_bytes = max(min(limit, want.partition_max_bytes), 0)
+    if want.fetch_offset < end_offset and (minimum_one or max_bytes) and (result.size or not result.is_last_try):
+        uncached = partition.log.uncached_part(want.fetch_offset, max_bytes, end_offset)
+        if uncached is not None:
+            result.uncached.append(uncached)
+            end_offset = want.fetch_offset
+    in_memory = max((FOLLOWER_AT_ONCE_BYTES if result.follows else AT_ONCE_BYTES) - result.size, 0)
     batches = partition.find(want.fetch_offset, max_bytes, end_offset, minimum_one=minimum_one, at_once=in_memory)
     if follower is not None:
         replica, epoch, eligible = follower

@@ -30,6 +30,7 @@ from kcli_server.metadata.metadata_records import (
     RemoveAccessControlEntryRecord,
     RemoveTopicRecord,
 )
+from kcli_server.ports import ThreadJob
 from tests.support.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import plane
 
@@ -86,6 +87,52 @@ async def test_what_there_is_comes_at_once() -> None:
         (1, 0, 0, []),
     ]
     assert p.clock.now_ms() == 0
+
+
+class WaitingWorkers:
+    """Threads that do their jobs when the test says so."""
+
+    def __init__(self) -> None:
+        self.jobs: list[ThreadJob] = []
+
+    def run_in_thread(self, job: ThreadJob, queue: str) -> None:
+        self.jobs.append(job)
+
+
+@pytest.mark.parametrize("is_evicted_again", [False, True])
+@pytest.mark.parametrize("wait_ms", [0, 500])
+async def test_records_on_disk_are_loaded_by_a_thread_while_others_are_served(
+    wait_ms: int, is_evicted_again: bool
+) -> None:
+    p = plane(a=1, b=1)
+    append(p, "a", n=3)
+    p.disk.drop_caches()
+    append(p, "b")
+    p.logs.workers = threads = WaitingWorkers()
+    from_disk = asyncio.ensure_future(fetch(p, want("a", offset=1), wait_ms=wait_ms))
+    await asyncio.sleep(1)
+    assert bases(row(await fetch(p, want("b")))) == [0]
+    assert not from_disk.done()
+
+    (job,) = threads.jobs
+    job.run()
+    if is_evicted_again:
+        p.disk.drop_caches()
+    job.finish()
+    assert bases(row(await from_disk)) == [1, 2]
+
+
+async def test_a_topic_that_is_deleted_while_it_is_loaded_gets_an_error() -> None:
+    p = plane(a=1)
+    append(p)
+    p.disk.drop_caches()
+    workers, p.logs.workers = p.logs.workers, (threads := WaitingWorkers())
+    from_disk = asyncio.ensure_future(fetch(p, want()))
+    await asyncio.sleep(1)
+    p.logs.workers = workers
+    p.publish(RemoveTopicRecord(topic_id("a")))
+    workers.run_in_thread(*threads.jobs)
+    assert row(await from_disk).error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
 async def test_an_offset_inside_a_batch_gives_the_batch_whole() -> None:

@@ -39,6 +39,26 @@ def test_a_file_is_written_read_truncated_and_synced(tmp_path: Path) -> None:
     file.close()
 
 
+def test_what_was_just_written_is_in_the_page_cache(tmp_path: Path) -> None:
+    with contextlib.closing(OsDisk().open(str(tmp_path / "file"), create=True)) as file:
+        file.pwritev([bytes(2_000_000)], 0)
+        assert file.is_cached(2_000_000, 0)
+
+
+@pytest.mark.parametrize(("code", "is_cached"), [(errno.EAGAIN, False), (errno.EOPNOTSUPP, True), (errno.EIO, True)])
+def test_only_a_read_that_would_wait_means_that_bytes_are_not_cached(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, code: int, is_cached: bool
+) -> None:
+    def fail_for_the_last_byte(fd: int, buffers: object, offset: int, flags: int) -> int:
+        if offset == 1_999_999:
+            raise OSError(code, os.strerror(code))
+        return 1
+
+    monkeypatch.setattr(os, "preadv", fail_for_the_last_byte)
+    with contextlib.closing(OsDisk().open(str(tmp_path / "file"), create=True)) as file:
+        assert file.is_cached(1_000_000, 1_000_000) == (is_cached or not hasattr(os, "RWF_NOWAIT"))
+
+
 def test_more_buffers_than_one_call_takes_are_written(tmp_path: Path) -> None:
     buffers = [bytes([n % 256]) * (n % 7) for n in range(5000)]
     file = OsDisk().open(f"{tmp_path}/f", create=True)
