@@ -204,14 +204,16 @@ def _task(given: Mapping[str, Any], connection: Connection, group: str | None) -
 
 def _key_bytes(given: Mapping[str, Any]) -> bytes | None:
     """The bytes of --key, by which a producer chooses the partition. None: they are not known."""
-    if given["key"] is None or given["key_format"] not in NUMBER_FORMATS:
-        is_text = given["key"] is not None and given["key_schema"] is None and given["key_format"] in TEXT_FORMATS
-        return given["key"].encode() if is_text else None
+    typed: str | None = given["key"]
+    if typed is None or given["key_schema"] is not None:
+        return None
+    if given["key_format"] not in NUMBER_FORMATS:
+        return typed.encode() if given["key_format"] in TEXT_FORMATS else None
     from kcli.serialization.encoder import format_encoder
 
     encoder = format_encoder(Format(given["key_format"]))
     try:
-        return encoder.encode_text(given["key"].encode()) if encoder else None
+        return encoder.encode_text(typed.encode()) if encoder else None
     except InvalidValue as error:
         raise Setup(error.describe("--key")) from error
 

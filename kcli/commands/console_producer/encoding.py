@@ -84,7 +84,7 @@ def _registered_encoder(part: str, name: str, message_type: str | None, topic: s
     if part == VALUE and name.lower().endswith(tuple(formats.BY_FILE_ENDING)) and os.path.isfile(name):
         advice = f"--value-schema {name} writes records without a registry; kcli schemas register adds it to one."
         raise Setup(f"--schema names a subject of the registry, and {name} is a file", advice)
-    registry = discovery.require_registry(connection)
+    registry = discovery.schema_source(connection) or discovery.require_registry(connection)
     subject, at, version = name.partition("@")
     own_name = f"{topic}-{part}{at}{version}"
     try:
