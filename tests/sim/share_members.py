@@ -37,7 +37,7 @@ class Ledger:
     written    those that a producer knows to be there
     done       accepted or rejected, and the member was told that this holds
     attempted  somebody said so, and does not know whether it holds
-    rejected   those that are done because they were rejected; doubted: somebody said so, whether it holds or not
+    rejected   those that are done because they were rejected; maybe_rejected: also those without a response
     delivered  how often, as members were told
     """
 
@@ -45,7 +45,7 @@ class Ledger:
     done: set[int] = field(default_factory=set)
     attempted: set[int] = field(default_factory=set)
     rejected: set[int] = field(default_factory=set)
-    doubted: set[int] = field(default_factory=set)
+    maybe_rejected: set[int] = field(default_factory=set)
     delivered: dict[int, int] = field(default_factory=dict)
 
     def given(self, first: int, last: int, count: int) -> None:
@@ -57,7 +57,7 @@ class Ledger:
     def says(self, first: int, last: int, kind: int) -> None:
         self.attempted.update(range(first, last + 1))
         if kind == REJECT:
-            self.doubted.update(range(first, last + 1))
+            self.maybe_rejected.update(range(first, last + 1))
 
     def holds(self, first: int, last: int, kind: int) -> None:
         if kind == REJECT:

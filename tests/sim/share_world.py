@@ -143,7 +143,9 @@ class World(replicated_world.World):
                 await asyncio.sleep(1)
             else:
                 raise AssertionError(f"rejected records of {place} have no letter: {sorted(ledger.rejected - offsets)}")
-            unfounded = {offset for offset in offsets - ledger.doubted if ledger.delivered.get(offset, 0) < LIMIT // 2}
+            unfounded = {
+                offset for offset in offsets - ledger.maybe_rejected if ledger.delivered.get(offset, 0) < LIMIT // 2
+            }
             assert not unfounded, f"records of {place} have letters without a reason: {sorted(unfounded)}"
             self.report.dead_letters += len(offsets)
 

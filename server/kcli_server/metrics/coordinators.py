@@ -67,7 +67,7 @@ def of_dead_letters(broker: Broker) -> Iterator[Metric]:
         (f"{SHARES},name=DeadLettersLostByGroupPerSec", "Dead letters that could not be written.", attrgetter("lost")),
     ):
         yield Metric(bean, help_, [(tags, number(counts)) for tags, counts in by_group], COUNT)
-    lost = sum(counts.lost for _, counts in by_group)
+    lost = broker.dead_letters.lost
     yield counter(f"{SHARES},name=DeadLettersLostPerSec", "Dead letters of all groups that could not be written.", lost)
 
 

@@ -42,7 +42,7 @@ COPIED_BYTES = 1 << 20  # read at a time, to copy records into letters
 MAX_DECOMPRESSED_BYTES = 64 << 20  # records of batches with more are not copied
 REPLICAS_MS, ANSWER_MS = 30_000, 35_000  # how long the leader waits for its replicas, and this broker for the leader
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 100, 5_000
-MAX_LOGGED_GROUPS = 1_000
+MAX_LOGGED_GROUPS, MAX_COUNTED_GROUPS = 1_000, 10_000
 RETRIABLE = frozenset(
     {
         ErrorCode.FENCED_LEADER_EPOCH,
@@ -83,7 +83,8 @@ class DeadLetterWriter:
             environment.network, f"broker-{environment.node_id}-dead-letters", environment.metadata.address_of
         )
         self._logged: dict[str, str] = {}  # the last reason for lost letters, by group
-        self.counts: dict[str, DeadLetterCounts] = {}  # by group
+        self.counts: dict[str, DeadLetterCounts] = {}  # by group, the one with the latest letter last
+        self.lost = 0  # letters of all groups
 
     async def write(self, group_id: str, partition: Partition, dead_records: Sequence[DeadRecords]) -> None:
         """Return when the letters are written, or lost."""
@@ -117,7 +118,9 @@ class DeadLetterWriter:
         self, source: Source, dead: DeadRecords, offsets: range, originals: Mapping[int, Record]
     ) -> None:
         """Write a letter for each offset, or count it as lost."""
-        counts = self.counts.setdefault(source.group_id, DeadLetterCounts())
+        counts = self.counts[source.group_id] = self.counts.pop(source.group_id, DeadLetterCounts())
+        if len(self.counts) > MAX_COUNTED_GROUPS:
+            del self.counts[next(iter(self.counts))]
         letters = letters_of(source, dead, offsets, originals, self._clock.timestamp_ms())
         topic = self._settings.dead_letter_topic(source.group_id)
         for data in batches_of(letters, self._settings.max_message_bytes(topic.name)):
@@ -128,6 +131,7 @@ class DeadLetterWriter:
                 self._logged.pop(source.group_id, None)
             else:
                 counts.lost += count
+                self.lost += count
                 self._log_loss(source.group_id, refusal)
 
     async def _write_batch(self, source: Source, data: bytes, counts: DeadLetterCounts) -> str | None:
