@@ -66,6 +66,7 @@ def parse(text: str, file: str) -> list[Node]:
         source = "".join(text.split("\n")[line : line + 1])
         advice = QUOTES_ADVICE if any(mark in source for mark in ("@", "*", "!", ">", "${")) else None
         advice = "Indent with blanks, not with tabs." if "\t" in source else advice
+        advice = "Remove the lines with ```: they belong to a page about the file." if "```" in source else advice
         raise Setup(f"{file}, line {line + 1}: this is not YAML: {error.problem}", advice) from error
     except yaml.YAMLError as error:
         raise Setup(f"{file} is not YAML: it has control characters") from error

@@ -60,6 +60,14 @@ def test_a_second_up_changes_nothing(cluster: Network) -> None:
     assert [line.split()[1:3] for line in output.splitlines()[1:]] == [[name, "9092"] for name in NAMES]
 
 
+def test_up_applies_a_manifest(cluster: Network) -> None:
+    admin = cluster.admin
+    admin.sh("echo 'topics: {filled: {replicas: 3}}' > kafka.yaml")
+    assert "\n+ topic filled (replicas 3)\n" in admin.sh("kcli hosts up --yes --manifest kafka.yaml")
+    admin.sh(f"kcli manifest diff kafka.yaml --bootstrap-server {BROKERS}")
+    admin.sh(f"kcli manifest undo --yes --bootstrap-server {BROKERS}")
+
+
 def test_up_changes_a_setting_on_all_nodes(cluster: Network) -> None:
     admin, before = cluster.admin, pids(cluster.admin)
     admin.sh("sed 's/^settings: {}/settings: {num.partitions: 4}/' cluster.yaml > four.yaml")

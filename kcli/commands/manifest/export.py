@@ -92,6 +92,8 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
     topics = {name: fields for (section, name), fields in state.items() if section == TOPICS}
     if uneven := [name for name, fields in topics.items() if RANGE in fields[REPLICAS]]:
         notes.append(f"Left out: the replicas of {few_of(uneven)}, whose number differs between partitions.")
+    if TOPICS in scope and not topics:
+        notes.append("No topics were found. Brokers hide those that a user may not describe.")
     return state, notes + _unmatched(scope.get(TOPICS, ()), [*topics])
 
 
@@ -115,8 +117,13 @@ def _update(admin: Admin, path: str) -> Report:
     is_changed = document != written
     if is_changed:
         try:
+            text = yaml_edits.apply_values(text, document, path)
+        except Failure:  # its message has the whole document, with any passwords in it
+            advice = "Values that are shared by anchors cannot be changed; 'kcli manifest diff' shows what differs."
+            raise Failure(f"{path} is written in a way that kcli cannot change", advice) from None
+        try:
             with atomic_writes.lock_folder(os.path.dirname(os.path.abspath(path))):
-                atomic_writes.replace_file(path, yaml_edits.apply_values(text, document, path), encoding)
+                atomic_writes.replace_file(path, text, encoding)
         except OSError as error:
             raise Failure(f"Cannot write {path}: {error.strerror}", "It is as it was.") from error
     data = {"action": "update", "file": path, "changed": is_changed, "notes": update.notes}

@@ -4,20 +4,22 @@ import os
 
 import click
 
+from kcli.client import Admin
 from kcli.command_line import options
 from kcli.commands.manifest.apply import dry_run_option, yes_option
 from kcli.commands.manifest.render import contents
 from kcli.common import change_history
-from kcli.common.manifests import applying, journal, preview, render
+from kcli.common.manifests import applying, journal, preview, render, replicas
 from kcli.common.manifests.applying import Job, Mode, Target
-from kcli.common.manifests.cluster_state import read_state
-from kcli.common.manifests.journal import DONE, JOURNAL, Run, Task
-from kcli.common.manifests.plan.undo import plan_undo, without_losses
+from kcli.common.manifests.cluster_state import moves_in_progress, read_state
+from kcli.common.manifests.journal import DONE, JOURNAL, RUNNING, Run, Task
+from kcli.common.manifests.plan.undo import moved_topics, plan_undo, without_losses
 from kcli.common.reassignments.batches import ApplyOptions
 from kcli.common.reassignments.options import with_pace_options
 from kcli.connection import Connection
+from kcli.errors import few_of
 from kcli.files.journal import UNDO
-from kcli.model.manifests import Plan
+from kcli.model.manifests import REPLICAS, TOPICS, Plan, Resource
 from kcli.report import Report
 
 EXAMPLES = """
@@ -75,7 +77,10 @@ def undo(connection: Connection, entry: str | None, apply_options: ApplyOptions,
             return Report(change_history.NOTHING_CHANGED, data)
         options.print_notice(f"To be undone: {_line(run)}")
         plan = applying.validated(admin, lambda: _plan(target, run, mode))
-        return applying.carry_out(target, Job(Task(UNDO, run.id, undoes=run.id), plan, {}, {}), mode)
+        report = applying.carry_out(target, Job(Task(UNDO, run.id, undoes=run.id), plan, {}, {}), mode)
+        if run.outcome == RUNNING and not (mode.dry_run or report.failures):  # it was killed
+            replicas.clear_throttles(admin, moved_topics(run.record))
+        return report
 
 
 def _run_to_undo(entry: str | None, cluster_id: str | None) -> Run | None:
@@ -86,7 +91,18 @@ def _run_to_undo(entry: str | None, cluster_id: str | None) -> Run | None:
     return change_history.change_to_undo(JOURNAL, entry, cluster_id, _line)
 
 
+def _still_moving(admin: Admin, run: Run) -> list[str]:
+    """Such topics look as they did before the run. Moves of an interrupted undo are taken over instead."""
+    numbers = {name: run.record[Resource(TOPICS, name)][REPLICAS][1] for name in moved_topics(run.record)}
+    moves = moves_in_progress(admin).values() if numbers else ()
+    return sorted({m.topic for m in moves if numbers.get(m.topic) == str(len(m.replicas) - len(m.removing))})
+
+
 def _plan(target: Target, run: Run, mode: Mode) -> Plan:
     plan = plan_undo(run.record, read_state(target.admin, run.record))
+    if moving := _still_moving(target.admin, run):
+        plan = plan._replace(
+            refusals=(f"The replicas of {few_of(moving)} are still moving. Wait until that has ended.",)
+        )
     plan = preview.with_effects(target.admin, plan, target.principal)
     return plan if mode.prune else without_losses(plan, run.id)

@@ -13,13 +13,13 @@ from kcli.client import Admin
 from kcli.common.manifests import journal, render, replicas, requests
 from kcli.common.manifests.cluster_state import read_state
 from kcli.common.manifests.journal import Recorder
-from kcli.common.manifests.plan import diff
+from kcli.common.manifests.plan import diff, undo
 from kcli.common.reassignments.batches import ApplyOptions
 from kcli.common.reassignments.output import print_message
 from kcli.common.reassignments.stop_requests import Stopped, StopRequests
 from kcli.common.record_counts import count_records_before
 from kcli.errors import FAILED, SUCCESS, Failure, few_lines
-from kcli.model.manifests import REPLICAS, TOPICS, Change, Edits, Plan, State, Step
+from kcli.model.manifests import Change, Edits, Plan, State, Step
 from kcli.model.offsets import LATEST
 
 BATCH_FIELDS = 10_000  # values in a batch; the client cuts it into requests that controllers accept
@@ -66,12 +66,7 @@ class Execution:
 
     def _continue_earlier_run(self) -> None:
         self._recorder.confirm((), self._plan.seen)
-        moved = [
-            name
-            for (section, name), fields in self._recorder.record.items()
-            if section == TOPICS and None not in fields.get(REPLICAS, (None,))
-        ]
-        replicas.clear_throttles(self._admin, moved)
+        replicas.clear_throttles(self._admin, undo.moved_topics(self._recorder.record))
 
     def _apply(self, batch: Sequence[Change], credentials: requests.Credentials) -> None:
         """Raises Failure, Stopped."""

@@ -55,6 +55,12 @@ def with_topic_ids(record: Record, state: State) -> Record:
     return result
 
 
+def moved_topics(record: Record) -> list[str]:
+    """The topics whose number of replicas a run has changed, or has begun to."""
+    topics = ((resource.name, fields) for resource, fields in record.items() if resource.section == TOPICS)
+    return [name for name, fields in topics if None not in fields.get(REPLICAS, (None,))]
+
+
 def plan_undo(record: Record, state: State) -> Plan:
     """The changes that restore former values. What others have changed since is left as it is; `notes` name it."""
     edits, notes = dict[Resource, Edit](), list[str]()

@@ -61,6 +61,16 @@ def before_each_request(world, action):
     world._called = called
 
 
+def freeze(place, other):
+    """Give another place the cluster and the journal as a kill would leave them now."""
+    vars(other.world).update(copy.deepcopy({name: v for name, v in vars(place.world).items() if name != "_called"}))
+    shutil.copytree(place.home, other.home, dirs_exist_ok=True)
+
+
+def has_throttles(place):
+    return any("throttle" in name for settings in place.world.settings.values() for name in settings)
+
+
 def when_creating_acls(place, lines):
     """After topics and their settings, and before anything is deleted."""
     before_each_request(place.world, lambda method: method == "create_acls" and place.script(lines))
@@ -142,7 +152,7 @@ def test_nothing_is_revoked_after_a_grant_was_refused(place):
 
 @pytest.mark.parametrize("command", [APPLY, UNDO], ids=["apply", "undo"])
 def test_the_same_command_continues_after_a_kill_at_any_change(place, tmp_path_factory, command):
-    """A kill leaves the cluster and the journal as they are at that moment; here: before and after each change."""
+    """The kills are just before each change, and just after it."""
     original = place.manifest("export")
     if command == UNDO:
         place.manifest(*APPLY)
@@ -151,22 +161,31 @@ def test_the_same_command_continues_after_a_kill_at_any_change(place, tmp_path_f
     def remember(method):
         if method in WRITES or place.world.asked[-2] in WRITES:
             moments.append(Place(tmp_path_factory.mktemp("killed")))
-            vars(moments[-1].world).update(
-                copy.deepcopy({k: v for k, v in vars(place.world).items() if k != "_called"})
-            )
-            shutil.copytree(place.home, moments[-1].home, dirs_exist_ok=True)
+            freeze(place, moments[-1])
 
     before_each_request(place.world, remember)
     assert place.manifest(*command)[2] == 0
     assert len(moments) >= 10
     for killed in moments:
         assert killed.manifest(*command)[2] == 0
-        assert not any("throttle" in name for settings in killed.world.settings.values() for name in settings)
+        assert not has_throttles(killed)
         if command == APPLY:
             assert killed.manifest("diff", "kafka.yaml")[2] == 0
             assert killed.manifest(*UNDO)[2] == 0
         assert killed.manifest("export") == original
         assert [run["outcome"] for run in killed.data("history")["changes"]] == ["done", "done"]
+
+
+def test_undo_waits_for_the_moves_of_a_killed_run_and_clears_their_throttles(place, tmp_path_factory):
+    killed = Place(tmp_path_factory.mktemp("killed"))
+    before_each_request(place.world, lambda _: place.world.moves and not killed.world.topics and freeze(place, killed))
+    place.manifest(*APPLY)
+    killed.script("steps 1000")
+    assert killed.data(*UNDO)["refusals"] == ["The replicas of orders are still moving. Wait until that has ended."]
+    killed.script("finish\nsteps 2")
+    assert killed.manifest(*UNDO)[2] == 0
+    assert [len(partition.replicas) for partition in killed.world.topics["orders"].partitions] == [1, 1]
+    assert not has_throttles(killed)
 
 
 def test_undo_keeps_later_changes_and_topics_with_records(place):
