@@ -72,15 +72,15 @@ class RandomTopics:
         with admin_of(self.bootstrap) as admin:
             until(lambda: ends(admin, self.keys, committed=True) == ends(admin, self.keys), WAIT_S, "the markers")
             starts, offsets = ends(admin, self.keys, EARLIEST), {}
-            for key, end in ends(admin, self.keys).items():
-                offsets[key] = CommittedOffset(self.rng.randint(starts[key], end), 0, f"note {self.rng.random()}")
+            for key, (end, _, epoch) in sorted(admin.list_offsets(dict.fromkeys(self.keys, LATEST)).items()):
+                offsets[key] = CommittedOffset(self.rng.randint(starts[key], end), epoch, f"note {self.rng.random()}")
             assert not any(admin.alter_group_offsets(self.group, offsets).values())
 
     def delete_some(self) -> None:
         """Move the start of some partitions, mostly into a batch."""
         with admin_of(self.bootstrap) as admin:
             keys = [key for key in self.keys if key[0] != self.names["compacted"] and self.rng.random() < 0.6]
-            admin.delete_records({key: self.rng.randint(0, end // 2) for key, end in ends(admin, keys).items()})
+            admin.delete_records({key: self.rng.randint(0, end // 2) for key, end in sorted(ends(admin, keys).items())})
 
     def _producer(self, settings: Mapping[str, object]) -> confluent_kafka.Producer:
         common = {"bootstrap.servers": self.bootstrap, "compression.type": self.rng.choice(CODECS), "linger.ms": 50}

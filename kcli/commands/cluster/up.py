@@ -158,9 +158,8 @@ def up(
         registry_urls=[*node_settings.registry_urls(nodes).values()],
     )
     if cloned:  # the commands that follow would otherwise go to the source, unnoticed
-        report = clone.report(cluster, cloned, text + cluster_folder.other_target(bootstrap))
-    else:
-        report = cluster_folder.report(cluster, text)
+        text += cluster_folder.other_target(bootstrap)
+    report = clone.report(cluster, cloned, text)
     return filling.fill_local(report, nodes, admin_properties) if filling else report
 
 

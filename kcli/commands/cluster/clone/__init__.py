@@ -16,6 +16,7 @@ from kcli.commands.cluster.clone.plan import READ_COMMITTED, READ_UNCOMMITTED, O
 from kcli.common.ranges import options as range_options
 from kcli.connection import contexts
 from kcli.errors import Failure, Setup
+from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli.report import Report
 
 __all__ = ["Request", "clone_options", "fill", "pull", "report"]
@@ -139,10 +140,32 @@ def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Ou
         raise
 
 
-def report(cluster: LocalCluster, outcome: Outcome, text: str) -> Report:
-    """What was copied, followed by a text about the cluster."""
+def report(cluster: LocalCluster, outcome: Outcome | None, text: str) -> Report:
+    """The report of `up` or `pull`: what was copied, if anything, and a text about the cluster.
+
+    Call it after the start of the nodes: their schema registry gets the schemas of the clone first.
+    """
+    failures = _fill_registry(cluster)
+    if outcome is None:
+        return cluster_folder.report(cluster, text)._replace(failures=failures)
+    outcome = outcome._replace(failures=outcome.failures + failures)
     whole = cluster_folder.report(cluster, render.text(outcome) + text, clone=render.data(outcome))
     return whole._replace(failures=outcome.failures)
+
+
+def _fill_registry(cluster: LocalCluster) -> tuple[str, ...]:
+    """Returns what has failed."""
+    if not cluster.has_file(CLONE_SCHEMAS):
+        return ()
+    if not any(folder.is_alive and local.read_node(folder).registry_port for folder in cluster.folders()):
+        return ()
+    from kcli.commands.cluster.clone.registry_import import import_schemas  # HTTP is slow to import
+
+    try:
+        import_schemas(cluster)
+    except Failure as failure:
+        return ("\n".join(failure.lines),)
+    return ()
 
 
 @click.command(cls=argparse4j.Tool, examples=PULL_EXAMPLES)

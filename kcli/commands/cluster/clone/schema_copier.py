@@ -7,7 +7,7 @@ schema is saved before the first record that names it, so an interrupted run lea
 import os
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.connection import Connection
@@ -16,6 +16,7 @@ from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli.pipeline.decoding import FetchedBatch
 from kcli.registry import NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion, discovery
+from kcli.registry.client import RegistryClient
 from kcli.registry.folder import SchemaFolder, SchemaId
 from kcli.registry.references import MAX_REFERENCES
 from kcli.serialization import KEY, VALUE
@@ -23,6 +24,7 @@ from kcli.serialization.framing import schema_id_of
 from kcli.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
 
 MAX_VERSIONS = 1_000  # the latest ones of a subject; older ones are copied if records name them
+MAX_SUBJECTS = 5  # of one schema: that of a string may be the key of every topic
 
 
 def schema_copier(cluster: LocalCluster, source: Connection, notice: Callable[[str], None]) -> "SchemaCopier":
@@ -76,11 +78,19 @@ class SchemaCopier:
                 schema = self._registry.schema_by_guid(schema_id)
             self._fetch_references(schema)
             self.folder.schemas[schema_id] = schema
+            self._fetch_subjects_of(schema_id)
             return
         self._unknown_ids.add(schema_id)
         self._unknown_counts[topic, part] += 1
         if self._unknown_counts[topic, part] == 1:
             self._notice(f"A {part} in {topic} seems to name schema {schema_id}, which the registry does not have.")
+
+    def _fetch_subjects_of(self, schema_id: SchemaId) -> None:
+        """Producers that name subjects after their records need them. Decoding does not, so a refusal does no harm."""
+        if isinstance(self._registry, RegistryClient) and isinstance(schema_id, int):
+            with suppress(RegistryRefused):
+                for subject, number in self._registry.subjects_of_id(schema_id)[:MAX_SUBJECTS]:
+                    self._fetch_version(subject, number)
 
     def _fetch_version(self, subject: str, number: int) -> None:
         if (subject, number) not in self.folder.versions:

@@ -22,15 +22,15 @@ from kcli.connection.properties import parse_addresses
 from kcli.model import ConfigResource, NewTopic
 from kcli.model.groups import CommittedOffset
 from kcli.model.offsets import EARLIEST
-from kcli.registry import Reference
-from kcli.registry.folder import SchemaFolder
+from kcli.registry import AVRO, Reference, Schema, discovery
+from kcli.registry.client import RegistryClient
 from kcli.serialization.decoder import record_decoder
 from kcli.serialization.framing import prefix
 from tests.support import clones
 from tests.support.broker import ROOT, Broker
 from tests.support.clients import produce
 from tests.support.clones import RandomTopics, admin_of, ends
-from tests.support.memory_schemas import MemorySchemas
+from tests.support.waiting import free_port
 
 SCHEMA = json.loads((ROOT / "schemas" / "output" / "cluster.schema.json").read_text())
 
@@ -42,6 +42,7 @@ class Result(NamedTuple):
 
     @property
     def data(self) -> dict:
+        assert self.out, self.err
         data = json.loads(self.out)
         jsonschema.validate(data, SCHEMA)
         return data
@@ -58,7 +59,8 @@ Kcli = Callable[..., Result]
 @pytest.fixture(scope="module")
 def source(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Broker]:
     few_partitions = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
-    with Broker(tmp_path_factory.mktemp("source"), clones.QUICK_CLEANER | few_partitions) as broker:
+    registry = {"schema.registry.listener": f"127.0.0.1:{free_port()}"}
+    with Broker(tmp_path_factory.mktemp("source"), clones.QUICK_CLEANER | few_partitions | registry) as broker:
         yield broker
 
 
@@ -226,33 +228,34 @@ def test_a_source_that_has_lost_records_is_noticed(kcli: Kcli, cluster: LocalClu
     assert "Not copied: rewritten-0, shorter-0: the source has lost records that the clone has." in result.err
 
 
-def test_a_clone_with_schemas_decodes_its_records_without_the_source(
+def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     kcli: Kcli, cluster: LocalCluster, source: Broker, tmp_path: Path
 ) -> None:
     """One schema is found by its subject, one by the id in a record, and one by a reference; one is not needed."""
-    schemas, registry = MemorySchemas(), SchemaFolder(str(tmp_path / "registry"))
-    schemas.add("payments-value", '"string"')
-    schemas.add("money", {"type": "record", "name": "Money", "fields": [{"name": "cents", "type": "int"}]})
+    registry = RegistryClient({"schema.registry.url": f"http://{source.properties['schema.registry.listener']}"})
+    money = {"type": "record", "name": "Money", "fields": [{"name": "cents", "type": "int"}]}
     refund = {"type": "record", "name": "Refund", "fields": [{"name": "amount", "type": "Money"}]}
-    schemas.add("Refund", refund, references=[Reference("Money", "money", 1)])
-    schemas.add("other-value", '"long"')
-    for version in schemas.versions:
-        registry.add(version)
-    registry.save()
+    registry.register("other-value", Schema(AVRO, '"long"'))
+    registry.register("payments-value", Schema(AVRO, '"string"'))
+    registry.register("money", Schema(AVRO, json.dumps(money)))
+    refund_id = registry.register("Refund", Schema(AVRO, json.dumps(refund), (Reference("Money", "money", 1),)))
     config = tmp_path / "prod.properties"
-    config.write_text(f"bootstrap.servers={source.bootstrap}\nschema.registry.url=file://{registry.path}\n")
+    config.write_text(f"bootstrap.servers={source.bootstrap}\nschema.registry.url={registry.url}\n")
     with admin_of(source.bootstrap) as admin:
         admin.create_topics([NewTopic("payments", 1)])
-    produce(source.bootstrap, "payments", [prefix(3) + b"\x0e", prefix(99)])
+    produce(source.bootstrap, "payments", [prefix(refund_id) + b"\x0e", prefix(99)])
 
-    up = kcli("up", "--from-config", config, "--topic", "payments", "--schemas", "--port", 0, "--output", "json")
-    shutil.rmtree(registry.path)
+    options = ["--topic", "payments", "--schemas", "--schema-registry", "--port", 0, "--output", "json"]
+    up = kcli("up", "--from-config", config, *options)
 
-    assert up.data["clone"]["schemas"] == 3
+    assert (up.code, up.data["clone"]["schemas"]) == (0, 3)
     assert "A value in payments seems to name schema 99, which the registry does not have." in up.err
-    decoder = record_decoder(Connection(parse_addresses(up.data["bootstrapServers"]), {}))
-    assert decoder.value(prefix(3) + b"\x0e").value == {"amount": {"cents": 7}}
-    assert SchemaFolder.existing(f"{cluster.path}/clone-schemas").version("payments-value") == schemas.versions[0]
+    connection = Connection(parse_addresses(up.data["bootstrapServers"]), {})
+    assert discovery.schema_source(connection).path == f"{cluster.path}/clone-schemas"
+    assert record_decoder(connection).value(prefix(refund_id) + b"\x0e").value == {"amount": {"cents": 7}}
+    imported = discovery.require_registry(connection)
+    assert sorted(imported.subjects()) == ["Refund", "money", "payments-value"]
+    assert all(imported.version(subject) == registry.version(subject) for subject in imported.subjects())
 
 
 def test_a_snapshot_that_reached_only_some_nodes_is_installed_before_any_starts(tmp_path: Path) -> None:
