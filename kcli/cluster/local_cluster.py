@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from kcli.cluster import security_settings, servers
 from kcli.cluster.atomic_files import reading, write_atomically
-from kcli.cluster.node_folder import PREFIX, NodeFolder
+from kcli.cluster.node_folder import PREFIX, NodeFolder, is_locked
 from kcli.cluster.security_settings import ADMIN, USER
 from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
@@ -119,6 +119,10 @@ class LocalCluster:
                     shutil.rmtree(self.path)
         finally:
             os.close(lock)
+
+    def is_locked(self) -> bool:
+        """Whether another command is changing the cluster."""
+        return is_locked(self._path(LOCK))
 
     def remove(self) -> None:
         """Remove the cluster. Its folder goes when the lock is released, if nothing else is in it."""

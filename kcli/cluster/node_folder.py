@@ -184,7 +184,7 @@ class NodeFolder:
 
     def _is_in_use(self) -> bool:
         """Whether any process uses the node's data, visible from here or not."""
-        return any(_is_locked(os.path.join(path, LOCK)) for path in {self.data, *self.log_dirs})
+        return any(is_locked(os.path.join(path, LOCK)) for path in {self.data, *self.log_dirs})
 
     def prepare_data(self) -> None:
         """Correct the paths of log directories after the folder was moved, and format new ones. Raises Failure."""
@@ -225,7 +225,7 @@ def node_folder_of(settings: str) -> NodeFolder | None:
     return NodeFolder(path, int(node)) if name == SETTINGS and node.isdigit() and path.endswith(PREFIX + node) else None
 
 
-def _is_locked(path: str) -> bool:
+def is_locked(path: str) -> bool:
     """Whether another process holds a lock on this file."""
     try:
         lock = os.open(path, os.O_RDONLY | os.O_CLOEXEC)

@@ -229,7 +229,8 @@ def _assert_same_batches(originals: Sequence[Stored], copies: Sequence[Stored], 
         ours, theirs = copy.head, original.head
         assert (ours.codec, ours.partition_leader_epoch) == (theirs.codec, theirs.partition_leader_epoch)
         assert (ours.producer_id, ours.producer_epoch) == (theirs.producer_id, theirs.producer_epoch)
-        if (ours.base_offset, ours.last_offset) == (theirs.base_offset, theirs.last_offset):
+        is_whole = (ours.base_offset, ours.last_offset) == (theirs.base_offset, theirs.last_offset)
+        if is_whole and not theirs.has_delete_horizon:  # each replica of the source has its own horizon
             first = batch.CRC_FROM + 2 if theirs.is_transactional and isolation_level == "read_committed" else 0
             assert copy.data[first:] == original.data[first:]
 

@@ -45,7 +45,8 @@ def _wait_for_nodes(cluster: LocalCluster) -> None:
     checks = 0
     while checks < CHECKS:
         time.sleep(CHECK_INTERVAL_S)
-        checks = 0 if any(folder.is_alive for folder in cluster.folders()) else checks + 1
+        is_in_use = any(folder.is_alive for folder in cluster.folders()) or cluster.is_locked()  # pull stops all nodes
+        checks = 0 if is_in_use else checks + 1
     for folder in cluster.folders():
         if folder.state().status == CRASHED:
             reason = folder.exit_reason() or "it was killed, or could not log a reason"

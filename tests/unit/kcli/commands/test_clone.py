@@ -245,7 +245,7 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
         admin.create_topics([NewTopic("payments", 1)])
     produce(source.bootstrap, "payments", [prefix(refund_id) + b"\x0e", prefix(99)])
 
-    options = ["--topic", "payments", "--schemas", "--schema-registry", "--port", 0, "--output", "json"]
+    options = ["--topic", "payments", "--schemas", "--schema-registry", 0, "--port", 0, "--output", "json"]
     up = kcli("up", "--from-config", config, *options)
 
     assert (up.code, up.data["clone"]["schemas"]) == (0, 3)
