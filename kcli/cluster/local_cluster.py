@@ -68,6 +68,13 @@ class LocalCluster:
         expected = {*range(max((folder.node for folder in self._all_folders()), default=-1) + 1)} - self._removed_ids()
         return next((self.folder(node).settings for node in sorted(expected - complete)), None)
 
+    def remove_unfinished(self) -> None:
+        """Remove the nodes of a cluster whose creation was killed. None of them has run, so they have no log."""
+        folders = self._all_folders()
+        names = (name for folder in folders for _, _, names in os.walk(folder.path) for name in names)
+        if self.missing_settings_file() and not any(name.endswith(".log") for name in names):
+            self.delete_folders(folders)
+
     def _all_folders(self) -> list[NodeFolder]:
         """By id; includes folders that are incomplete."""
         if not os.path.isdir(self.path):

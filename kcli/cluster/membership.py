@@ -231,7 +231,8 @@ def _create_nodes(
     first_metadata = storage.FirstMetadata(levels, credentials)
     secret = bool(nodes[0].login)
     try:
-        for folder, own_settings in zip(folders, settings, strict=True):
+        # The highest id first: after a crash, the missing ids show that the cluster is incomplete.
+        for folder, own_settings in reversed([*zip(folders, settings, strict=True)]):
             meta = DirectoryMeta(cluster_id, folder.node, new_id())
             with writing(folder.data):
                 os.makedirs(folder.path, mode=0o700 if secret else 0o777, exist_ok=True)

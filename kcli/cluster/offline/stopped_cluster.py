@@ -2,7 +2,9 @@
 
     with open_stopped_cluster(cluster) as stopped:
         stopped.create_topics([...])
-        stopped.prepare_writing({("orders", 0): 7})      # the only change of metadata on disk
+        stopped.choose_leaders({("orders", 0): 7})
+        stopped.save_metadata()
+        stopped.open_log(("orders", 0), start=4711)
         stopped.append(("orders", 0), batches)
 
 Only one replica of a partition is written: the one with the longest log, which becomes its leader. The metadata is
@@ -16,6 +18,7 @@ from typing import NamedTuple
 
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.offline import metadata_changes, pending_snapshot
+from kcli.cluster.offline.background_syncs import BackgroundSyncs
 from kcli.cluster.offline.stopped_node import StoppedNode
 from kcli.errors import Failure
 from kcli.model.groups import CommittedOffset
@@ -28,6 +31,7 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicC
 from kcli_protocol.records import batch, build
 from kcli_server.broker.topics.internal_topics import topic_definition
 from kcli_server.groups.offset_store import StoredOffset, offset_record
+from kcli_server.log.appendable_log import CheckedBatch
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from kcli_server.metadata.controller.topics import DEFAULT
 from kcli_server.metadata.snapshot_records import image_records
@@ -35,9 +39,10 @@ from kcli_server.quorum import metadata_snapshots
 from kcli_server.quorum.metadata_snapshots import SnapshotId
 from kcli_server.system_ports import SystemClock, SystemRng
 
-SYNC_BYTES = 1 << 30  # after a crash, at most about so much has to be read again
+CHECKPOINT_BYTES = 1 << 30  # after a crash, at most about so much has to be read again
 OFFSETS_PER_BATCH = 100  # with their metadata of up to 4 kB each, they fit into a batch
 MAX_EMPTY_BATCHES = 100  # that are skipped in the search for the last record
+_NOT_PLAIN = batch.CONTROL | batch.TRANSACTIONAL
 
 
 class TopicDefinition(NamedTuple):
@@ -84,7 +89,7 @@ class StoppedCluster:
         self._cluster, self._nodes = cluster, {node.id: node for node in nodes}
         self._clock, self._rng = SystemClock(), SystemRng()
         self._writable: dict[TopicPartition, PartitionLog] = {}
-        self._unsynced_bytes = 0
+        self._syncs, self._bytes_since_checkpoint = BackgroundSyncs(), 0
         self._is_consistent = True
         # Like a new leader of the quorum, this continues the most recent log: that has all committed records.
         voters = [node for node in nodes if node.config.is_controller]
@@ -104,6 +109,7 @@ class StoppedCluster:
 
     def close(self) -> None:
         """Close the logs cleanly, unless a change was interrupted: then they are recovered as after a crash."""
+        self._syncs.wait()
         if self._is_consistent:
             for node in self._nodes.values():
                 node.close(self._image)
@@ -163,7 +169,7 @@ class StoppedCluster:
 
         return max(self._replicas(key), key=extent)
 
-    # -- changing the metadata, in memory until `prepare_writing`
+    # -- changing the metadata, in memory until `save_metadata`
 
     def create_topics(self, topics: Sequence[TopicDefinition]) -> None:
         """Create topics, with the cluster's default replication factor."""
@@ -193,27 +199,13 @@ class StoppedCluster:
             self._create({TopicId(self._rng.uuid()): topic_definition(self._controller.config, OFFSETS_TOPIC)})
         return OFFSETS_TOPIC, partition_for(group, len(self._image.topics[OFFSETS_TOPIC].partitions))
 
-    def prepare_writing(self, min_epochs: Mapping[TopicPartition, int]) -> None:
-        """Save the metadata, and open these partitions for writing. Call it once.
-
-        min_epochs  the lowest leader epoch that each partition is to have from now on
-        """
-        nodes = {key: self._longest_replica(key) for key in min_epochs}
-        leaders = {key: (node.id, min_epochs[key]) for key, node in nodes.items()}
+    def choose_leaders(self, min_epochs: Mapping[TopicPartition, int]) -> None:
+        """Let the longest replica of each partition lead next, in a new leader epoch that is at least the given one."""
+        leaders = {key: (self._longest_replica(key).id, epoch) for key, epoch in min_epochs.items()}
         self._image = metadata_changes.choose_leaders(self._image, leaders)
-        self._save_metadata()
-        with self._changing_logs():
-            for (name, index), node in nodes.items():
-                topic, log = self._image.topics[name], node.logs.get(name, index)
-                if log is None:
-                    directory = topic.partitions[index].directory(node.id)
-                    settings = node.log_settings(self._image, name)
-                    log = node.logs.create_log(name, index, topic.topic_id, settings, directory)
-                elif log.topic_id is None:  # a crash came between its folder and its partition.metadata
-                    log.assign_topic_id(topic.topic_id)
-                self._writable[name, index] = log
 
-    def _save_metadata(self) -> None:
+    def save_metadata(self) -> None:
+        """Call it once."""
         ends, now_ms = [node.metadata_end for node in self._nodes.values()], self._clock.timestamp_ms()
         # Elections begin with epoch 1: in epoch 0 a log has no records.
         snapshot = SnapshotId(max(end.end_offset for end in ends) + 1, max(1, *(end.epoch for end in ends)))
@@ -226,12 +218,26 @@ class StoppedCluster:
     # -- changing logs
 
     def truncate(self, key: TopicPartition, offset: int) -> None:
-        """Remove the records from `offset` on from all replicas, the longest last. Call it before `prepare_writing`."""
+        """Remove the records from `offset` on from all replicas, the longest last. Call it before `choose_leaders`."""
         longest = self._longest_replica(key)
         with self._changing_logs():
             for node in sorted(self._replicas(key), key=lambda node: node is longest):
                 if (log := node.logs.get(*key)) is not None:
                     log.truncate_to(offset)
+
+    def open_log(self, key: TopicPartition, start: int = 0) -> None:
+        """Open the log of the chosen leader, after `save_metadata`. If it has no records, it begins at `start`."""
+        node, topic = self._longest_replica(key), self._image.topics[key[0]]
+        with self._changing_logs():
+            log = node.logs.get(*key)
+            if log is None:
+                settings = node.log_settings(self._image, topic.name)
+                directory = topic.partitions[key[1]].directory(node.id)
+                log = node.logs.create_log(*key, topic.topic_id, settings, directory, log_start=start)
+            elif log.topic_id is None:  # a crash came between its folder and its partition.metadata
+                log.assign_topic_id(topic.topic_id)
+        self._writable[key] = log
+        self.skip_to(key, start)
 
     def skip_to(self, key: TopicPartition, offset: int) -> None:
         """Let a log without records begin at a later offset. One with records gets a gap with the next append."""
@@ -241,15 +247,24 @@ class StoppedCluster:
                 log.truncate_fully_and_start_at(offset, self._clock.timestamp_ms())
                 log.hw = offset
 
-    def append(self, key: TopicPartition, batches: Buffer) -> None:
-        """Append whole batches with their own offsets and leader epochs, as a follower does."""
-        log = self._writable[key]
+    def append(self, key: TopicPartition, batches: Buffer, verified: Sequence[batch.Header] = ()) -> None:
+        """Append whole batches with their own offsets and leader epochs, as a follower does.
+
+        verified  the headers of all batches, if the caller has checked their CRCs: that saves half of the time
+        """
+        log, now_ms = self._writable[key], self._clock.timestamp_ms()
         with self._changing_logs():
-            log.append_as_follower(batches, self._clock.timestamp_ms())
+            if checked := _continuation(log, verified):
+                log.append_checked(memoryview(batches), checked, now_ms)
+            else:
+                log.append_as_follower(batches, now_ms)
             log.hw = log.leo
-            self._unsynced_bytes += len(batches)
-            if self._unsynced_bytes >= SYNC_BYTES:
-                self._sync()
+            self._syncs.after_append(log)
+            self._bytes_since_checkpoint += len(batches)
+            if self._bytes_since_checkpoint >= CHECKPOINT_BYTES:
+                self._bytes_since_checkpoint = 0
+                for node in self._nodes.values():
+                    node.logs.checkpoint()
 
     def extend_to(self, key: TopicPartition, end: int) -> None:
         """Let a log end at a later offset, with a batch without records, as compaction leaves them."""
@@ -258,8 +273,9 @@ class StoppedCluster:
             self.append(key, build.empty(max(log.leo, end - build.MAX_OFFSET_DELTA), end, log.epochs.latest or 0))
 
     def commit_offsets(self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
-        """Write committed offsets. `prepare_writing` must have opened the group's `offsets_partition`."""
+        """Write committed offsets. The group's `offsets_partition` must have a chosen leader."""
         key, now_ms = self.offsets_partition(group), self._clock.timestamp_ms()
+        self.open_log(key)
         log, records = self._writable[key], []
         for (topic, partition), committed in offsets.items():
             stored = StoredOffset(*committed, now_ms, topic_id=self._image.topics[topic].topic_id)
@@ -270,10 +286,14 @@ class StoppedCluster:
                 log.append(data, self.leader_epoch(key), now_ms, origin=AppendOrigin.COORDINATOR)
             log.hw = log.leo
 
-    def _sync(self) -> None:
-        """Make what was written survive a power cut."""
-        self._unsynced_bytes = 0
-        for log in self._writable.values():
-            log.flush()
-        for node in self._nodes.values():
-            node.logs.checkpoint()
+
+def _continuation(log: PartitionLog, heads: Sequence[batch.Header]) -> list[CheckedBatch]:
+    """The batches for `append_checked`; none if they have a gap, a new epoch or a transaction."""
+    checked, position, next_offset, epoch = [], 0, log.leo, log.epochs.latest
+    for head in heads:
+        if head.base_offset != next_offset or head.partition_leader_epoch != epoch or head.attributes & _NOT_PLAIN:
+            return []
+        size, next_offset = head.size, head.next_offset
+        checked.append((position, size, next_offset - 1, head))
+        position += size
+    return checked

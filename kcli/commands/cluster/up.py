@@ -116,6 +116,8 @@ def up(
     """
     cluster, settings = cluster_at(path), node_settings.parse_config(config)
     with cluster.locked():
+        if clone_request:  # it is repeated after an interruption at any moment
+            cluster.remove_unfinished()
         if missing := cluster.missing_settings_file():
             raise Failure(
                 f"{missing} is missing: the cluster is incomplete.",

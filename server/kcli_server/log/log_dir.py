@@ -194,6 +194,7 @@ class LogDir:
         *,
         future: bool = False,
         lazily: bool = False,
+        log_start: int = 0,
     ) -> PartitionLog:
         """Open a log that is not loaded, or create it; `lazily`: with its first record. Raises OSError, Rejected."""
         self.sync_names()  # a log of this name may just have been deleted
@@ -205,7 +206,8 @@ class LogDir:
             return self.logs[key]
         unique = self._rng.uuid().hex if future else ""
         name = file_names.marked_folder(*key, unique, file_names.FOLDER_FUTURE) if future else file_names.folder(*key)
-        opened = PartitionLog.open(self._context, f"{self.path}/{name}", settings, now_ms, timestamp_ms, topic_id)
+        path, checkpoint = f"{self.path}/{name}", LogCheckpoint(log_start=log_start)
+        opened = PartitionLog.open(self._context, path, settings, now_ms, timestamp_ms, topic_id, checkpoint)
         if key[0] == METADATA_TOPIC:
             self.metadata_log = opened
         else:

@@ -206,6 +206,8 @@ class LogManager:
         topic_id: TopicId | None,
         settings: LogSettings,
         directory_id: DirectoryId | None = None,
+        *,
+        log_start: int = 0,
     ) -> PartitionLog:
         """Create a log in the directory with this id if that is online, else in the online one with the fewest logs.
 
@@ -224,8 +226,8 @@ class LogManager:
         chosen = chosen or min(online, key=lambda directory: (directory.path in self.cordoned, len(directory.logs)))
         try:
             # If there are several directories, the folder shows in which one the log is.
-            lazily = len(self.dirs) == 1 and self._folders_left <= 0
-            log = chosen.create(key, settings, topic_id, *self._times(), lazily=lazily)
+            lazily = len(self.dirs) == 1 and self._folders_left <= 0 and not log_start
+            log = chosen.create(key, settings, topic_id, *self._times(), lazily=lazily, log_start=log_start)
             self._folders_left -= log.has_folder
         except OSError as error:
             chosen.fail(error)

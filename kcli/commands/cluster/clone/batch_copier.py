@@ -19,7 +19,7 @@ from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.stop_signals import DeferredStop
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.records import build
-from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
+from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL, Header, header
 
 _partition_of = attrgetter("topic", "partition")
 
@@ -36,11 +36,14 @@ class BatchCopier:
         self.is_full = False
 
     def copy(self, reader: RangeReader, ranges: Sequence[OffsetRange], bar: ReadProgressBar) -> None:
-        """Copy until the ranges end. A signal takes effect between two writes. Raises Failure, Stopped."""
+        """Copy until the ranges end. A signal takes effect between two writes. Raises Failure, Stopped.
+
+        reader  must check CRCs
+        """
         deletions = 0
         with DeferredStop(reader.stop):
             for offset_range in ranges:
-                self._local.skip_to(offset_range.key, offset_range.start)
+                self._local.open_log(offset_range.key, offset_range.start)
             while not reader.is_finished:
                 batches = reader.poll()
                 for deleted in reader.deleted[deletions:]:
@@ -69,22 +72,24 @@ class BatchCopier:
         if self._schemas is not None:
             self._schemas.copy_schemas_of(batches)
         for key, of_partition in groupby(batches, _partition_of):
-            pieces, records = [], 0
+            pieces, heads, records = [], [], 0
             for batch in of_partition:
-                pieces.append(self._local_bytes(batch))
-                records += 0 if batch.head.attributes & CONTROL else batch.count
-            data = b"".join(pieces)
-            self._local.append(key, data)
+                head, data = self._local_batch(batch)
+                pieces.append(data)
+                heads.append(head)
+                records += 0 if head.attributes & CONTROL else head.count
+            joined = b"".join(pieces)
+            self._local.append(key, joined, verified=heads)
             self.records[key] += records
-            self.bytes[key] += len(data)
+            self.bytes[key] += len(joined)
 
-    def _local_bytes(self, batch: FetchedBatch) -> Buffer:
+    def _local_batch(self, batch: FetchedBatch) -> tuple[Header, Buffer]:
         head = batch.head
         data: Buffer = batch.data
         if not batch.is_whole:
-            batch.verify()  # the new batch gets a new CRC
             data = build.cut(head, batch.records(), max(batch.start, head.base_offset), batch.end)
+            head = header(data)
         if self._committed and head.attributes & TRANSACTIONAL:
-            batch.verify()
             data = build.without_transaction(data)
-        return data
+            head = header(data)
+        return head, data

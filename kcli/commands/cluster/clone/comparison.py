@@ -65,7 +65,10 @@ class Comparison:
         ranges = source.resolve(new_keys, request.bounds)
         if self.continued and (request.bounds.since_ms, request.bounds.last) != (None, None):
             names = few_of([topic.name for topic in self.continued])
-            self._notice(f"The clone has {names} already, and continues at its end: --since and --last do not apply.")
+            self._notice(
+                f"The clone has {names} already, and continues at its end: --since and --last do not apply.\n"
+                "For earlier records, wipe the cluster and clone again, or use another --dir."
+            )
         positions = self._positions(admin, source, discard_local=request.discard_local)
         for part in source.resolve(list(positions), Bounds(until_ms=request.bounds.until_ms)):
             ranges.append(part._replace(start=positions[part.key], end=max(part.end, positions[part.key])))

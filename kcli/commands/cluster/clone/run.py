@@ -68,6 +68,8 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     """The clone with what the request adds to it, and the connection to its source."""
     clone = state.load(cluster)
     origin = request.origin or (clone.origin if clone else None)
+    if origin is None and (request.topics or request.groups):
+        raise Failure("No source is named.", "Add --from CONTEXT, or --from-bootstrap-server HOST:PORT.")
     if origin is None:
         advice = f"To make one: kcli cluster up --from CONTEXT --topic NAME{nodes.dir_option(cluster)}"
         raise Failure(f"The cluster in {cluster.path} is no clone.", advice)
@@ -83,6 +85,7 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     if origin.context is not None:
         click.get_current_context().meta[CONTEXT] = origin.context
     connection = connecting.connect_to(origin.bootstrap, origin.config)
+    connection = connection._replace(settings={**connection.settings, "check.crcs": "true"})
     groups = tuple(dict.fromkeys((*clone.groups, *request.groups)))
     has_schemas = clone.has_schemas or request.schemas
     return clone._replace(origin=_lasting(origin), groups=groups, has_schemas=has_schemas), connection
@@ -193,7 +196,8 @@ class _Run:
         min_epochs = {part.key: clone.topics[part.topic].first_local_epoch for part in ranges}
         for folder in self._cluster.folders():
             folder.protect()  # the source may guard its records better than this machine guards a folder
-        local.prepare_writing(min_epochs | {local.offsets_partition(group): 0 for group in groups})
+        local.choose_leaders(min_epochs | {local.offsets_partition(group): 0 for group in groups})
+        local.save_metadata()
         starts = {}
         for part in ranges:
             known = clone.topics[part.topic].partitions

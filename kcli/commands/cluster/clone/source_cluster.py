@@ -35,7 +35,8 @@ def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) ->
     """Raises Failure: a topic or a group that the user has named does not exist."""
     # The offsets are read before the ends of the partitions, so that none is beyond its end.
     groups = _committed_offsets(admin, list(dict.fromkeys((*clone.groups, *request.groups))))
-    requested = request.topics or sorted({topic for group in request.groups for topic, _ in groups[group]})
+    of_groups = sorted({topic for group in request.groups for topic, _ in groups[group]})
+    requested = request.topics or [topic.name for topic in admin.describe_topics(of_groups)]  # some may be deleted
     if internal := INTERNAL_TOPICS.intersection(requested):
         raise Failure(f"{min(internal)} is internal to each cluster.", "To copy the offsets of a group: --group NAME")
     ranges.partitions(requested)
@@ -43,7 +44,7 @@ def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) ->
         if not any(topic in requested for topic, _ in groups[group]):
             raise _no_offsets(admin, group, requested, groups[group])
     names = requested or list(clone.topics)
-    described = {topic.name: topic for topic in admin.describe_topics(names)} if names else {}
+    described = {topic.name: topic for topic in admin.describe_topics(names)}
     return Selection({name: described.get(name) for name in names}, requested, groups)
 
 
@@ -57,7 +58,7 @@ def _committed_offsets(admin: Admin, groups: Sequence[str]) -> GroupOffsets:
 
 
 def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Collection[Key]) -> Failure:
-    if offsets:
+    if offsets and topics:
         own_topics = few_of(sorted({topic for topic, _ in offsets}))
         return Failure(f"Group {group} has no committed offsets in {few_of(topics)}.", f"It has some in {own_topics}.")
     others = [listing.id for listing in admin.list_groups({}) if listing.id != group]

@@ -258,6 +258,18 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     assert all(imported.version(subject) == registry.version(subject) for subject in imported.subjects())
 
 
+def test_a_cluster_whose_creation_was_killed_is_removed_only_if_no_node_has_run(tmp_path: Path) -> None:
+    cluster = LocalCluster(str(tmp_path))
+    for name in ("node-1/server.properties", "node-1/data/t-0/00000000000000000000.log"):
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).touch()
+    cluster.remove_unfinished()
+    assert cluster.missing_settings_file() == f"{tmp_path}/node-0/server.properties"
+    shutil.rmtree(tmp_path / "node-1" / "data")
+    cluster.remove_unfinished()
+    assert list(tmp_path.iterdir()) == []
+
+
 def test_a_snapshot_that_reached_only_some_nodes_is_installed_before_any_starts(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path))
     nodes = node_settings.plan_nodes(2, None, node_settings.NodeAddresses(port=0), local.port_allocator("localhost"))
