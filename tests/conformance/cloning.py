@@ -8,6 +8,7 @@ from pathlib import Path
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.model.offsets import EARLIEST
+from kcli.testing import Cluster
 from tests.conformance.checks import Bench, say
 from tests.support import clones
 from tests.support.broker import kcli
@@ -61,6 +62,31 @@ def clone_of(kind: type[Node]) -> Callable[[Bench], str]:
             return _start_kafka_on(cluster, folder / "kafka", topics, starts)
 
     return check
+
+
+def without_a_leader(bench: Bench) -> str:
+    """A broker of the source is down, with one of two partitions. A later pull gets the part of it that was chosen."""
+    cluster = LocalCluster(str(bench.folder / "cloning-outage" / "clone"))
+    bench.stack.callback(lambda: local.kill_nodes(cluster.folders()))
+
+    def logs(output: str) -> list[tuple[int, int, int]]:
+        rows = json.loads(output)["clone"]["partitions"]
+        return [(row["partition"], row["startOffset"], row["endOffset"]) for row in rows]
+
+    with Cluster(bench.folder / "cloning-outage" / "source", brokers=2, controllers=1) as source:
+        run("topics", "--create", "--topic", "t", "--replica-assignment", "0,1", "--bootstrap-server", source.bootstrap)
+        for partition in range(2):
+            produce(source.bootstrap, "t", [b"v"] * 10, partition=partition)
+        source.stop(0)
+        common = ("--dir", cluster.path, "--output", "json")
+        chosen = ("--from", source.bootstrap, "--topic", "t", "--last", "3", "--port", "0")
+        output, errors = run("cluster", "up", *chosen, *common, code=1)
+        assert "Not copied: t-0: no broker of the source leads it now." in errors, errors
+        assert logs(output) == [(1, 7, 10)], output
+        source.start(0)
+        output, _ = run("cluster", "pull", *common)
+        assert logs(output) == [(0, 7, 10), (1, 7, 10)], output
+    return "one partition at once, the other by a pull"
 
 
 def _allow_reading(source: Node, topics: RandomTopics, up: list[str]) -> None:

@@ -1,13 +1,13 @@
 """Compares a stopped local cluster with the source: which topics are new, and where each partition continues."""
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from kcli import formats
 from kcli.client import Admin
 from kcli.cluster.offline.stopped_cluster import StoppedCluster
 from kcli.commands.cluster.clone import plan, render, source_cluster
-from kcli.commands.cluster.clone.plan import Clone, ClonedTopic, Conflict, Request
+from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, ClonedTopic, Conflict, Request
 from kcli.commands.cluster.clone.source_cluster import Selection
 from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
 from kcli.common.ranges.source import RangeSource
@@ -26,9 +26,9 @@ class Comparison:
     """
 
     def __init__(
-        self, local: StoppedCluster, clone: Clone, selection: Selection, notice: Callable[[str], None]
+        self, local: StoppedCluster, clone: Clone, selection: Selection, request: Request, notice: Callable[[str], None]
     ) -> None:
-        self._local, self._notice = local, notice
+        self._local, self._request, self._notice = local, request, notice
         self.topics = dict(clone.topics)
         self.new: list[Topic] = []
         self.continued: list[Topic] = []
@@ -53,38 +53,54 @@ class Comparison:
             self.conflicts[Conflict.OTHER_LOCAL_TOPIC].append(name)
         else:  # an empty topic with the id of the source is from a run that was interrupted before clone.json
             local_id = formats.new_id() if source.id == ZERO_ID else source.id
-            self.topics[name] = ClonedTopic(local_id, source.id, plan.first_local_epoch(source))
+            partitions, bounds = (ClonedPartition(),) * len(source.partitions), self._request.bounds
+            self.topics[name] = ClonedTopic(local_id, source.id, plan.first_local_epoch(source), partitions, bounds)
             self.new.append(source)
 
     def _is_empty(self, topic: str, partitions: int) -> bool:
         return all(self._local.describe_log((topic, index)).end == 0 for index in range(partitions))
 
-    def ranges(self, admin: Admin, source: RangeSource, request: Request) -> list[OffsetRange]:
-        """What to read: the requested part of new topics, and what follows the local ends of the others."""
-        new_keys = [(topic.name, partition.id) for topic in self.new for partition in topic.partitions]
-        ranges = source.resolve(new_keys, request.bounds)
-        if self.continued and (request.bounds.since_ms, request.bounds.last) != (None, None):
+    def ranges(self, admin: Admin, source: RangeSource) -> list[OffsetRange]:
+        """What to read: the chosen part of new partitions, and what follows the local ends of the others."""
+        bounds = self._request.bounds
+        if self.continued and (bounds.since_ms, bounds.last) != (None, None):
             names = few_of([topic.name for topic in self.continued])
             self._notice(
                 f"The clone has {names} already, and continues at its end: --since and --last do not apply.\n"
                 "For earlier records, wipe the cluster and clone again, or use another --dir."
             )
-        positions = self._positions(admin, source, discard_local=request.discard_local)
-        for part in source.resolve(list(positions), Bounds(until_ms=request.bounds.until_ms)):
-            ranges.append(part._replace(start=positions[part.key], end=max(part.end, positions[part.key])))
+        positions, keys_by_bounds = self._positions(admin, source), defaultdict[Bounds, list[Key]](list)
+        for key in positions:
+            keys_by_bounds[Bounds() if self._has_start(key) else self.topics[key[0]].bounds].append(key)
+        ranges = []
+        for own_bounds, keys in keys_by_bounds.items():
+            for part in source.resolve(keys, own_bounds._replace(until_ms=bounds.until_ms)):
+                start = positions[part.key] if self._has_start(part.key) else part.start
+                ranges.append(part._replace(start=start, end=max(start, part.end)))
         return sorted(ranges)
 
-    def _positions(self, admin: Admin, source: RangeSource, *, discard_local: bool) -> dict[Key, int]:
-        """The next offset of each continued partition that has no conflict."""
+    def _has_start(self, key: Key) -> bool:
+        return self.topics[key[0]].partition(key[1]).start is not None
+
+    def _partitions_with_leaders(self) -> Iterator[Key]:
+        for topic in (*self.new, *self.continued):
+            for partition in topic.partitions:
+                if partition.leader is None:
+                    self.conflicts[Conflict.NO_LEADER].append(f"{topic.name}-{partition.id}")
+                else:
+                    yield topic.name, partition.id
+
+    def _positions(self, admin: Admin, source: RangeSource) -> dict[Key, int]:
+        """The next offset of each partition that has no conflict; 0 if its start is still to be chosen."""
         positions, last_records = {}, {}
-        for key in ((topic.name, partition.id) for topic in self.continued for partition in topic.partitions):
+        for key in self._partitions_with_leaders():
             cloned, local = self.topics[key[0]], self._local.topic(key[0])
-            positions[key] = cloned.partitions[key[1]].start if key[1] < len(cloned.partitions) else 0
+            positions[key] = cloned.partition(key[1]).start or 0
             if local is None or key[1] >= local.partitions:
                 continue
             log = self._local.describe_log(key)
             local_offset = plan.first_local_offset(cloned, key[1], self._local.leader_epoch(key), log.epochs, log.end)
-            if local_offset is not None and not discard_local:
+            if local_offset is not None and not self._request.discard_local:
                 self.conflicts[Conflict.LOCAL_RECORDS].append(render.from_offset(key, local_offset))
                 del positions[key]
                 continue

@@ -45,19 +45,29 @@ class Origin(NamedTuple):
 
 
 class ClonedPartition(NamedTuple):
-    """start: the first offset that was chosen. end: of the log after the last run; None if that did not finish."""
+    """start  the first offset that was chosen; None until the partition has a leader at the source
+    end    of the log after the last run; None if that did not finish
+    """
 
-    start: int
+    start: int | None = None
     end: int | None = None
 
 
 class ClonedTopic(NamedTuple):
-    """id: the source's, unless that has no topic ids. first_local_epoch: records from this epoch on are local."""
+    """id                 the source's, unless that has no topic ids
+    first_local_epoch  records from this leader epoch on were written here
+    bounds             choose the starts of its partitions
+    """
 
     id: str
     source_id: str
     first_local_epoch: int
     partitions: tuple[ClonedPartition, ...] = ()
+    bounds: Bounds = Bounds()
+
+    def partition(self, index: int) -> ClonedPartition:
+        """One that was added at the source later is copied whole."""
+        return self.partitions[index] if index < len(self.partitions) else ClonedPartition(0)
 
 
 class Clone(NamedTuple):
@@ -91,6 +101,7 @@ class Conflict(Enum):
     RECREATED_AT_SOURCE = auto()
     OTHER_LOCAL_TOPIC = auto()
     SOURCE_EPOCH_TOO_HIGH = auto()
+    NO_LEADER = auto()
     LOCAL_RECORDS = auto()
     TRUNCATED_AT_SOURCE = auto()
 
@@ -164,7 +175,7 @@ def first_local_offset(
     if leader_epoch < topic.first_local_epoch:  # the partition was added here
         return 0 if end else None
     offsets = [start for epoch, start in epochs if epoch >= topic.first_local_epoch]
-    copied_end = topic.partitions[partition].end if partition < len(topic.partitions) else None
+    copied_end = topic.partition(partition).end
     if copied_end is not None and copied_end < end:  # also if the records were deleted since, with their epochs
         offsets.append(copied_end)
     return min(offsets, default=None)
@@ -181,13 +192,12 @@ def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[Key
 
 
 def with_partitions(clone: Clone, changes: Mapping[Key, ClonedPartition]) -> Clone:
-    """The clone with these partitions changed or added. One that is added, and not in `changes`, begins at 0."""
-    partitions = {name: dict(enumerate(topic.partitions)) for name, topic in clone.topics.items()}
-    for (name, index), partition in changes.items():
-        partitions[name][index] = partition
+    """The clone with these partitions changed or added."""
+    counts = {name: len(topic.partitions) for name, topic in clone.topics.items()}
+    for name, index in changes:
+        counts[name] = max(counts[name], index + 1)
     topics = {}
-    for name, by_index in partitions.items():
-        indexes = range(max(by_index, default=-1) + 1)
-        ordered = tuple(by_index.get(index, ClonedPartition(0)) for index in indexes)
-        topics[name] = clone.topics[name]._replace(partitions=ordered)
+    for name, topic in clone.topics.items():
+        partitions = (changes.get((name, index), topic.partition(index)) for index in range(counts[name]))
+        topics[name] = topic._replace(partitions=tuple(partitions))
     return clone._replace(topics=topics)

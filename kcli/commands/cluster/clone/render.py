@@ -19,6 +19,7 @@ CONFLICTS = {
     Conflict.OTHER_LOCAL_TOPIC: ("the local cluster has a topic of its own with this name.", CLONE_AGAIN),
     Conflict.SOURCE_EPOCH_TOO_HIGH: ("its leader epochs at the source have reached the local ones.", CLONE_AGAIN),
     Conflict.TRUNCATED_AT_SOURCE: ("the source has lost records that the clone has.", CLONE_AGAIN),
+    Conflict.NO_LEADER: ("no broker of the source leads it now.", "When one does: kcli cluster pull{dir}"),
     Conflict.LOCAL_RECORDS: (
         "records were written to the clone at the offsets where those of the source belong.",
         "To delete these records and continue: kcli cluster pull --discard-local{dir}",

@@ -60,7 +60,7 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
             nodes.stop_nodes(running)
         local = stack.enter_context(open_stopped_cluster(cluster))
         source = _Source(clone.origin.context or connection.named, admin, ranges, schemas)
-        comparison = Comparison(local, clone, selection, bar.notice)
+        comparison = Comparison(local, clone, selection, request, bar.notice)
         return _Run(cluster, local, source, request, bar).execute(clone, comparison, selection.groups)
 
 
@@ -129,7 +129,7 @@ class _Run:
         self._dir_option = nodes.dir_option(cluster)
 
     def execute(self, clone: Clone, comparison: Comparison, groups: GroupOffsets) -> Outcome:
-        ranges = comparison.ranges(self._source.admin, self._source.ranges, self._request)
+        ranges = comparison.ranges(self._source.admin, self._source.ranges)
         failures = render.conflicts(comparison.conflicts, self._dir_option)
         if failures and not ranges:
             raise Failure("\n".join(failures))
@@ -142,7 +142,7 @@ class _Run:
         logs = {part.key: OffsetRange(*part.key, *self._local.describe_log(part.key)[:2]) for part in ranges}
         for group, offsets in groups.items():
             self._local.commit_offsets(group, offsets)
-        ends = {key: clone.topics[key[0]].partitions[key[1]]._replace(end=log.end) for key, log in logs.items()}
+        ends = {key: clone.topics[key[0]].partition(key[1])._replace(end=log.end) for key, log in logs.items()}
         state.save(self._cluster, plan.with_partitions(clone, ends))
         self._warn(logs, groups)
         partitions = [CopiedPartition(log, copier.records[key], copier.bytes[key]) for key, log in logs.items()]
@@ -200,8 +200,8 @@ class _Run:
         local.save_metadata()
         starts = {}
         for part in ranges:
-            known = clone.topics[part.topic].partitions
-            starts[part.key] = ClonedPartition(known[part.partition].start if known[part.partition :] else part.start)
+            chosen = clone.topics[part.topic].partition(part.partition).start
+            starts[part.key] = ClonedPartition(part.start if chosen is None else chosen)
         clone = plan.with_partitions(clone, starts)
         state.save(self._cluster, clone)
         if self._source.schemas is not None:

@@ -1,5 +1,6 @@
 """What a run asks the source about its topics and groups. Nothing here changes the source."""
 
+import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
@@ -16,6 +17,7 @@ from kcli.names.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records import batch
 
+ELECTION_WAIT_S, RETRY_S = 5.0, 0.25  # then a partition without a leader is left for a later run
 GroupOffsets = Mapping[str, Mapping[Key, CommittedOffset]]
 
 
@@ -44,8 +46,18 @@ def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) ->
         if not any(topic in requested for topic, _ in groups[group]):
             raise _no_offsets(admin, group, requested, groups[group])
     names = requested or list(clone.topics)
-    described = {topic.name: topic for topic in admin.describe_topics(names)}
+    described = {topic.name: topic for topic in _describe_after_elections(admin, names)}
     return Selection({name: described.get(name) for name in names}, requested, groups)
+
+
+def _describe_after_elections(admin: Admin, names: Sequence[str]) -> Sequence[Topic]:
+    deadline_s = time.monotonic() + ELECTION_WAIT_S
+    while True:
+        topics = admin.describe_topics(names)
+        has_leaders = all(partition.leader is not None for topic in topics for partition in topic.partitions)
+        if has_leaders or time.monotonic() >= deadline_s:
+            return topics
+        time.sleep(RETRY_S)
 
 
 def _committed_offsets(admin: Admin, groups: Sequence[str]) -> GroupOffsets:

@@ -10,6 +10,7 @@ import os
 from kcli.cluster.atomic_files import writing
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, ClonedTopic, Origin
+from kcli.common.ranges.offset_range import Bounds
 from kcli.errors import Failure
 from kcli.files import atomic_writes, documents
 
@@ -31,6 +32,7 @@ def load(cluster: LocalCluster) -> Clone | None:
             topic["sourceId"],
             topic["firstLocalEpoch"],
             tuple(ClonedPartition(*offsets) for offsets in topic["partitions"]),
+            Bounds(since_ms=topic["since"], last=topic["last"]),
         )
         for name, topic in data["topics"].items()
     }
@@ -66,6 +68,8 @@ def save(cluster: LocalCluster, clone: Clone) -> None:
                 "id": topic.id,
                 "sourceId": topic.source_id,
                 "firstLocalEpoch": topic.first_local_epoch,
+                "since": topic.bounds.since_ms,
+                "last": topic.bounds.last,
                 "partitions": topic.partitions,
             }
             for name, topic in clone.topics.items()
