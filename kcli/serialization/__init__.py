@@ -14,11 +14,16 @@ KEY, VALUE = "key", "value"
 
 
 class Notation(enum.Enum):
-    """How data with a schema is written as JSON. docs/records.md has a table."""
+    """How data with a schema is written as JSON. docs/record-formats.md has a table."""
 
     READABLE = enum.auto()  # unions without their type, dates as text, Protobuf fields by the names in the schema
+    NUMERIC = enum.auto()  # the same for calculations: decimals and Protobuf's 64-bit integers are numbers
     CONFLUENT = enum.auto()  # as in Confluent's console tools: Avro's JSON encoding, Protobuf's JSON mapping
     CONFLUENT_PROTO_NAMES = enum.auto()  # the same, with Protobuf fields by the names in the schema
+
+    @property
+    def is_readable(self) -> bool:
+        return self in (Notation.READABLE, Notation.NUMERIC)
 
 
 class Undecodable(Exception):

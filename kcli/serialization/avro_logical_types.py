@@ -13,7 +13,7 @@ from datetime import UTC, datetime, timedelta
 from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
-from kcli.serialization import InvalidValue, JsonValue, decimals, framing, json_values
+from kcli.serialization import InvalidValue, JsonValue, Notation, decimals, framing, json_values
 from kcli.serialization.json_values import refuse, to_uuid
 
 DIGITS = {"millis": 3, "micros": 6, "nanos": 9}  # of the fraction of a second
@@ -31,15 +31,15 @@ class Conversion(NamedTuple):
     from_json: Callable[[JsonValue], object]
 
 
-def conversion(schema: Mapping[str, Any]) -> Conversion | None:
+def conversion(schema: Mapping[str, Any], notation: Notation) -> Conversion | None:
     """None: the schema has no valid logical type, so its underlying type applies, as the specification says."""
     size = schema.get("size") if schema["type"] == "fixed" else None
     kind, _, unit = str(schema.get("logicalType")).rpartition("-")
     match schema["type"], kind, unit:
         case "bytes" | "fixed", "", "decimal":
-            return _decimal(schema.get("precision"), schema.get("scale", 0), size)
+            return _decimal(schema.get("precision"), schema.get("scale", 0), size, notation)
         case "bytes", "big", "decimal":
-            return Conversion(_big_decimal_text, _big_decimal_bytes)
+            return Conversion(partial(_big_decimal_json, notation), _big_decimal_bytes)
         case "string", "", "uuid":
             return Conversion(None, lambda value: str(to_uuid(value)))
         case "fixed", "", "uuid" if size == 16:
@@ -56,7 +56,7 @@ def conversion(schema: Mapping[str, Any]) -> Conversion | None:
     return None
 
 
-def _decimal(precision: object, scale: object, size: int | None) -> Conversion | None:
+def _decimal(precision: object, scale: object, size: int | None, notation: Notation) -> Conversion | None:
     if not (isinstance(precision, int) and isinstance(scale, int) and 0 <= scale <= precision <= decimals.MAX_DIGITS):
         return None
 
@@ -70,12 +70,12 @@ def _decimal(precision: object, scale: object, size: int | None) -> Conversion |
             refuse(f"at most {precision - scale} digits before the point", value)
         return data if size is None else unscaled.to_bytes(size, signed=True)
 
-    return Conversion(lambda data: decimals.to_text(data, scale), from_json)
+    return Conversion(lambda data: decimals.to_json(data, scale, notation), from_json)
 
 
-def _big_decimal_text(data: bytes) -> str:
+def _big_decimal_json(notation: Notation, data: bytes) -> JsonValue:
     size, start = framing.read_varint(data, 0)
-    return decimals.to_text(data[start : start + size], framing.read_varint(data, start + size)[0])
+    return decimals.to_json(data[start : start + size], framing.read_varint(data, start + size)[0], notation)
 
 
 def _big_decimal_bytes(value: JsonValue) -> bytes:

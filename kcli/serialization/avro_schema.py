@@ -47,7 +47,7 @@ class AvroSchema:
 
     def __init__(self, text: str, references: Iterable[str], notation: Notation) -> None:
         self._texts, self._notation = (*references, text), notation
-        self._bytes = _BYTES_IN_BASE64 if notation is Notation.READABLE else _BYTES_AS_CHARACTERS
+        self._bytes = _BYTES_IN_BASE64 if notation.is_readable else _BYTES_AS_CHARACTERS
         self._named: dict[str, AvroType] = {}
         self._unfinished: set[str] = set()
         self.is_recursive = False
@@ -125,7 +125,7 @@ class AvroSchema:
         return AvroSchema(self._texts[-1], self._texts[:-1], Notation.CONFLUENT)
 
     def _logical(self, schema: Mapping[str, Any]) -> Conversion | None:
-        return avro_logical_types.conversion(schema) if self._notation is Notation.READABLE else None
+        return avro_logical_types.conversion(schema, self._notation) if self._notation.is_readable else None
 
 
 def _symbol(symbols: list[str], value: JsonValue) -> JsonValue:

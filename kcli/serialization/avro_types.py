@@ -154,7 +154,7 @@ class Union(AvroType):
     name = "union"
 
     def __init__(self, branches: Sequence[AvroType], notation: Notation) -> None:
-        self._branches, self._names_branches = branches, notation is not Notation.READABLE
+        self._branches, self._names_branches = branches, not notation.is_readable
         self._indexes = {branch.name: index for index, branch in enumerate(branches) if branch.name != NULL}
         self._order = sorted(self._indexes.values(), key=lambda index: _TRIED_LATE.get(branches[index].name, 0))
         self.is_nullable = len(self._indexes) < len(branches)

@@ -3,14 +3,22 @@
 from decimal import Decimal, InvalidOperation
 
 from kcli.model import exact_json
-from kcli.serialization import JsonValue, Undecodable, json_values
+from kcli.serialization import JsonValue, Notation, Undecodable, json_values
 
 MAX_DIGITS = 4_000  # on each side of the point
 MAX_BYTES = 1_700  # as many digits
 
 
-def to_text(unscaled: bytes, scale: int) -> str:
-    """unscaled: in two's complement, big-endian. Raises Undecodable."""
+def to_json(unscaled: bytes, scale: int, notation: Notation) -> str | float:
+    """A text, or in the notation NUMERIC a float if that has all its digits. Raises Undecodable.
+
+    unscaled  in two's complement, big-endian
+    """
+    text = _to_text(unscaled, scale)
+    return float(text) if notation is Notation.NUMERIC and Decimal(repr(float(text))) == Decimal(text) else text
+
+
+def _to_text(unscaled: bytes, scale: int) -> str:
     if len(unscaled) > MAX_BYTES or abs(scale) > MAX_DIGITS:
         raise Undecodable(f"a decimal has more than {MAX_DIGITS} digits")
     number = int.from_bytes(unscaled, signed=True)

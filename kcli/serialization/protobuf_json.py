@@ -45,9 +45,9 @@ def _message(notation: Notation, message: Message) -> JsonValue:
 
 @functools.lru_cache(CACHED_MESSAGES)
 def _message_converter(descriptor: Descriptor, notation: Notation) -> Convert:
-    is_readable = notation is Notation.READABLE
+    is_readable = notation.is_readable
     if descriptor.full_name == DECIMAL and is_readable:
-        return lambda decimal: decimals.to_text(decimal.value, decimal.scale)
+        return lambda decimal: decimals.to_json(decimal.value, decimal.scale, notation)
     if descriptor.full_name == ANY:
         return functools.partial(_any, notation)
     if descriptor.full_name.startswith(WELL_KNOWN):
@@ -94,7 +94,7 @@ def _item_converter(field: FieldDescriptor, notation: Notation) -> Convert:
         names = {value.number: None if is_null else value.name for value in reversed(field.enum_type.values)}
         return lambda number: names.get(number, number)
     if field.cpp_type in (field.CPPTYPE_INT64, field.CPPTYPE_UINT64):
-        return str
+        return int if notation is Notation.NUMERIC else str
     converters: dict[int, Convert] = {
         field.TYPE_BYTES: json_values.from_bytes,
         field.TYPE_FLOAT: json_values.from_float,

@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 MAX_FIELDS = 1000  # an object with more different fields is a map with data as its keys: it stays JSON
+WIDE_INTEGERS = ("UBIGINT", "HUGEINT")  # DuckDB chooses these for any positive numbers, and for mixed signs
 UNKNOWN = "NULL"  # the type of a field that no record has a value for
 
 # A type as DuckDB's json_structure writes it: a name, a list of one type, or the types of an object's fields.
@@ -37,7 +38,7 @@ def usable_structure(structure: Structure, *, has_huge_numbers: bool) -> Structu
         if len(names) < len(structure) or len(names) > MAX_FIELDS:
             return "JSON"
         return {name: usable_structure(field, has_huge_numbers=has_huge_numbers) for name, field in structure.items()}
-    if structure == "UBIGINT" and not has_huge_numbers:
+    if structure in WIDE_INTEGERS and not has_huge_numbers:
         return "BIGINT"
     return "VARCHAR" if structure == UNKNOWN else structure
 

@@ -19,6 +19,7 @@ from kcli.common.ranges.source import RangeSource
 from kcli.connection import Connection
 from kcli.errors import Failure, few_of
 from kcli.render.units import count_of, format_size
+from kcli.serialization import Notation
 from kcli.serialization.decoder import record_decoder
 
 # Records go to the database in chunks. The first ones are small, since a LIMIT may need no more.
@@ -44,7 +45,7 @@ class TopicReading:
     ) -> None:
         self._database, self._connection, self._options = database, connection, options
         self._statement, self._needs = statement, needs
-        self._decoder, self._bar = record_decoder(connection), ReadProgressBar()
+        self._decoder, self._bar = record_decoder(connection, notation=Notation.NUMERIC), ReadProgressBar()
         self._tables = {topic: TopicTable(database, topic, needs.columns) for topic in needs.topics}
 
     def read(self, admin: Admin) -> None:

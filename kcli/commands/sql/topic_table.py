@@ -99,7 +99,8 @@ class TopicTable:
         if not column_types.has_all_fields(structure):  # with all fields, DuckDB finds the name or suggests another
             structure = self._structure_of(document)
         huge_numbers = f"count(*) FILTER (regexp_matches({document}, {literal(HUGE_NUMBER)}))"
-        has_huge_numbers = "UBIGINT" in str(structure) and self._count(huge_numbers) != (0,)
+        has_integers = any(name in str(structure) for name in column_types.WIDE_INTEGERS)
+        has_huge_numbers = has_integers and self._count(huge_numbers) != (0,)
         return column_types.usable_structure(structure, has_huge_numbers=has_huge_numbers)
 
     def _structure_of(self, expression: str) -> Structure:

@@ -11,6 +11,7 @@ from confluent_kafka import Producer
 
 from kcli import cli
 from tests.support.broker import Broker
+from tests.support.nodes import free_port
 
 START_MS, MINUTE_MS = 1_767_225_600_000, 60_000  # 2026-01-01
 
@@ -31,7 +32,7 @@ def write(node, topic, records, partitions=1):
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    with Broker(tmp_path_factory.mktemp("sql")) as broker:
+    with Broker(tmp_path_factory.mktemp("sql"), {"schema.registry.listener": f"localhost:{free_port()}"}) as broker:
         orders = (
             {
                 "key": f"customer-{number % 3}",
@@ -84,6 +85,31 @@ def test_one_record_is_found_without_reading_others(sql):
 def test_exact_bytes_and_repeated_headers_are_there_when_they_are_named(sql):
     query = "SELECT hex(header_list[3].value), len(header_list), octet_length(key_bytes) FROM orders.created LIMIT 1"
     assert sql(query, "--output", "csv")[0].splitlines()[1] == "FF,3,10"
+
+
+DECIMAL = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
+SCHEMAS = {
+    "avsc": json.dumps(
+        {
+            "type": "record",
+            "name": "Order",
+            "fields": [{"name": "id", "type": "long"}, {"name": "total", "type": DECIMAL}],
+        }
+    ),
+    "proto": """syntax = "proto3"; import "confluent/type/decimal.proto";
+        message Order { int64 id = 1; confluent.type.Decimal total = 2; }""",
+}
+
+
+@pytest.mark.parametrize("ending", SCHEMAS)
+def test_numbers_in_records_with_a_schema_are_numbers(sql, node, calls, tmp_path, ending):
+    (tmp_path / f"order.{ending}").write_text(SCHEMAS[ending])
+    assert kcli(node, "schemas", "register", f"{ending}-value", f"order.{ending}") == 0
+    producer = ["console-producer", "--topic", ending, "--schema", "topic", "--bootstrap-server", node.bootstrap]
+    lines = b'{"id": 9007199254740993, "total": "12.50"}\n{"id": 10, "total": "0.25"}\n'
+    assert calls.kcli(producer, lines, tmp_path).returncode == 0
+    out, _, _ = sql(f"SELECT max(value.id) AS id, sum(value.total) AS total FROM {ending}", "--output", "json")
+    assert out == '{"id":9007199254740993,"total":12.75}\n'
 
 
 def test_only_a_time_range_is_read(sql):

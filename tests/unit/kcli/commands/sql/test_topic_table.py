@@ -28,6 +28,7 @@ def query(duck, values, expression, fields=None):
         ([b'{"a": {"b": [1, 2]}}', None], "value.a.b[2]", [2, None]),
         ([b'{"a": 1}', b'\n {"late": "x"}'], "value.late", [None, "x"]),
         ([b'{"a": 1, "b": 2}'], "value.a - value.b", [-1]),
+        ([b'{"a": 1}', b'{"a": -1}'], "typeof(value.a)", ["BIGINT", "BIGINT"]),
         ([b'{"a": 1}', b'{"a": 2.5}'], "value.a", [1.0, 2.5]),
         ([b'{"a": 18446744073709551615}'], "value.a", [2**64 - 1]),
         ([b'{"a": 1}', b'{"a": "x"}'], "value.a", ["1", '"x"']),
