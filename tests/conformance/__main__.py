@@ -54,6 +54,7 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("kafka-share-groups and share consumers on our broker", checks.same_as_recorded("share-groups")),
     ("kcli share-groups and share consumers on Kafka's broker", checks.kcli_as_recorded("share-groups")),
     ("kcli configs on Kafka's broker", checks.kcli_as_recorded("configs")),
+    ("kcli connect-internal-topics on Kafka's broker", checks.kcli_as_recorded("connect-internal-topics")),
     ("kcli transactions on Kafka's broker", checks.kcli_as_recorded("transactions")),
     ("kcli log-dirs on Kafka's broker", checks.kcli_as_recorded("log-dirs")),
     ("kcli broker-api-versions on Kafka's broker", checks.kcli_as_recorded("all-api-versions")),

@@ -1,7 +1,8 @@
 """python -m tests.conformance.release 4.3.1 4.4.0: what a new release of Apache Kafka changes.
 
 Compares the definitions of two releases: API versions and their fields, error codes, settings with their defaults and
-descriptions, features, records of the coordinators, and the texts of the tools. The jars come from Maven.
+descriptions, features, records of the metadata log and the coordinators, and the options and texts of the tools. The
+jars come from Maven.
 """
 
 import argparse
@@ -20,7 +21,9 @@ from tests.support.message_schemas import read_documents, read_schemas
 DESCRIBE = Path(__file__).parent / "clients" / "release" / "Describe.java"
 # Sizes of the entries of a class file's constant pool, by their tags; texts (tag 1) have a length of their own.
 CONSTANT_SIZES = {5: 8, 6: 8, 7: 2, 8: 2, 15: 3, 16: 2, 19: 2, 20: 2} | dict.fromkeys((3, 4, 9, 10, 11, 12, 17, 18), 4)
-TEXT, LONG, DOUBLE = 1, 5, 6
+TEXT, LONG, DOUBLE, LITERAL = 1, 5, 6, 8
+TOOL_JARS = {"kafka-tools": "", "kafka-shell": "", "kafka_2.13": "kafka/(admin|tools)/"}  # with their tools' packages
+OPTION = re.compile(r"(--)?[a-z]+(-[a-z0-9]+)*")  # a class file does not say which of its short texts are options
 Definitions = dict[str, str]  # details by kind and name
 
 
@@ -45,7 +48,7 @@ def differences(old: Definitions, new: Definitions) -> Iterator[str]:
 
 def definitions(version: str) -> Definitions:
     """Everything that a release defines. Raises kafka.Unavailable."""
-    return {**_apis(version), **_coordinator_records(version), **_described(version), **_tool_texts(version)}
+    return {**_apis(version), **_records(version), **_described(version), **_tool_texts(version)}
 
 
 def _apis(version: str) -> Definitions:
@@ -64,7 +67,7 @@ def _apis(version: str) -> Definitions:
     return rows
 
 
-def _coordinator_records(version: str) -> Definitions:
+def _records(version: str) -> Definitions:
     rows = {}
     for jar in sorted(kafka.libs(version).glob(f"kafka-*-{version}.jar")):
         if jar != kafka.clients_jar(version):
@@ -81,34 +84,34 @@ def _described(version: str) -> Definitions:
 
 
 def _tool_texts(version: str) -> Definitions:
-    """The sentences in the classes of the tools: messages, descriptions of options, headings."""
+    """The names of options and the sentences in the classes of the tools: messages, help texts, headings."""
     rows = {}
-    for jar, packages in ((f"kafka-tools-{version}.jar", ""), (f"kafka_2.13-{version}.jar", "kafka/(admin|tools)/")):
-        with ZipFile(kafka.libs(version) / jar) as archive:
+    for jar, packages in TOOL_JARS.items():
+        with ZipFile(kafka.libs(version) / f"{jar}-{version}.jar") as archive:
             for name in archive.namelist():
                 if name.endswith(".class") and re.match(packages, name):
                     tool = name.removesuffix(".class").rsplit("/", 1)[-1].partition("$")[0]
-                    sentences = (" ".join(text.split()) for text in texts_of_class(archive.read(name)))
-                    rows |= {f"text of {tool}: {sentence}": "" for sentence in sentences if " " in sentence}
+                    texts = [" ".join(text.split()) for text in texts_of_class(archive.read(name))]
+                    rows |= {f"text of {tool}: {text}": "" for text in texts if " " in text}
+                    rows |= {f"option or word of {tool}: {text}": "" for text in texts if OPTION.fullmatch(text)}
     return rows
 
 
-def texts_of_class(data: bytes) -> Iterator[str]:
-    """The texts in the constant pool of a Java class file."""
+def texts_of_class(data: bytes) -> list[str]:
+    """The string literals in the constant pool of a Java class file; its other texts are names and signatures."""
     (count,) = struct.unpack_from(">H", data, 8)
-    position, index = 10, 1
+    position, index, texts, literals = 10, 1, {}, []
     while index < count:
-        tag = data[position]
+        tag, (number,) = data[position], struct.unpack_from(">H", data, position + 1)
         position += 1
         if tag == TEXT:
-            (size,) = struct.unpack_from(">H", data, position)
-            text = data[position + 2 : position + 2 + size].decode(errors="replace")
-            if not re.match(r"[(\[L<]\S*[;>)]", text):  # a signature
-                yield text
-            position += 2 + size
+            texts[index] = data[position + 2 : position + 2 + number].decode(errors="replace")
+            position += 2 + number
         else:
+            literals += [number] if tag == LITERAL else []
             position += CONSTANT_SIZES[tag]
         index += 2 if tag in (LONG, DOUBLE) else 1
+    return [texts[index] for index in literals]
 
 
 if __name__ == "__main__":

@@ -51,5 +51,6 @@ def test_texts_of_a_class_file() -> None:
     text, signature = b"Deleted topic ", b"(Ljava/lang/String;)V"
     constants = [b"\x01" + struct.pack(">H", len(text)) + text, b"\x05" + bytes(8)]  # a long takes two places
     constants.append(b"\x01" + struct.pack(">H", len(signature)) + signature)
-    data = b"\xca\xfe\xba\xbe" + bytes(4) + struct.pack(">H", 5) + b"".join(constants)
-    assert list(texts_of_class(data)) == ["Deleted topic "]
+    constants.append(b"\x08" + struct.pack(">H", 1))  # the first constant is a literal
+    data = b"\xca\xfe\xba\xbe" + bytes(4) + struct.pack(">H", 6) + b"".join(constants)
+    assert texts_of_class(data) == ["Deleted topic "]

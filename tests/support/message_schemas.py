@@ -51,7 +51,7 @@ def read_schemas(jar: Path) -> dict[str, MessageSchema]:
 def read_documents(jar: Path) -> list[dict[str, Any]]:
     """All schemas in a jar, of messages and of records."""
     with ZipFile(jar) as archive:
-        names = [name for name in archive.namelist() if re.fullmatch(r".*message/\w+\.json", name)]
+        names = [name for name in archive.namelist() if re.fullmatch(r".*(message|metadata)/\w+\.json", name)]
         texts = [archive.read(name).decode() for name in names]
     return [json.loads(re.sub(r"(?m)^\s*//.*$", "", text)) for text in texts]
 
