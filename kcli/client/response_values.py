@@ -18,7 +18,14 @@ UNKNOWN_TOPIC = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_I
 
 def error_of(row: Any) -> Refused | None:
     """The error of a response or of a row in it; None: success. Some rows have no message."""
-    return Refused(row.error_code, getattr(row, "error_message", None)) if row.error_code else None
+    if not row.error_code:
+        return None
+    refused = Refused(row.error_code, getattr(row, "error_message", None))
+    if row.error_code == ErrorCode.INVALID_CONFIG:
+        from kcli.names import new_settings  # only for a refusal
+
+        refused.advice = new_settings.advice_on_refusal(refused.message)
+    return refused
 
 
 def raise_error(response: Any) -> None:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from kcli.client import Admin
+from kcli.common import releases
 from kcli.errors import Refused
 from kcli.model import ConfigResource
 from kcli.model.acls import (
@@ -17,8 +18,6 @@ from kcli.model.acls import (
 )
 from kcli.plan import rights
 from kcli_protocol.address_ranges import is_range
-
-RANGES_SINCE = 32  # metadata.version 4.4-IV1: nodes that support it match ranges of addresses
 
 
 def settings(admin: Admin) -> AuthorizerSettings:
@@ -37,10 +36,7 @@ def settings(admin: Admin) -> AuthorizerSettings:
 def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
     """The ranges of addresses among the hosts of these ACLs, if the brokers are too old to match them."""
     ranges = [host for host in dict.fromkeys(acl.entry.host for acl in acls) if is_range(host)]
-    if not ranges:
-        return []
-    levels = {feature.name: feature.highest for feature in admin.describe_features().features}
-    return [] if levels.get("metadata.version", 0) >= RANGES_SINCE else ranges
+    return ranges if ranges and releases.is_before_4_4(admin) else []
 
 
 def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:

@@ -26,6 +26,14 @@ def release_name(level: int) -> str | None:
     return NAMES.get(level)
 
 
+def first_release(name: str, level: int) -> str | None:
+    """The first release whose new clusters have this level of a feature, such as 4.4; None: kcli knows none."""
+    for metadata_level in range(min(NAMES), LATEST_METADATA_VERSION + 1):
+        if (table.defaults(metadata_level) | {METADATA_VERSION: metadata_level}).get(name, 0) >= level:
+            return NAMES[metadata_level].partition("-")[0]
+    return None
+
+
 def dependencies(name: str, level: int) -> tuple[FeatureLevel, tuple[FeatureLevel, ...]]:
     """A feature level, and the levels that it depends on. Raises Failure: no such feature or level."""
     if name == METADATA_VERSION:

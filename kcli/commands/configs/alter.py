@@ -11,13 +11,14 @@ from kcli.commands.configs import plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
 from kcli.commands.configs.journal import Change, Values, keeping
-from kcli.common import confirmation
+from kcli.common import confirmation, releases
 from kcli.common.record_counts import count_records_before
 from kcli.common.scram_credentials import new_credential
 from kcli.connection import properties
 from kcli.errors import Failure, Refused
 from kcli.model import ConfigResource, Setting
 from kcli.model.quotas import NewScram
+from kcli.names import new_settings
 from kcli.names.spelling import did_you_mean
 from kcli.plan.retention import RETENTION
 from kcli.report import Report
@@ -109,7 +110,7 @@ def _alter_settings(
     current = admin.describe_configs([resource], to_describe, synonyms=True)[resource]
     changed = {**new, **dict.fromkeys(deleted)}
     if kind == "brokers":
-        _warn_of_unknown_settings(new)
+        _warn_of_unknown_settings(admin, new)
     edit, losses, deletes_records = SettingsEdit(entities, dict.fromkeys(names), changed), tuple[str, ...](), False
     if not isinstance(current, Refused):  # otherwise the change is refused, too, with a better message
         if kind == "broker-loggers":
@@ -160,12 +161,15 @@ def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str])
         print_safely(f"{message} {advice}" if advice else message, err=True)
 
 
-def _warn_of_unknown_settings(names: Iterable[str]) -> None:
+def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
     """Report settings that have no effect: brokers accept unknown ones, since plugins may use them."""
     from kcli import formats  # the table of settings is needed only for changes
 
     for name in names:
-        if advice := formats.name_for_brokers(name):
+        advice = formats.name_for_brokers(name)
+        if not advice and name in new_settings.OF_BROKERS and releases.is_before_4_4(admin):
+            advice = new_settings.NEEDED_RELEASE
+        if advice:
             print_safely(f"Brokers do not know the setting {name}: it does nothing. {advice}", err=True)
 
 

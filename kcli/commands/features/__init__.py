@@ -146,7 +146,8 @@ def _change(
     admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, dry_run: bool, undoes: str | None = None
 ) -> Report:
     """mode: upgrade, downgrade or unsafe"""
-    current = {feature.name: feature.level for feature in admin.describe_features().features}
+    features = admin.describe_features().features
+    current = {feature.name: feature.level for feature in features}
     former = {name: current[name] for name in levels if name in current}
     answers: Mapping[str, Refused | None] = {}
     try:
@@ -161,7 +162,18 @@ def _change(
             raise
     text = render.outcome(action, levels, answers, dry_run=dry_run)
     data = render.outcome_data(action, levels, former, answers, changed=not dry_run)
-    return Report(text, data, render.failed(answers))
+    advice = _needed_release(levels, features) if any(answers.values()) else None
+    return Report(text, data, render.failed(answers), advice=advice)
+
+
+def _needed_release(levels: Mapping[str, int], features: Sequence[Feature]) -> str | None:
+    """The advice for a level that the nodes are too old to support."""
+    from kcli.formats.features import first_release
+
+    highest = {feature.name: feature.highest for feature in features}
+    releases = [first_release(name, level) for name, level in levels.items() if level > highest.get(name, 0)]
+    release = max(filter(None, releases), default=None)
+    return release and f"Apache Kafka {release} or newer is needed on all nodes for this."
 
 
 @command.command(examples="kcli features history")

@@ -3,7 +3,9 @@
 import pytest
 
 from kcli.errors import Refused
+from kcli.model import NewTopic
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.create_topics import CreatableTopicResult, CreateTopicsResponse
 from kcli_protocol.messages.unregister_controller import UnregisterControllerResponse
 from kcli_protocol.messages.update_features import UpdateFeaturesResponse
 from tests.support.scripted import ScriptedBroker
@@ -46,3 +48,18 @@ def test_a_cluster_with_an_old_metadata_version_is_told_how_to_raise_it() -> Non
     ):
         kafka.unregister_controller(1)
     assert refused.value.command == ("features", "upgrade", "--release-version", "4.4")
+
+
+@pytest.mark.parametrize(
+    ("setting", "advice"),
+    [
+        ("remote.copy.lag.ms", "Apache Kafka 4.4 or newer is needed for this setting."),
+        ("errors.deadletterqueue.topic.name", None),  # it is new, but a setting of groups
+    ],
+)
+def test_an_unknown_setting_comes_with_the_version_that_has_it(setting: str, advice: str | None) -> None:
+    message = f"Unknown topic config name: {setting}"
+    row = CreatableTopicResult("t", error_code=ErrorCode.INVALID_CONFIG, error_message=message)
+    with ScriptedBroker({"CreateTopics": CreateTopicsResponse(topics=[row])}) as broker, admin(broker) as kafka:
+        (refused,) = kafka.create_topics([NewTopic("t", configs={setting: "1"})])
+    assert refused.advice == advice
