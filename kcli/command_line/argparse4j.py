@@ -169,6 +169,8 @@ def connection(body: Body | None = None, /, *, optional: bool = False, old_confi
     def decorate(body: Body) -> Body:
         def with_admin(**given: Any) -> Any:
             config = given.pop("old_config", None)
+            if config is not None and given["command_config"] is not None:
+                raise Usage(f"--{old_config} and --command-config cannot be specified together.")
             if config is not None:
                 options.print_notice(options.deprecation_notice(str(old_config), "command-config"))
             typed = _Typed.of(given, config)

@@ -160,6 +160,7 @@ class ProducerSettings(NamedTuple):
             raise Failure(
                 f"transactional.id={texts['transactional.id']} is not supported: this tool writes no transactions"
             )
+        _check_allocation_strategy(texts)
         read = properties.number
         acks = properties.choice("acks", "all", ("all", "-1", "0", "1"))
         codec = CODECS.index(properties.choice("compression.type", "none", CODECS))
@@ -208,6 +209,13 @@ def _level(properties: TypedSettings, codec: int) -> int | None:
     if levels.get(GZIP) == 0:
         raise _invalid(LEVELS[GZIP][0], "0", "Value must be between 1 and 9 or equal to -1")
     return levels.get(codec)
+
+
+def _check_allocation_strategy(texts: Mapping[str, str]) -> None:
+    """Both strategies have the same effect here. Raises Failure for any other."""
+    name = "buffer.memory.allocation.strategy"
+    if texts.get(name, "full").strip().lower() not in ("full", "incremental"):
+        raise _invalid(name, texts[name], "String must be one of (case insensitive): FULL, INCREMENTAL")
 
 
 def _preferred_rack(properties: TypedSettings) -> str | None:

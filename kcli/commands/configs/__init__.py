@@ -105,6 +105,7 @@ def check_options(given: Given) -> None:
 @click.option(
     "--delete-config",
     metavar="NAME,...",
+    multiple=True,
     shell_complete=options.setting_names("entity"),
     help="Delete these, so that the defaults are in effect again.",
 )
@@ -120,7 +121,7 @@ def command(admin: Admin, controllers: bool, action: str, every: bool, **given: 
         return describe.describe(admin, entities, every=every, controllers=controllers)
     new = alter.new_values(given["add_config"], given["add_config_file"])
     plan.check_names(new)
-    deleted = plan.parse_names(given["delete_config"])
+    deleted = plan.parse_names(",".join(given["delete_config"]))
     return alter.alter(admin, entities, new, deleted, dry_run=given["dry_run"], yes=given["yes"])
 
 

@@ -16,7 +16,7 @@ from kcli.common.record_counts import count_records_before
 from kcli.common.scram_credentials import new_credential
 from kcli.connection import properties
 from kcli.errors import Failure, Refused
-from kcli.model import ConfigResource, Setting
+from kcli.model import ConfigResource, Setting, TopicListing
 from kcli.model.quotas import NewScram
 from kcli.names import new_settings
 from kcli.names.spelling import did_you_mean
@@ -179,7 +179,10 @@ def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) 
 
     settings = admin.describe_configs([resource])[resource]
     if isinstance(settings, Refused):
-        return did_you_mean(resource.name, (topic.name for topic in admin.list_topics()))
+        topics: Sequence[TopicListing] = ()
+        with suppress(Refused):  # controllers do not list topics
+            topics = admin.list_topics() if resource.kind == "topic" else ()
+        return did_you_mean(resource.name, (topic.name for topic in topics))
     existing = [setting.name for setting in settings]
     unknown = next((name for name in names if name not in existing), None)
     if unknown is None:

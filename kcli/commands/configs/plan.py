@@ -98,6 +98,8 @@ def check_describe(entities: ConfigEntities, *, default: bool) -> None:
         raise Setup("Topic name is invalid: the empty string is not allowed")
     if "" in entities.names and kind not in WITH_DEFAULT:
         raise Setup(f"--entity-default must not be specified with --describe of {','.join(entities.types)}")
+    if entities.has_quotas and len(entities.names) > len(entities.types):
+        raise Setup("More entity names specified than entity types")
     if kind == "broker-loggers" and not entities.names:
         raise Setup(f"An entity name must be specified with --describe of {','.join(entities.types)}")
 
@@ -156,9 +158,9 @@ def check_names(names: Iterable[str]) -> None:
             raise Setup(f"Invalid character found for config key: {name}")
 
 
-def parse_names(text: str | None) -> tuple[str, ...]:
+def parse_names(text: str) -> tuple[str, ...]:
     """Read `name,name`."""
-    return tuple(dict.fromkeys(filter(None, (name.strip() for name in (text or "").split(",")))))
+    return tuple(dict.fromkeys(filter(None, (name.strip() for name in text.split(",")))))
 
 
 def changes(new: Mapping[str, str], deleted: Iterable[str]) -> tuple[SettingChange, ...]:
