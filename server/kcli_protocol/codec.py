@@ -21,10 +21,10 @@ from types import FunctionType
 from typing import Any
 
 from kcli_protocol.buffers import Buffer
-from kcli_protocol.decoder_generator import Source, decoder_source
+from kcli_protocol.decoder_generator import Source, decoder_source, value_decoder_source
 from kcli_protocol.encoder_generator import encoder_source
 from kcli_protocol.primitives import MAX_STRING_BYTES, Malformed, past_tags, rest_of_uvarint, short, uuid_from, uvarint
-from kcli_protocol.schema import Struct
+from kcli_protocol.schema import Field, Struct
 
 try:
     import kcli_protocol.precompiled_codecs as precompiled_codecs
@@ -33,7 +33,7 @@ try:
 except ImportError:  # a checkout in which nothing was built: each codec is compiled at its first use
     PRECOMPILED = {}
 
-__all__ = ["Decoder", "Encoder", "Malformed", "Scatterer", "decoder", "encoder", "scatterer"]
+__all__ = ["Decoder", "Encoder", "Malformed", "Scatterer", "decoder", "encoder", "scatterer", "value_decoder"]
 
 Encoder = Callable[[Any, bytearray], None]
 Scatterer = Callable[[Any], list[Buffer]]
@@ -90,9 +90,17 @@ def scatterer(struct: Struct) -> Scatterer:
 @cache
 def decoder(struct: Struct) -> Decoder:
     """The function that decodes this struct from an offset. It raises Malformed."""
-    source = decoder_source(struct)
-    inner: Callable[[Buffer, int, int], tuple[Any, int]] = _compiled(source, struct.name, "decode")
-    name = struct.name
+    return _decoder(decoder_source(struct), struct.name)
+
+
+@cache
+def value_decoder(struct: Struct, field: Field) -> Decoder:
+    """The same for one value of a field: the whole field, or one element if it is an array."""
+    return _decoder(value_decoder_source(struct, field), struct.name)
+
+
+def _decoder(source: Source, name: str) -> Decoder:
+    inner: Callable[[Buffer, int, int], tuple[Any, int]] = _compiled(source, name, "decode")
     # A decoder that recognizes repeated values needs bytes, as the keys of its tables.
     view: Callable[[Buffer], Buffer] = bytes if source.memory else memoryview
 

@@ -65,7 +65,16 @@ class Run:
 def decoder_source(struct: Struct) -> Source:
     """The source of `decode(buf, at, end)`, which returns (message, next offset). `codec` binds its constants."""
     source = Source()
-    result = _struct(source, struct, 1)
+    return _function(source, _struct(source, struct, 1))
+
+
+def value_decoder_source(struct: Struct, field: Field) -> Source:
+    """The same for one value of a field: the whole field, or one element if it is an array."""
+    source = Source()
+    return _function(source, (_element if field.array else _alone)(source, struct, field, 1))
+
+
+def _function(source: Source, result: str) -> Source:
     source.add(1, f"return {result}, at")
     source.lines = ["def decode(buf, at, end):", *(f"    {line}" for line in source.memory), *source.lines]
     return source

@@ -9,9 +9,9 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from kcli_protocol.buffers import Buffer
-from kcli_protocol.codec import decoder, encoder
+from kcli_protocol.codec import decoder, encoder, value_decoder
 from kcli_protocol.primitives import read_uvarint, short, uvarint
-from kcli_protocol.schema import Field, Struct, element_bytes
+from kcli_protocol.schema import FORMATS, Field, Struct, element_bytes
 
 ROWS = 1_000  # are decoded between two pauses
 PIECE_BYTES = 1 << 17  # size of a piece of the encoded message, unless one row is longer
@@ -43,28 +43,37 @@ class Portions(NamedTuple):
 
 
 def read_with_pauses(struct: Struct, buffer: Buffer, at: int) -> Generator[None, None, Any]:
-    """Decode and return a message. Yields from time to time if its first field is a long list. Raises Malformed."""
-    first = struct.plain[0] if struct.plain else None
-    if first is None or not first.array or not isinstance(first.type, Struct):
+    """Decode and return a message. Yields from time to time if its first list is long. Raises Malformed."""
+    index = next((index for index, field in enumerate(struct.plain) if field.array), None)
+    if index is None or struct.plain[index].type in FORMATS:  # numbers are decoded at once
         return decoder(struct)(buffer, at)[0]
-    if struct.flexible:
-        count, start = read_uvarint(buffer, at)
-        count -= 1
-    else:
-        count, start = int.from_bytes(buffer[at : at + 4], "big", signed=True), at + 4
+    values, position, first_list = dict[str, Any](), at, struct.plain[index]
+    for field in struct.plain[:index]:
+        values[field.name], position = value_decoder(struct, field)(buffer, position)
+    count, position = _read_count(struct, buffer, position)
     if count <= ROWS:
         return decoder(struct)(buffer, at)[0]
-    if count * element_bytes(struct, first) > len(buffer) - start:
-        raise short(f"{struct.name} {first.name}")
-    read, rows, at = decoder(first.type), [], start
+    if count * element_bytes(struct, first_list) > len(buffer) - position:
+        raise short(f"{struct.name} {first_list.name}")
+    read, rows = value_decoder(struct, first_list), []
     for number in range(1, count + 1):
-        row, at = read(buffer, at)
+        row, position = read(buffer, position)
         rows.append(row)
         if number % ROWS == 0:
             yield
-    message, _ = decoder(_part(struct, 1, None))(buffer, at)
-    setattr(message, first.name, tuple(rows))
+    values[first_list.name] = tuple(rows)
+    message, _ = decoder(_part(struct, index + 1, None))(buffer, position)
+    for name, value in values.items():
+        setattr(message, name, value)
     return message
+
+
+def _read_count(struct: Struct, buffer: Buffer, at: int) -> tuple[int, int]:
+    """The number of rows of a list, which is negative for null, and the offset of the first row."""
+    if struct.flexible:
+        count, start = read_uvarint(buffer, at)
+        return count - 1, start
+    return int.from_bytes(buffer[at : at + 4], "big", signed=True), at + 4
 
 
 def write_in_pieces(struct: Struct, long: Portions) -> Iterator[bytearray]:

@@ -8,9 +8,13 @@ from kcli_protocol import api
 from kcli_protocol.codec import Malformed
 from kcli_protocol.long_messages import ROWS, Portions
 from kcli_protocol.messages import metadata, offset_commit
+from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
+from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
-METADATA, OFFSET_COMMIT = 3, 8
+METADATA, OFFSET_COMMIT, FIND_COORDINATOR, DESCRIBE_GROUPS = 3, 8, 10, 15
+NAMES = [f"name-{number}" for number in range(2 * ROWS + 1)]
+TOPICS = [offset_commit.OffsetCommitRequestTopic(name) for name in NAMES]
 VERSIONS = range(api.served_versions(METADATA)[0], api.served_versions(METADATA)[1] + 1)
 
 
@@ -49,6 +53,24 @@ def test_a_request_read_with_pauses_is_the_same_message(version: int) -> None:
     assert read(METADATA, version, nobody)[0] == api.decode_request(METADATA, version, nobody)
 
 
-def test_a_request_without_a_list_at_its_start_is_read_without_pauses() -> None:
+@pytest.mark.parametrize(
+    ("api_key", "version", "message"),
+    [
+        (FIND_COORDINATOR, 4, FindCoordinatorRequest(key_type=1, coordinator_keys=NAMES)),
+        (DESCRIBE_GROUPS, 3, DescribeGroupsRequest(NAMES, include_authorized_operations=True)),
+        (DESCRIBE_GROUPS, 5, DescribeGroupsRequest(NAMES, include_authorized_operations=True)),
+        (OFFSET_COMMIT, 7, offset_commit.OffsetCommitRequest("group", 3, "member", None, topics=TOPICS)),
+        (OFFSET_COMMIT, 8, offset_commit.OffsetCommitRequest("group", 3, "member", "instance", topics=TOPICS)),
+    ],
+)
+def test_lists_of_names_and_lists_behind_other_fields_have_pauses_too(api_key, version, message) -> None:
+    data = bytes(api.encode_request(api_key, version, message))
+    assert read(api_key, version, data) == (api.decode_request(api_key, version, data), 2)
+    for size in (0, 1, 9, len(data) // 2, len(data) - 1):
+        with pytest.raises(Malformed):
+            read(api_key, version, data[:size])
+
+
+def test_a_request_with_a_short_list_is_read_without_pauses() -> None:
     request = offset_commit.OffsetCommitRequest("group")
     assert read(OFFSET_COMMIT, 8, bytes(api.encode_request(OFFSET_COMMIT, 8, request))) == (request, 0)
