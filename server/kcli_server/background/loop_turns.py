@@ -51,12 +51,19 @@ class LoopTurns:
 
     async def gather(self, coroutines: Iterable[Coroutine[Any, Any, T]], rows: int = ROWS_PER_TURN // 50) -> list[T]:
         """As asyncio.gather, but only some coroutines start in each turn. rows: what one of them processes"""
-        tasks = []
+        results, tasks = list[T](), deque[asyncio.Task[T]]()
         async with asyncio.TaskGroup() as group:
             for coroutine in coroutines:
-                await self.next_turn(rows)
+                try:
+                    await self.next_turn(rows)
+                except asyncio.CancelledError:  # as when an earlier one has failed
+                    coroutine.close()
+                    raise
                 tasks.append(group.create_task(coroutine))
-        return [task.result() for task in tasks]
+                # Tasks are released early: freeing 100,000 of them at the end would take 50 ms.
+                while tasks[0].done() and not tasks[0].exception():
+                    results.append(tasks.popleft().result())
+        return results + [task.result() for task in tasks]
 
     def _renew(self) -> None:
         self._room = ROWS_PER_TURN

@@ -28,7 +28,7 @@ class ApiMetrics:
 
     def __init__(self) -> None:
         self.count = self.failed = 0
-        self.errors: dict[int, int] = {}
+        self.errors: Counter[int] = Counter()
         self.local = DurationHistogram()
         self.remote = DurationHistogram()
         self.total = DurationHistogram()
@@ -49,8 +49,7 @@ class ApiMetrics:
         codes = list(errors(response))
         if codes:
             self.failed += 1
-            for code in codes:
-                self.errors[code] = self.errors.get(code, 0) + 1
+            self.errors.update(codes)
 
 
 class LoginOutcome(Enum):

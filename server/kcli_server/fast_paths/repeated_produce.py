@@ -123,7 +123,7 @@ class RepeatedProduce:
         failed, served = produced.run[since : len(produced.base_offsets)], self._served
         self._took(produced, len(failed))
         served.failed += len(failed)
-        served.errors[code] = served.errors.get(code, 0) + len(failed)
+        served.errors[code] += len(failed)
         return [self._answer.failed(each, code) for each, _, _ in failed]
 
     def _took(self, produced: "ProducedRun", requests: int) -> None:

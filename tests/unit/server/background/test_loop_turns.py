@@ -2,6 +2,9 @@
 
 import asyncio
 from itertools import count
+from weakref import WeakSet
+
+import pytest
 
 from kcli_server.background.loop_turns import ROWS_PER_TURN, LoopTurns
 from tests.sim.loop import SimLoop
@@ -65,3 +68,21 @@ async def test_gather_returns_results_in_the_order_of_its_arguments() -> None:
         return number, place
 
     assert await loop_turns.gather(answer(number) for number in range(200)) == [(each, each) for each in range(200)]
+
+
+def test_gather_releases_finished_tasks_while_it_starts_others() -> None:
+    tasks = WeakSet()
+
+    async def count_tasks() -> int:
+        tasks.add(asyncio.current_task())
+        return len(tasks)
+
+    assert max(asyncio.run(LoopTurns().gather((count_tasks() for _ in range(100)), ROWS_PER_TURN))) < 10
+
+
+async def test_gather_raises_the_error_of_an_early_coroutine_once() -> None:
+    async def invert(number: int) -> float:
+        return 1 / number
+
+    with pytest.RaisesGroup(ZeroDivisionError):
+        await LoopTurns().gather((invert(number) for number in range(-2, 100)), ROWS_PER_TURN)
