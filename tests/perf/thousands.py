@@ -11,6 +11,7 @@ from typing import Any
 from uuid import uuid4
 
 from kcli_protocol import api, frames
+from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.delete_groups import DeleteGroupsRequest
 from kcli_protocol.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
@@ -52,14 +53,26 @@ def settings(topics: int, node: Node) -> Asked:
         return _asked_at_once(node, [request, IncrementalAlterConfigsRequest(set_)])
 
 
-def members(count: int, node: Node) -> Asked:
-    """A classic group whose members all join at the same moment."""
+def validation(topics: int, node: Node) -> Asked:
+    rows = [CreatableTopic(f"validated-{number}", 1, 1) for number in range(topics)]
+    return _asked_at_once(node, [CreateTopicsRequest(rows, WAIT_S * 1000, validate_only=True)])
+
+
+def coordinators(count: int, node: Node) -> Asked:
+    names = [f"group-{number}" for number in range(count)]
+    with Asking(node.bootstrap, wait_s=WAIT_S) as client:
+        _have_coordinator(client, names[0])
+    return _asked_at_once(node, [FindCoordinatorRequest(key_type=GROUP, coordinator_keys=names)])
+
+
+def members(count: int, node: Node, *, connected: bool = False) -> Asked:
+    """A classic group whose members all join at the same moment. connected: as for `_asked_at_once`"""
     protocol = JoinGroupRequestProtocol("range", bytes(20))
     group = f"group-{uuid4()}"
     with Asking(node.bootstrap, wait_s=WAIT_S) as client:
         _have_coordinator(client, group)
     joining = JoinGroupRequest(group, 45_000, 60_000, "", None, "consumer", [protocol])
-    return _asked_at_once(node, [joining] * count)
+    return _asked_at_once(node, [joining] * count, connected=connected)
 
 
 def groups(count: int, node: Node) -> Asked:
@@ -106,11 +119,16 @@ def _done(futures: dict[str, Any]) -> None:
         future.result(WAIT_S)
 
 
-def _asked_at_once(node: Node, requests: Iterable[Any]) -> Asked:
-    """Each on a connection of its own; done when all are answered."""
+def _asked_at_once(node: Node, requests: Iterable[Any], *, connected: bool = False) -> Asked:
+    """Each on a connection of its own; done when all are answered.
+
+    connected: the node has accepted these connections before. Otherwise the asker's own is accepted after all of them.
+    """
     sent = [_frame(request) for request in requests]
     with ExitStack() as stack:
         clients = [stack.enter_context(closing(socket.create_connection((HOST, node.port)))) for _ in sent]
+        if connected:
+            stack.enter_context(Asking(node.bootstrap, wait_s=WAIT_S)).ask(MetadataRequest([]))
         asker = stack.enter_context(Asker(node))
         started = perf_counter()
         for client, frame in zip(clients, sent, strict=True):
