@@ -8,7 +8,8 @@ cached.
 Source: KIP-534.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
+from functools import cache
 
 from kcli_protocol.records import compression
 from kcli_protocol.records.batch import APPEND_TIME, DELETE_HORIZON, Header
@@ -38,10 +39,10 @@ def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_
 
 def _remaining_bytes(body: bytes, stays: Iterable[int]) -> tuple[list[bytes], Collection[int]]:
     """The bytes of the remaining records, with neighbours in one piece, and their timestamp deltas in zigzag form."""
-    parts, begin, at = [], 0, 0
+    parts, begin, at, places = [], 0, 0, _places()
     deltas, last = set[int](), -1
     for stay in stays:
-        size, time = _PLACES[body[at : at + 2]] or _place(body, at)
+        size, time = places[body[at]][body[at + 1]] or _place(body, at)
         if stay:
             delta = body[at + time]
             if delta >= 0x80:
@@ -62,10 +63,10 @@ def _shift_timestamps(body: bytes, stays: Iterable[int], shift: int) -> tuple[li
     """The same, with timestamp deltas relative to a base that is `shift` ms earlier."""
     parts: list[bytes] = []
     known: dict[int, bytes] = {}  # by old delta: the bytes before the offset delta
-    end, high, tail = 0, 0, b""
+    end, high, tail, places = 0, 0, b"", _places()
     for stay in stays:
         at = end
-        size, time = _PLACES[body[at : at + 2]] or _place(body, at)
+        size, time = places[body[at]][body[at + 1]] or _place(body, at)
         end = at + size
         if not stay:
             continue
@@ -84,15 +85,12 @@ def _shift_timestamps(body: bytes, stays: Iterable[int], shift: int) -> tuple[li
     return parts, known
 
 
-class _Places(dict[bytes, tuple[int, int] | None]):
+@cache
+def _places() -> Sequence[Sequence[tuple[int, int] | None]]:
     """By the first two bytes of a record: its size, and the position of its timestamp. None: the length is longer."""
-
-    def __missing__(self, start: bytes) -> tuple[int, int] | None:
-        self[start] = found = None if min(start) >= 0x80 else _place(start, 0)
-        return found
-
-
-_PLACES = _Places()
+    one_byte = [[((first >> 1) + 1, 2)] * 0x100 for first in range(0x80)]
+    two_bytes = [[((low >> 1 | high << 6) + 2, 3) for high in range(0x80)] + [None] * 0x80 for low in range(0x80)]
+    return [*one_byte, *two_bytes]
 
 
 def _place(body: bytes, at: int) -> tuple[int, int]:

@@ -1,11 +1,12 @@
 """For compaction: which records of a log are the latest of their keys, in a limited amount of memory.
 
-The records of the dirty part are numbered as they are read. A table has the number of the latest record of each key;
-when a key comes again, the earlier record is marked at once, so that its batch need not be searched a second time. A
-mark takes one byte, and there is room for as many as an eighth of the table's bytes.
+The records of the dirty part are numbered as they are read. A table has the number of the latest record of each key,
+and the other records are marked by their numbers, so that their batches need not be searched a second time. A mark
+takes one byte, and there is room for as many as an eighth of the table's bytes.
 
-As long as the keys themselves fit into memory, they are kept. After that each key becomes a cell of 16 bytes, by 95
-bits of two hashes: 63 find the cell, 32 are stored in it beside the number. Two keys with the same 63 bits replace one
+As long as the keys themselves fit into memory, they are kept, and the records that the table does not name are marked
+at the end. After that each key becomes a cell of 16 bytes, by 95 bits of two hashes: 63 find the cell, 32 are stored in
+it beside the number. Then a record is marked when its key comes again. Two keys with the same 63 bits replace one
 another, and all records of the replaced key stay until a later round: nothing is lost by it. The first hash is Python's
 own, SipHash with a secret of this process, so that nobody can choose keys that collide.
 
@@ -14,7 +15,7 @@ Millions of records are processed here, so whole lists are passed from one built
 
 from collections import deque
 from collections.abc import Collection, Iterable, Sequence
-from itertools import repeat
+from itertools import islice, repeat
 from operator import getitem, is_, lshift, or_, setitem
 from typing import Any
 from zlib import crc32
@@ -34,7 +35,7 @@ class LatestRecords:
     def __init__(self, buffer_bytes: int) -> None:
         self.marks = bytearray()  # of each record that was added, by its number; valid after `update_marks`
         self._buffer_bytes = buffer_bytes
-        self._kept: dict[bytes, int] = {}
+        self._kept: dict[Any, int] = {}
         self._kept_bytes = 0
         self._size = 1 << max(buffer_bytes // CELL_BYTES, LEAST_CELLS).bit_length() - 1
         self._room = int(self._size * _FULL) - 2
@@ -49,7 +50,7 @@ class LatestRecords:
         if len(self.marks) + records > self._most_records:
             return False
         if self._filled + len(self._waiting) + records > self._room:
-            self.update_marks()
+            self._put_waiting()
         return self._filled + len(self._waiting) + records <= self._room
 
     @property
@@ -58,7 +59,7 @@ class LatestRecords:
 
     def skip(self, records: int) -> None:
         """Number records that are dropped, whatever their keys."""
-        self.update_marks()
+        self._put_waiting()
         self.marks += bytes(records)
 
     def add(self, keys: Sequence[bytes | None], marks: bytes) -> None:
@@ -66,42 +67,45 @@ class LatestRecords:
         self.marks += marks
         self._waiting += keys
         if len(self._waiting) >= AT_ONCE:
-            self.update_marks()
+            self._put_waiting()
 
     def update_marks(self) -> None:
-        """Update the marks of all records added so far."""
+        """Update the marks of all records added so far. It visits every key that is kept."""
+        self._put_waiting()
+        if self._cells is None:
+            self._supersede_all_but_kept()
+
+    def _put_waiting(self) -> None:
         keys, self._waiting = self._waiting, []
         first, end = len(self.marks) - len(keys), len(self.marks)
-        if self._cells is not None and None not in keys:
+        if self._cells is None:
+            self._keep(keys, range(first, end))
+        elif None in keys:
+            self._supersede(number for number, key in enumerate(keys, first) if key is None)
+            numbers = [number for number, key in enumerate(keys, first) if key is not None]
+            self._supersede(self._put_cells([key for key in keys if key is not None], _shifted(numbers)))
+        else:
             cells = range(first << _CHECK_BITS, end << _CHECK_BITS, 1 << _CHECK_BITS)
             self._supersede(self._put_cells(keys, cells))  # type: ignore[arg-type]
-            return
-        last = dict(zip(keys, range(first, end), strict=True))
-        last.pop(None, None)
-        if len(last) < len(keys):
-            latest = bytearray(len(keys))
-            for number in last.values():
-                latest[number - first] = self.marks[number]
-            self.marks[first:] = latest
-        self._supersede(self._put(last))  # type: ignore[arg-type]
 
     def _supersede(self, numbers: Iterable[int]) -> None:
         deque(map(setitem, repeat(self.marks), numbers, repeat(SUPERSEDED)), 0)
 
-    def _put(self, last: dict[bytes, int]) -> list[int]:
-        """Store the latest number of each key; return the numbers of the records that are superseded."""
-        if self._cells is not None:
-            return self._put_cells(last, _shifted(last.values()))
-        kept = self._kept
-        former_size, before = len(kept), list(map(kept.get, last))
-        kept.update(last)
+    def _keep(self, keys: Sequence[Any], numbers: range) -> None:
+        """Store the latest number of each key, which may be None."""
+        kept, former_size = self._kept, len(self._kept)
+        kept.update(zip(keys, numbers, strict=True))
+        kept.pop(None, None)
         new = len(kept) - former_size
-        if not new:
-            return before  # type: ignore[return-value]
-        self._kept_bytes += new * KEPT_BYTES + sum(map(len, last))
+        self._kept_bytes += new * KEPT_BYTES + sum(map(len, islice(reversed(kept), new)))
         if self._kept_bytes > self._buffer_bytes:
+            self._supersede_all_but_kept()
             self._begin_cells()
-        return [number for number in before if number is not None] if new < len(last) else []
+
+    def _supersede_all_but_kept(self) -> None:
+        marks, self.marks = self.marks, bytearray([SUPERSEDED]) * len(self.marks)
+        for number in self._kept.values():
+            self.marks[number] = marks[number]
 
     def _begin_cells(self) -> None:
         from preshed.maps import PreshMap

@@ -106,3 +106,13 @@ def test_a_filtered_batch_equals_one_built_from_the_remaining_records(horizon_ms
         assert batch.verify(filtered).last_offset == head.last_offset
         assert list(body.of_batch(filtered)) == kept
         assert filtered == build.rebuild(head, kept, delete_horizon_ms=horizon_ms) or given["timestamp_type"]
+
+
+@pytest.mark.parametrize("horizon_ms", [None, 1_000_000])
+def test_records_are_filtered_whose_lengths_take_one_two_and_three_bytes(horizon_ms: int | None) -> None:
+    sizes = [*range(200), *range(8_170, 8_200)]
+    records = [batch.Record(offset, 5, b"k", bytes(size), ()) for offset, size in enumerate(sizes)]
+    data = build.build(records)
+    head = batch.header(data)
+    filtered = filtering.filter_records(head, body_of(data), b"\0\1" * (len(sizes) // 2), horizon_ms)
+    assert filtered == build.rebuild(head, records[1::2], delete_horizon_ms=horizon_ms)

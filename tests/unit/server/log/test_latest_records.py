@@ -59,3 +59,13 @@ def test_skipped_records_are_numbered_too() -> None:
     table.add([b"b"], bytes([STAYS]))
     table.update_marks()
     assert list(table.marks) == [STAYS, SUPERSEDED, SUPERSEDED, SUPERSEDED, STAYS]
+
+
+def test_records_that_were_superseded_before_keys_became_hashes_are_marked() -> None:
+    table, rng = LatestRecords(1 << 18), Random(1)  # keeps about 1,600 keys
+    keys = [b"%d" % rng.randrange(5_000) for _ in range(8_000)]
+    for start in range(0, len(keys), 100):
+        table.add(keys[start : start + 100], bytes([STAYS]) * 100)
+    table.update_marks()
+    latest = {key: number for number, key in enumerate(keys)}
+    assert list(table.marks) == [STAYS if latest[key] == number else SUPERSEDED for number, key in enumerate(keys)]
