@@ -61,6 +61,9 @@ class SchemaRegistry:
             return _response(request, 200, await self._serve(request))
         except RegistryError as error:
             return _response(request, error.code.status, {"error_code": error.code, "message": error.message})
+        except Exception:
+            logger.exception("%s %s failed", request.method, request.target)
+            return _response(request, 500, {"error_code": 500, "message": "Internal Server Error"})
 
     async def _serve(self, request: HttpRequest) -> object:
         """Raises RegistryError."""

@@ -13,7 +13,13 @@ from kcli_server.schema_registry.core.config import IMPORT, READWRITE
 from kcli_server.schema_registry.core.data_contracts import VERSION_PROPERTY, Metadata
 from kcli_server.schema_registry.core.errors import Code, RegistryError
 from kcli_server.schema_registry.core.json_fields import MAX_INT
-from kcli_server.schema_registry.core.sources import in_requested_format, referenced_version, rewrite, source_of
+from kcli_server.schema_registry.core.sources import (
+    in_requested_format,
+    is_descriptor,
+    referenced_version,
+    rewrite,
+    source_of,
+)
 from kcli_server.schema_registry.core.versions import LATEST, Schema, Version
 from kcli_server.schema_registry.formats import Style
 from kcli_server.schema_registry.formats.examinations import Rewrite
@@ -37,7 +43,9 @@ def register(call: Call) -> Decision:
     schema = Schema.read(fields)
     if schema.rule_set is not None:
         schema.rule_set.check_valid()
-    schema = _canonical(call, _with_latest_text(call, schema), deleted_references=is_import)
+    sent_text, schema = schema.text, _canonical(call, _with_latest_text(call, schema), deleted_references=is_import)
+    if is_import and sent_text.strip() and not is_descriptor(sent_text):
+        schema = replace(schema, text=sent_text)  # so that it keeps its GUID, too
     completed = schema if is_import else _with_inherited_contract(call, schema)
     versions = call.state.versions(subject)
     candidates = [

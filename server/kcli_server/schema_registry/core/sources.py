@@ -57,12 +57,17 @@ def rewrite(call: Call, source: Source, style: Style) -> str:
     return finding.text
 
 
+def is_descriptor(text: str) -> bool:
+    """Whether a Protobuf schema is in base64."""
+    return _BASE64.fullmatch(text) is not None
+
+
 def in_requested_format(call: Call, version: Version, sent_text: str = "") -> Version:
     """With the text that the parameter `format` asks for. Unknown formats give the stored text.
 
     sent_text  of the request. A client that sends a descriptor caches the response, and expects a descriptor there
     """
-    default_format = "serialized" if _BASE64.fullmatch(sent_text) else ""
+    default_format = "serialized" if is_descriptor(sent_text) else ""
     style = _STYLES_BY_FORMAT.get((version.schema.type, call.parameter("format", default_format).lower()))
     if style is None:
         return version

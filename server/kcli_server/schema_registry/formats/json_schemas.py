@@ -25,8 +25,11 @@ def _check(source: Source) -> None:
     document = json_text.parse(source.text)
     if not isinstance(document, dict | bool):
         raise InvalidSchema("A JSON schema is an object, true or false")
-    names_draft = isinstance(document, dict) and isinstance(document.get("$schema"), str)
-    draft = validator_for(document, default=Draft7Validator) if names_draft else Draft7Validator
+    draft_name = document.get("$schema") if isinstance(document, dict) else None
+    try:
+        draft = validator_for({"$schema": str(draft_name)}, default=Draft7Validator)
+    except ValueError as malformed:
+        raise InvalidSchema(f'"$schema" is not a URI: {malformed}') from malformed
     errors = draft(draft.META_SCHEMA).iter_errors(document)
     if error := best_match(error for error in errors if error.validator not in _TOLERATED):
         raise InvalidSchema(f"#/{'/'.join(map(str, error.absolute_path))}: {error.message}")

@@ -101,6 +101,7 @@ def test_avro_defaults_are_checked_when_a_schema_is_normalized() -> None:
         (AVRO, "[" * 100_000, "nested too deeply"),
         (JSON, "[]", "is an object, true or false"),
         (JSON, '{"minimum": NaN}', "NaN is not a number of JSON"),
+        (JSON, {"$schema": "http://["}, "is not a URI"),
         (JSON, {"required": "a"}, "#/required"),
         (JSON, {"$ref": "#/definitions/missing"}, "neither in the schema nor among its references"),
         (JSON, {"$ref": "#"}, "nested too deeply"),
