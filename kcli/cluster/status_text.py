@@ -12,6 +12,7 @@ from kcli.render.units import format_duration, format_size
 HEADINGS = ("NODE", "STATE", "PORT", "CONTROLLER", "LEADERS", "UNDER-REPL", "UPTIME", "RSS", "PID")
 WIDTH = 80
 SHOWN_ADDRESSES = 3  # any of them is enough for a client
+SHOWN_URLS = 2
 ACTIVE = "*"
 
 
@@ -96,7 +97,7 @@ def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = ""
     brokers = few_of(bootstrap.split(","), ",", SHOWN_ADDRESSES)
     shortened = path if len(path) <= WIDTH - 9 else f"...{path[12 - WIDTH :]}"
     urls = [*node_settings.registry_urls([row.node for row in rows]).values()]
-    addresses = f"brokers  {brokers}\n" + (f"schemas  {few_of(urls, ',', SHOWN_ADDRESSES)}\n" if urls else "")
+    addresses = f"brokers  {brokers}\n" + (f"schemas  {few_of(urls, ',', SHOWN_URLS)}\n" if urls else "")
     return f"{columns(table, HEADINGS)}\n\n{_wrapped(causes + summary)}{addresses}files    {shortened}\n"
 
 

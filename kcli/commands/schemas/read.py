@@ -17,20 +17,28 @@ from kcli.report import Report
 from kcli_schemas import InvalidSchema, avro_text, json_text
 
 REQUESTS_AT_ONCE = 8
+MANY_SUBJECTS = 500
 
 
 @click.command("list", cls=options.Tool, examples="kcli schemas list\nkcli schemas list orders --deleted")
 @click.argument("pattern", required=False)
 @click.option("--deleted", is_flag=True, help="Also list subjects that were deleted, but not permanently.")
+@click.option("--names", is_flag=True, help="Only the names: quick, however many subjects there are.")
 @arguments.registry
 @options.output
-def list_(registry: RegistryClient, pattern: str | None, deleted: bool) -> Report:
+def list_(registry: RegistryClient, pattern: str | None, deleted: bool, names: bool) -> Report:
     """List the subjects, each with its latest version.
 
     PATTERN is a part of their names, or a whole name with * and ?.
     """
     active = set(registry.subjects())
     subjects = plan.matching(registry.subjects(deleted=True) if deleted else active, pattern)
+    if_empty = f"{registry.url} has no subjects{f' that match {pattern}' if pattern else ''}."
+    if names:
+        rows = [render.SubjectRow(subject, subject not in active) for subject in subjects]
+        return render.subjects(rows, if_empty)._replace(text="".join(f"{subject}\n" for subject in subjects))
+    if len(subjects) > MANY_SUBJECTS:
+        click.echo(f"Reading {len(subjects)} subjects one by one. A PATTERN or --names is quicker.", err=True)
 
     def row_of(subject: str) -> render.SubjectRow:
         if subject not in active:
@@ -45,7 +53,7 @@ def list_(registry: RegistryClient, pattern: str | None, deleted: bool) -> Repor
         rows = list(pool.map(row_of, subjects))
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
-    return render.subjects(rows, f"{registry.url} has no subjects{f' that match {pattern}' if pattern else ''}.")
+    return render.subjects(rows, if_empty)
 
 
 @click.command(

@@ -36,7 +36,7 @@ TOPIC_TIMEOUT_S = 15  # longer than the election of a new leader takes
 IMMUTABLE_READ_TIMEOUT_S = 1
 FIRST_PAUSE_S, LONGEST_PAUSE_S = 0.01, 0.25
 REGISTRY_JSON = "application/vnd.schemaregistry.v1+json"
-# Web pages cannot send these to another site without asking it first, so none can change a registry on localhost.
+# A browser asks before it sends one of these to another site, so a web page cannot post schemas to localhost.
 CONTENT_TYPES = (REGISTRY_JSON, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream")
 TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 

@@ -9,7 +9,6 @@ from kcli_server.schema_registry.core.versions import Schema, Version
 from kcli_server.schema_registry.formats.examinations import Compare
 
 MAX_QUOTED_CHARACTERS = 10 * 1024  # of the old schema
-MAX_INCOMPATIBILITIES = 100  # that are reported for one direction
 BACKWARD, FORWARD = ("new", "old"), ("old", "new")  # who reads, and who has written
 _DIRECTIONS = {"BACKWARD": (BACKWARD,), "FORWARD": (FORWARD,), "FULL": (FORWARD, BACKWARD)}
 
@@ -43,7 +42,7 @@ def problems(call: Call, schema: Schema, earlier_versions: Sequence[Version]) ->
             finding = findings[version.version, reader]
             if finding.error is not None:
                 raise invalid_schema(schema.type, f"Version {version.version} cannot be compared: {finding.error}")
-            for kind, description in finding.incompatibilities[:MAX_INCOMPATIBILITIES]:
+            for kind, description in finding.incompatibilities:
                 sentence = description.replace("{reader}", reader).replace("{writer}", writer)
                 messages.append(f"{{errorType:'{kind}', description:'{sentence}'}}")
         if messages:

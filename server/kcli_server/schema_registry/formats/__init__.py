@@ -4,6 +4,7 @@ from enum import Enum
 from typing import NamedTuple
 
 AVRO, JSON, PROTOBUF = TYPES = ("AVRO", "JSON", "PROTOBUF")
+MAX_INCOMPATIBILITIES = 100  # that are reported for a pair of schemas
 
 
 class Source(NamedTuple):

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 import avro.errors
 import avro.schema
 from avro.compatibility import ReaderWriterCompatibilityChecker, SchemaCompatibilityResult
-from avro.schema import ArraySchema, EnumSchema, FixedSchema, MapSchema, RecordSchema, Schema, UnionSchema
+from avro.schema import ArraySchema, EnumSchema, Field, FixedSchema, MapSchema, RecordSchema, Schema, UnionSchema
 
 from kcli_schemas import InvalidSchema
 from kcli_schemas.avro_text import NO_NAMESPACE, Layout, rewritten
-from kcli_server.schema_registry.formats import Incompatibility, Source, Style
+from kcli_server.schema_registry.formats import MAX_INCOMPATIBILITIES, Incompatibility, Source, Style
 
 _LAYOUTS = {
     Style.NORMALIZED: Layout(sorts=True),
@@ -85,8 +85,8 @@ def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[
 
 
 class _DescribingChecker(ReaderWriterCompatibilityChecker):
-    """The library's result has its messages in one set and their places in another. This tells them apart: each
-    message is replaced by a label as soon as it is made.
+    """The library's result has its messages in one set and their places in another. To keep them together, each
+    message is described as soon as it is made, and replaced by a label.
     """
 
     def __init__(self) -> None:
@@ -98,10 +98,27 @@ class _DescribingChecker(ReaderWriterCompatibilityChecker):
         labels = result.messages & self.described.keys()
         if new_messages := result.messages - labels:
             for incompatibility in _describe(reader, writer, new_messages, "/".join(location)[1:] or "/"):
-                label = f"#{len(self.described)}"
+                label = f"#{len(self.described):09}"
                 self.described[label] = incompatibility
                 labels.add(label)
-        return SchemaCompatibilityResult(result.compatibility, result.incompatibilities[:1], labels)
+        return SchemaCompatibilityResult(result.compatibility, [], set(sorted(labels)[:MAX_INCOMPATIBILITIES]))
+
+    def check_reader_writer_record_fields(
+        self, reader: RecordSchema, writer: RecordSchema, location: list[str]
+    ) -> SchemaCompatibilityResult:
+        return super().check_reader_writer_record_fields(reader, _IndexedRecord(writer), location)
+
+
+class _IndexedRecord(RecordSchema):
+    """The library would build `fields_dict` anew for each field that it looks up."""
+
+    def __init__(self, record: RecordSchema) -> None:
+        vars(self).update(vars(record))
+        self._fields_by_name: dict[str, Field] = record.fields_dict
+
+    @property
+    def fields_dict(self) -> dict[str, Field]:
+        return self._fields_by_name
 
 
 def _describe(reader: Schema, writer: Schema, messages: set[str], path: str) -> Iterator[Incompatibility]:

@@ -13,6 +13,7 @@ from typing import NamedTuple
 import regex
 
 from kcli_schemas import InvalidSchema
+from kcli_server.schema_registry.formats import MAX_INCOMPATIBILITIES
 from kcli_server.schema_registry.formats.json_constraints import (
     ALL_OF,
     ANY_OF,
@@ -23,7 +24,6 @@ from kcli_server.schema_registry.formats.json_constraints import (
     Constraint,
 )
 
-MAX_CONFLICTS = 100  # that are collected for a pair of constraints
 _NUMBER_BOUNDS = ("maximum", "minimum", "exclusiveMaximum", "exclusiveMinimum")
 _BOUNDS_BY_KIND = {
     "string": ("maxLength", "minLength"),
@@ -69,7 +69,7 @@ class Comparison:
             return self._conflicts.get(pair, [])
         earlier_assumptions = len(self._compatible)
         self._compatible[pair] = None
-        conflicts = list(islice(self._compare(reader, writer), MAX_CONFLICTS))
+        conflicts = list(islice(self._compare(reader, writer), MAX_INCOMPATIBILITIES))
         if conflicts:
             self._conflicts[pair] = conflicts
             while len(self._compatible) > earlier_assumptions:  # what was found since may rest on this pair

@@ -1,10 +1,12 @@
 """Protobuf schemas: `.proto` text, or a descriptor in base64, as some clients send it. Both are stored as text."""
 
+from itertools import islice
+
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
 
 from kcli_schemas.proto_compiler import CompiledProto, compile_schema, messages_of, to_base64
 from kcli_schemas.proto_text import to_text
-from kcli_server.schema_registry.formats import Incompatibility, Source, Style
+from kcli_server.schema_registry.formats import MAX_INCOMPATIBILITIES, Incompatibility, Source, Style
 from kcli_server.schema_registry.formats.protobuf_comparison import Comparison
 
 
@@ -16,7 +18,7 @@ def write(source: Source, style: Style) -> str:
 
 
 def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:
-    return list(Comparison(_compile(reader), _compile(writer)).conflicts())
+    return list(islice(Comparison(_compile(reader), _compile(writer)).conflicts(), MAX_INCOMPATIBILITIES))
 
 
 def _compile(source: Source) -> CompiledProto:

@@ -68,6 +68,7 @@ def test_register_show_and_list(schemas):
     (row,) = schemas("list 'ord*' --output json")[0]["subjects"]
     table = [line.split() for line in schemas("list orders")[0].splitlines()]
     assert table == [[*render.HEADINGS], ["orders-value", "AVRO", "2", str(row["id"]), "BACKWARD"]]
+    assert schemas("list orders --names") == ("orders-value\n", "", 0)
     assert schemas("show orders") == ("", "There is no subject orders at URL\nDid you mean orders-value?\n", 1)
     missing = "orders-value: Version 5 not found.\nWith the deleted ones, it has versions 1-2.\n"
     assert schemas("show orders-value --version 5") == ("", missing, 1)
