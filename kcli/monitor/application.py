@@ -1,5 +1,6 @@
 """The web application: which request goes to which endpoint, and who may send it."""
 
+import getpass
 import os
 import secrets
 from collections.abc import Callable, Mapping
@@ -53,8 +54,7 @@ class Access(NamedTuple):
         if not has_key and not (user and user.role == EDITOR):
             advice = "Open the address that kcli monitor has printed."
             raise ChangesNotAllowed("This page may not change anything", advice)
-        name = user.name if user and user.name else os.environ.get("USER") or f"uid {os.getuid()}"
-        return Editor(name, request.client.host if request.client else "")
+        return Editor(user.name if user and user.name else _local_user(), request.client.host if request.client else "")
 
 
 def read_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams], Row]]:
@@ -98,8 +98,8 @@ def change_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams
 
 
 class _Routes:
-    def __init__(self, clusters: Mapping[str, Endpoints], access: Access) -> None:
-        self._clusters, self._access = clusters, access
+    def __init__(self, clusters: Mapping[str, Endpoints], access: Access, is_ending: Callable[[], bool]) -> None:
+        self._clusters, self._access, self._is_ending = clusters, access, is_ending
 
     def session(self, request: Request) -> Response:
         """The clusters, who the user is, and why the user may not change anything."""
@@ -134,7 +134,7 @@ class _Routes:
         if read := read_endpoints(endpoints).get(name):
             return _json(await run_in_threadpool(read, await _fields(request)))
         if stream := stream_endpoints(endpoints).get(name):
-            return EventStream(await run_in_threadpool(stream, await _fields(request)))
+            return EventStream(await run_in_threadpool(stream, await _fields(request)), self._is_ending)
         raise NotFound("There is no such endpoint")
 
     def _cluster(self, request: Request) -> Endpoints:
@@ -144,9 +144,15 @@ class _Routes:
         return self._clusters[name]
 
 
-def create_application(clusters: Mapping[str, Endpoints], access: Access) -> Starlette:
-    """clusters: by name; a request without a name is for the first one"""
-    routes = _Routes(clusters, access)
+def create_application(
+    clusters: Mapping[str, Endpoints], access: Access, is_ending: Callable[[], bool] = lambda: False
+) -> Starlette:
+    """The web application.
+
+    clusters   by name; a request without a name is for the first one
+    is_ending  whether the monitor is about to end, so that searches and queries have to
+    """
+    routes = _Routes(clusters, access, is_ending)
     return Starlette(
         routes=[
             Route("/", lambda request: FileResponse(PAGE_FILES / "index.html")),
@@ -158,6 +164,13 @@ def create_application(clusters: Mapping[str, Endpoints], access: Access) -> Sta
         ],
         exception_handlers={Failure: _failure_response, 404: _unknown_address},
     )
+
+
+def _local_user() -> str:
+    try:
+        return getpass.getuser()
+    except (KeyError, OSError):  # in a container, the user may have no name
+        return f"uid {os.getuid()}"
 
 
 async def _fields(request: Request) -> QueryParams:

@@ -46,7 +46,7 @@ class ClusterQueries:
         """All settings of a topic or broker, or the log levels of a broker."""
         kind, name = fields.get("kind", ""), fields.get("name", "")
         entity_option = choice(fields, "kind", SETTING_OPTIONS, "There are no settings of this kind")
-        if kind != "topic" and not (name.isdecimal() and int(name[:10]) in self._poll_loop.current_state().poll.alive):
+        if kind != "topic" and name not in map(str, self._poll_loop.current_state().poll.alive):
             return {"rows": None, "refused": f"Broker {name} does not answer.", "line": None}
 
         def read(admin: Admin) -> list[Row]:
@@ -118,7 +118,7 @@ class ClusterQueries:
     def acls(self, fields: Fields) -> Row:
         """All ACLs, or those that apply to a topic or a group; and the operations of each kind of resource."""
         kind, name = fields.get("kind"), fields.get("name", "")
-        if kind is not None and kind not in OPERATIONS:
+        if kind is not None and kind not in rights.OPTIONS:
             raise Usage("There is no such kind of resource")
         pattern = None if kind is None else ResourcePattern(kind, name, "MATCH")
         words = () if kind is None else (rights.OPTIONS[kind], name, "--resource-pattern-type", "match")

@@ -63,7 +63,7 @@ class CommandRequests:
         change = self._change(fields)
         if change.audited.user != editor.name:
             raise ChangesNotAllowed(f"Only {change.audited.user} can answer this question", "You can stop the command.")
-        change.answer(yes=fields.get("yes") == "true")
+        self.runner.answer(change, yes=fields.get("yes") == "true")
         return _status(change)
 
     def stop(self, fields: Fields, editor: Editor) -> Row:

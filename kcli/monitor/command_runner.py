@@ -37,11 +37,18 @@ class ChangeStatus(NamedTuple):
 class Change:
     """One command from its preview to its end, in a thread of its own."""
 
-    def __init__(self, command: FormCommand, audited: AuditedCommand, connection: Connection, log: AuditLog) -> None:
+    def __init__(
+        self,
+        command: FormCommand,
+        audited: AuditedCommand,
+        connection: Connection,
+        log: AuditLog,
+        after_command: Callable[[], None],
+    ) -> None:
         self.audited = audited
         self.thread = threading.Thread(target=self._run, daemon=True)
-        self.after_command: Callable[[], None] = lambda: None
-        self._command, self._connection, self._log = command, connection, log
+        self._after_command = after_command
+        self.command, self._connection, self._log = command, connection, log
         self._lock, self._answered = threading.Lock(), threading.Event()
         self._process: CommandProcess | None = None
         self._question: str | None = None
@@ -85,12 +92,12 @@ class Change:
         except OSError as error:
             self._error = f"A temporary file cannot be written: {error.strerror}\n"
         finally:
-            self._command = self._command._replace(secret=None)
+            self.command = self.command._replace(secret=None)
             self._question, self._state = None, state
 
     def _preview(self, receipts: IO[bytes]) -> str | None:
         """The final state, if the change ends with its preview or its question."""
-        command = self._command
+        command = self.command
         if command.dry_run and (state := self._execute("--dry-run", receipts=receipts)) != DONE:
             return state
         if command.question is None:
@@ -105,16 +112,16 @@ class Change:
         self._log.add(self.audited, STARTED)  # if this fails, nothing is changed
         state = FAILED
         try:
-            state = self._execute(*self._command.confirmed, receipts=receipts)
-            self._undo = _undo_form(receipts) if self._command.can_undo else None
+            state = self._execute(*self.command.confirmed, receipts=receipts)
+            self._undo = _undo_form(receipts) if self.command.can_undo else None
         finally:
             self._log.add(self.audited, state, undo=self._undo)
         if state != DECLINED:
-            self.after_command()
+            self._after_command()
         return state
 
     def _execute(self, *options: str, receipts: IO[bytes]) -> str:
-        command = self._command._replace(words=(*self._command.words, *options))
+        command = self.command._replace(words=(*self.command.words, *options))
         with self._lock:
             if self._is_stopped:
                 return STOPPED
@@ -147,24 +154,36 @@ class CommandRunner:
         return self._changes.get(change_id)
 
     def start(self, command: FormCommand, audited: AuditedCommand, connection: Connection) -> Change:
-        """Raises TooManyCommands."""
+        """If too many are running, the oldest question is declined: its tab may be closed. Raises TooManyCommands."""
         with self._lock:
             ended = [change_id for change_id, change in self._changes.items() if not change.thread.is_alive()]
             if len(self._changes) - len(ended) >= MAX_RUNNING:
-                raise TooManyCommands(f"{MAX_RUNNING} changes are running", "Wait for one, or stop one.")
+                asking = next((change for change in self._changes.values() if change.status.state == ASKING), None)
+                if asking is None:
+                    raise TooManyCommands(f"{MAX_RUNNING} changes are running", "Wait for one, or stop one.")
+                asking.answer(yes=False)
             for change_id in ended[:-MAX_REMEMBERED]:
                 del self._changes[change_id]
-            change = self._changes[audited.id] = Change(command, audited, connection, self._log)
-            change.after_command = self._after_command
+            change = self._changes[audited.id] = Change(command, audited, connection, self._log, self._after_command)
             change.thread.start()
         return change
 
+    def answer(self, change: Change, *, yes: bool) -> None:
+        if yes and change.status.state == ASKING:
+            for other in self._running():
+                if other is not change and other.command.words[0] == change.command.stops:
+                    other.stop()
+        change.answer(yes=yes)
+
     def stop(self) -> None:
         """Interrupt all commands, and wait a while until they have cleaned up; then they continue on their own."""
-        with self._lock:
-            changes = [change for change in self._changes.values() if change.thread.is_alive()]
+        changes = self._running()
         for change in changes:
             change.stop()
         deadline_s = time.monotonic() + STOP_TIMEOUT_S
         for change in changes:
             change.thread.join(max(0.0, deadline_s - time.monotonic()))
+
+    def _running(self) -> list[Change]:
+        with self._lock:
+            return [change for change in self._changes.values() if change.thread.is_alive()]

@@ -1,7 +1,7 @@
 """Sends the events of a long request as lines of JSON, and ends its work as soon as the browser stops listening."""
 
 import threading
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import closing
 
 import anyio
@@ -28,16 +28,19 @@ def limited(events: Events, places: threading.Semaphore, refusal: Failure) -> Ev
 
 
 class EventStream(Response):
-    """A Failure of the events becomes the last line, as `failure`. The events are made in threads."""
+    """A Failure of the events becomes the last line, as `failure`. The events are made in threads.
+
+    is_ending  whether the monitor is about to end
+    """
 
     media_type = "application/x-ndjson"
 
-    def __init__(self, events: Events) -> None:
-        self._events, self.status_code = events, 200
+    def __init__(self, events: Events, is_ending: Callable[[], bool]) -> None:
+        self._events, self._is_ending, self.status_code = events, is_ending, 200
         self.init_headers()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        request, lines = Request(scope, receive), _lines(self._events)
+        request, lines = Request(scope, receive), _lines(self._events, self._is_ending)
         await send({"type": "http.response.start", "status": self.status_code, "headers": self.raw_headers})
         try:
             while not await request.is_disconnected() and (line := await run_in_threadpool(next, lines, b"")):
@@ -48,10 +51,12 @@ class EventStream(Response):
         await send({"type": "http.response.body"})
 
 
-def _lines(events: Events) -> Generator[bytes, None, None]:
+def _lines(events: Events, is_ending: Callable[[], bool]) -> Generator[bytes, None, None]:
     with closing(events):
         try:
             for event in events:
+                if is_ending():
+                    raise Failure("The monitor has ended")
                 yield orjson.dumps(event, option=orjson.OPT_APPEND_NEWLINE)
         except Failure as failure:
             yield orjson.dumps({"failure": failure_row(failure)}, option=orjson.OPT_APPEND_NEWLINE)

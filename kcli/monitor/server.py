@@ -1,6 +1,7 @@
 """The monitor as a web server: its address, password and TLS, and the threads that poll the clusters."""
 
 import errno
+import logging
 import os
 import resource
 import secrets
@@ -83,9 +84,10 @@ def serve(
             endpoints[cluster.name] = Endpoints(poll_loop, cluster, AuditLog(user_folders.state_folder()))
             resources.callback(endpoints[cluster.name].commands.runner.stop)
         hosts = {*LOOPBACK, address.host.lower(), f"[{address.host.lower()}]"} if passwords is None else None
-        server = uvicorn.Server(
-            server_settings(Guard(create_application(endpoints, access), hosts, passwords), address)
-        )
+        application = create_application(endpoints, access, lambda: server.should_exit)
+        server: uvicorn.Server = uvicorn.Server(server_settings(Guard(application, hosts, passwords), address))
+        # Requests that still wait for the cluster are cancelled at the end, which is no error.
+        logging.getLogger("uvicorn.error").addFilter(lambda record: not server.should_exit)
         url = address.url(listener.getsockname()[1]) + (f"#key={access.key}" if access.key else "")
         click.echo(f"{url}\nPress Ctrl-C to end the monitor.")
         poll_loops = [cluster_endpoints.poll_loop for cluster_endpoints in endpoints.values()]

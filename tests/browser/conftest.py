@@ -20,7 +20,7 @@ from tests.support.waiting import free_port, until
 
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "super.users": "User:ANONYMOUS;User:admin",
+    "super.users": "User:ANONYMOUS;User:admin;User:carl",
     "delegation.token.secret.key": "key",
     "offsets.topic.replication.factor": "3",
     "offsets.topic.num.partitions": "3",
@@ -33,15 +33,21 @@ class SecuredCluster(Cluster):
     def __init__(self, folder: Path, kind: type[Node]) -> None:
         super().__init__(folder, properties=SETTINGS, make=kind)
         self.secured = Secured(folder)
-        self.registry = f"http://{HOST}:{free_port()}" if kind is Broker else None
+        self.has_registry = kind is Broker
         for node in self.nodes:
             self.secured.ports = {name: free_port() for name in self.secured.ports}
             node.properties |= self.secured.properties(node)
-        login = dict(self.secured.kcli("SASL_SSL", "admin"))
-        if self.registry:
-            self.nodes[0].properties["schema.registry.listener"] = self.registry.removeprefix("http://")
-            login["schema.registry.url"] = self.registry
-        config = self.secured.written("admin.properties", login)
+        self.login = dict(self.secured.kcli("SASL_SSL", "admin"))
+        if self.has_registry:
+            address = self.nodes[0].properties["schema.registry.listener"] = f"{HOST}:{free_port()}"
+            self.login |= {
+                "schema.registry.url": f"https://{address}",
+                "schema.registry.ssl.truststore.type": "PEM",
+                "schema.registry.ssl.truststore.location": self.secured.trust,
+                "schema.registry.ssl.keystore.type": "PEM",
+                "schema.registry.ssl.keystore.location": self.secured.client,
+            }
+        config = self.secured.written("admin.properties", self.login)
         self.options = ("--bootstrap-server", self.secured.bootstrap("SASL_SSL"), "--command-config", config)
 
 

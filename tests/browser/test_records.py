@@ -1,14 +1,17 @@
 import json
 import shlex
+from contextlib import ExitStack
 
 import pytest
 from playwright.sync_api import expect
 
+from kcli.monitor.cluster_queries import MAX_SEARCHES
 from kcli.registry import AVRO, Schema
 from kcli.registry.client import RegistryClient
 from tests.support.broker import kcli
+from tests.support.browser import open_tab
 from tests.support.clients import produce
-from tests.support.monitor_page import SHOWN, TRAP
+from tests.support.monitor_page import SHOWN, TRAP, MonitorPage, running_monitor
 
 NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
 ORDER = {"type": "record", "name": "Order", "doc": TRAP, "fields": [{"name": "id", "type": "long"}]}
@@ -59,6 +62,22 @@ def test_live_records_arrive_until_they_are_stopped(editor, cluster, topic: str)
     editor.shows("Stopped. 1 new record.")
 
 
+def test_the_monitor_stops_reading_when_the_page_does(editor, topic: str) -> None:
+    editor.go("records", name=topic, order="live")
+    for _ in range(MAX_SEARCHES + 2):
+        editor.shows("live 0 new records")
+        editor.press("Stop")
+        editor.press("Follow again")
+
+
+def test_the_monitor_ends_quietly_while_a_page_follows_records(browser, cluster, topic: str, tmp_path) -> None:
+    with ExitStack() as tabs:
+        with running_monitor(tmp_path, *cluster.options) as url:
+            reader = MonitorPage(tabs.enter_context(open_tab(browser, f"{url}#/records?name={topic}&order=live")))
+            reader.shows("0 new records")
+        reader.shows("Stopped.", "The monitor")
+
+
 def test_a_record_is_sent_and_its_line_prints_it(editor, cluster, topic: str) -> None:
     editor.go("records", name=topic)
     record = {"Key": "it's", "Value": '{"id": 12345678901234567890}', "Headers": "a=1\na=2", "Partition": "1"}
@@ -89,11 +108,9 @@ def test_a_record_is_sent_again_with_the_same_bytes(editor, cluster, topic: str,
 
 
 def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, cluster, topic: str) -> None:
-    if cluster.registry is None:
+    if not cluster.has_registry:
         pytest.skip("Apache Kafka has no schema registry")
-    RegistryClient({"schema.registry.url": cluster.registry}).register(
-        f"{topic}-value", Schema(AVRO, json.dumps(ORDER))
-    )
+    RegistryClient(cluster.login).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
     editor.go("topic", name=topic)
     editor.shows(f"{topic}-value version 1, AVRO", "<img src=x")
     editor.preview("Send record", {"Value": '{"id": "seven"}'})

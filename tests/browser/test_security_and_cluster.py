@@ -6,10 +6,9 @@ from playwright.sync_api import expect
 from kcli.monitor.passwords import hash_password
 from tests.support.broker import kcli
 from tests.support.browser import open_tab
-from tests.support.clients import create_topic, produce
+from tests.support.clients import produce
 from tests.support.monitor_page import TRAP, MonitorPage, response_text, running_monitor
 from tests.support.secured import ACCOUNTS
-from tests.support.waiting import until
 
 VIEWS = ("", "topics", "topic", "records", "groups", "brokers", "cluster", "security", "sql", "changes", "alerts")
 
@@ -69,9 +68,9 @@ def test_a_token_is_created_renewed_and_expired_and_its_secret_is_not_listed(edi
     ]
     expect(editor.dialog).to_contain_text(token["hmac"])
     editor.press("Close")
-    editor.change(f"Renew the token {token['tokenId']}", {"For": "1h"})
+    editor.change(f"Renew the token {token['id']}", {"For": "1h"})
     assert token["hmac"] not in response_text(monitor, "tokens") + response_text(monitor, "changes")
-    editor.change(f"Expire the token {token['tokenId']}")
+    editor.change(f"Expire the token {token['id']}")
     editor.shows("There are no tokens.")
 
 
@@ -106,29 +105,11 @@ def test_a_move_shows_its_progress_and_is_stopped(editor, cluster, admin, topic:
     editor.press("Close")
     editor.go("cluster")
     expect(editor.row("Moves", topic).first).to_contain_text("%")
-    editor.press("Stop moves")
-    expect(editor.dialog).to_contain_text("kcli reassign set-rf")
-    editor.press("Stop")
-    editor.page.keyboard.press("Escape")
-
-
-def test_moves_that_others_have_started_are_cancelled(editor, cluster, admin) -> None:
-    name = create_topic(cluster.bootstrap)
-    (partition,) = until(lambda: admin.describe_topics([name]), 60, "the topic")[0].partitions
-    other = next(node for node in cluster.nodes[:2] if node.node_id != partition.leader)
-    produce(cluster.bootstrap, name, [b"%d" % n + bytes(100_000) for n in range(100)])
-    plan = {"version": 1, "partitions": [{"topic": name, "partition": 0, "replicas": [other.node_id]}]}
-    line = ("--execute", "--additional", "--reassignment-json-file", "/dev/stdin", "--throttle", "20kB")
-    assert (
-        kcli(
-            "reassign", *line, *cluster.options, stdin=json.dumps(plan).encode(), XDG_STATE_HOME=str(other.folder)
-        ).returncode
-        == 0
-    )
-    editor.go("cluster")
-    editor.shows(name)
-    editor.change("Stop moves", preview=f"{name}-0 stays on {partition.leader}")
+    editor.change("Stop moves", preview=f"{topic}-0 stays on ")
     editor.shows("No partition is moving.")
+    editor.go("changes")
+    expect(editor.main.get_by_role("row").filter(has_text="reassign set-rf")).to_contain_text("Stopped")
+    assert len(admin.describe_topics([topic])[0].partitions[0].replicas) == 1
 
 
 def test_a_viewer_changes_nothing_and_an_editor_is_named_in_the_audit_log(browser, cluster, tmp_path) -> None:
@@ -157,6 +138,6 @@ def test_every_view_fits_380_pixels_and_names_its_controls(browser, monitor: str
         for view in VIEWS:
             MonitorPage(page).go(view, name=topic)
             expect(page.get_by_role("heading", level=1)).to_be_visible()
-            expect(page.get_by_role("main")).not_to_contain_text("Loading")
+            expect(page.get_by_role("main")).not_to_contain_text("Loading", use_inner_text=True)
             assert page.evaluate("document.documentElement.scrollWidth") <= 380, view
             assert page.evaluate(unnamed) == [], view

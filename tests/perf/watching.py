@@ -2,6 +2,7 @@
 
 Three nodes have TOPICS topics with PARTITIONS partitions each, and a group that reads each of them. Then the monitor
 runs for a while: how long its looks take, how much memory it needs, and what a day of its history takes on disk.
+The page is opened in chromium: how long its first view takes, and its memory after the refreshes of a day.
 """
 
 import argparse
@@ -30,13 +31,16 @@ from kcli.monitor.poller import Poller
 from tests.perf.__main__ import say
 from tests.perf.measures import cpu_s
 from tests.support.broker import ROOT
+from tests.support.browser import launch, open_tab
 from tests.support.clients import create_topic
 from tests.support.cluster import Cluster
+from tests.support.monitor_page import response_text, running_monitor
 from tests.support.waiting import until
 
 TOPICS, PARTITIONS = 1_000, 10
 LOOKS, IDLE_S, INTERVAL_S = 10, 20, 10
 MINUTE_MS, MINUTES = 60_000, 24 * 60
+FIRST_VIEW = "() => document.querySelector('main tbody th a') && performance.now()"  # ms since the page was requested
 
 
 def fill(bootstrap: str) -> None:
@@ -93,11 +97,36 @@ def memory(bootstrap: str, folder: str, seconds: float) -> str:
                 for view in ("overview", "topics?sort=bytes", "groups?sort=lag"):
                     with suppress(HTTPError):  # the first look has not ended
                         urlopen(f"{url}api/{view}").read()
-            status = Path(f"/proc/{process.pid}/status").read_text()
+            most = _memory_mb(process.pid, "VmHWM")
         finally:
             process.terminate()
-    most = next(line.split()[1] for line in status.splitlines() if line.startswith("VmHWM"))
-    return f"the monitor needs up to {int(most) // 1000} MB of memory"
+    return f"the monitor needs up to {most} MB of memory"
+
+
+def page(bootstrap: str, folder: Path, refreshes: int) -> Iterator[str]:
+    """The refreshes follow one another at once; every hundredth goes to another view."""
+    views = ("", "topics", "topic?name=topic-0", "groups", "group?name=group-0", "brokers")
+    with running_monitor(folder, "--bootstrap-server", bootstrap) as url, launch() as browser:
+        until(lambda: response_text(url, "overview"), 120, "the first poll")
+        first_views_ms = []
+        for _ in range(LOOKS):
+            with open_tab(browser, url) as tab:
+                first_views_ms.append(tab.wait_for_function(FIRST_VIEW).json_value())
+        yield f"the page's first view takes {median(first_views_ms):.0f} ms"
+        with open_tab(browser, url) as tab:
+            for number in range(refreshes):
+                if number % 100 == 0:
+                    tab.goto(f"{url}#/{views[number // 100 % len(views)]}")
+                with tab.expect_request_finished(lambda request: "/api/overview" in request.url):
+                    tab.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+            processes = browser.new_browser_cdp_session().send("SystemInfo.getProcessInfo")["processInfo"]
+            most = max(_memory_mb(row["id"], "RssAnon") for row in processes if row["type"] == "renderer")
+            yield f"after {refreshes} refreshes the page's process has {most} MB of memory of its own"
+
+
+def _memory_mb(pid: int, field: str) -> int:
+    lines = Path(f"/proc/{pid}/status").read_text().splitlines()
+    return next(int(line.split()[1]) for line in lines if line.startswith(field)) // 1000
 
 
 def day(bootstrap: str, folder: Path) -> str:
@@ -116,6 +145,9 @@ def day(bootstrap: str, folder: Path) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.perf.watching", description=__doc__)
     parser.add_argument("--seconds", type=float, default=180)
+    parser.add_argument(
+        "--refreshes", type=int, default=MINUTES * 60 // INTERVAL_S, help="of the page; default: a day's"
+    )
     given = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="kcli-watching-") as name:
         folder = Path(name)
@@ -127,6 +159,8 @@ def main() -> None:
             for line in looks(cluster):
                 say(line)
             say(memory(cluster.bootstrap, name, given.seconds))
+            for line in page(cluster.bootstrap, folder, given.refreshes):
+                say(line)
             say(day(cluster.bootstrap, folder))
 
 

@@ -127,6 +127,10 @@ class RangeSource:
         self._keep_metadata_of(offset_range.key for offset_range in ranges)
         return RangeReader(self.network, self._settings._replace(markers=markers), ranges, follow=follow, rate=rate)
 
+    def limit_fetches(self, partition_bytes: int) -> None:
+        """Let later readers request at most this much of a partition at a time: for short ranges of many."""
+        self._settings = self._settings._replace(partition_bytes=min(self._settings.partition_bytes, partition_bytes))
+
     def _keep_metadata_of(self, keys: Iterable[Key]) -> None:
         if new_topics := {topic for topic, _ in keys} - self._topics:
             self._describe(sorted(new_topics))

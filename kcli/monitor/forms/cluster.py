@@ -52,7 +52,7 @@ def _execution_options(fields: Fields) -> Words:
 
 
 def _stop_moves(fields: Fields) -> FormCommand:
-    return FormCommand(("reassign", "stop"))
+    return FormCommand(("reassign", "stop"), stops="reassign")  # which would go on with their next batches
 
 
 def _feature(fields: Fields) -> FormCommand:

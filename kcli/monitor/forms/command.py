@@ -28,6 +28,7 @@ class FormCommand(NamedTuple):
     stdin      the line that the command reads
     secret     the content of SECRET_FILE; it is never shown or logged
     can_undo   whether `undo` can revert what the command writes to its journal
+    stops      the name of other commands of the monitor that are stopped when this one is confirmed
     """
 
     words: Words
@@ -37,6 +38,7 @@ class FormCommand(NamedTuple):
     stdin: str | None = None
     secret: str | None = None
     can_undo: bool = True
+    stops: str | None = None
 
     def line(self, cluster_options: Sequence[str]) -> str:
         """The command for a shell."""

@@ -52,7 +52,7 @@ function showView() {
   refresh();
 }
 
-const missing = (message) => [heading(message), el("a", { href: "#/" }, "Go to the overview")];
+const missing = (message) => [heading(message), el("a", { href: hasState ? "#/" : "/" }, "Go to the overview")];
 
 async function refresh() {
   clearTimeout(timer);
@@ -149,5 +149,5 @@ document.addEventListener(CHANGED, () => {
 document.addEventListener("visibilitychange", () => (document.hidden ? clearTimeout(timer) : refresh()));
 byId("skip").onclick = () => byId("view").focus();
 storeKey();
-showSession();
+await showSession();
 showView();

@@ -2,6 +2,7 @@
 
 An event has `records`, new `notices`, and `searched`, `total` and `reached`: how many offsets were searched, of how
 many, and up to which time. `cursor` continues the search after this event; it is empty when nothing is left.
+`partial` says that these numbers leave out some partitions.
 """
 
 import time
@@ -14,7 +15,7 @@ from kcli.common.ranges.source import RangeSource
 from kcli.errors import Usage, few_of
 from kcli.monitor.json_output import Row
 from kcli.monitor.monitored_cluster import MonitoredCluster
-from kcli.monitor.records.merge import Match, Merge
+from kcli.monitor.records.merge import ROUND_BYTES, Match, Merge
 from kcli.monitor.records.rows import RecordRows
 from kcli.monitor.records.selection import LIVE, NEWEST, PAGE_SIZE, Selection
 from kcli.pipeline.decoding import FetchedBatch
@@ -26,6 +27,8 @@ from kcli_protocol.records.batch import Record
 EVENT_INTERVAL_S = 0.25  # also without news: the caller can stop a search only between two events
 SEARCH_LIMIT_S, LIVE_LIMIT_S = 60.0, 1800.0  # so that a forgotten page does not read for ever
 LIVE_BYTES_PER_S = 20_000_000
+MIN_FETCH_BYTES = 1 << 14  # of a partition
+MAX_DIGITS = 18  # of a number in a cursor
 TIMEOUT = {"default.api.timeout.ms": "15000"}
 Found = tuple[FetchedBatch, Record]
 
@@ -60,7 +63,9 @@ class RecordSearch:
         selection = self._selection
         yield {"line": self._line}
         with RangeSource(self._connection, committed=selection.committed, notice=self._notices.append) as source:
-            keys = self._partitions(source)
+            keys, left_out = self._partitions(source)
+            if left_out:
+                yield {"notices": [f"Not searched, for lack of a leader: {few_of(left_out)}."], "partial": True}
             if selection.order == LIVE:
                 yield from self._follow(source, [part._replace(start=part.end) for part in source.resolve(keys)])
             elif cursor:
@@ -72,15 +77,16 @@ class RecordSearch:
                 yield from self._search(source, sum(part.length for part in ranges), ranges)
         yield {"notices": self._decoder.problems()}
 
-    def _partitions(self, source: RangeSource) -> list[Key]:
+    def _partitions(self, source: RangeSource) -> tuple[list[Key], list[str]]:
+        """Those to read, and the names of those without a leader."""
         topic, partition = self._selection.topic, self._selection.partition
         keys = source.partitions([topic], () if partition is None else [partition])
-        if left_out := [f"{topic}-{index}" for _, index in keys if index in self._leaderless]:
-            self._notices.append(f"Not searched, for lack of a leader: {few_of(left_out)}.")
-        return [key for key in keys if key[1] not in self._leaderless]
+        left_out = [f"{topic}-{index}" for _, index in keys if index in self._leaderless]
+        return [key for key in keys if key[1] not in self._leaderless], left_out
 
     def _search(self, source: RangeSource, total: int, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
         merge = Merge[Row](ranges, self._limit, backwards=self._selection.order == NEWEST)
+        source.limit_fetches(max(MIN_FETCH_BYTES, ROUND_BYTES // max(1, len(ranges))))
         needed, deadline_s = self._limit, time.monotonic() + SEARCH_LIMIT_S
 
         def event(records: Sequence[Row]) -> Row:
@@ -106,22 +112,24 @@ class RecordSearch:
         self, source: RangeSource, pieces: Sequence[OffsetRange], merge: Merge[Row], needed: int
     ) -> Iterator[None]:
         """Read pieces into the merge; yields whenever an event is due."""
-        results = {
-            piece.partition: _Piece(piece, needed, backwards=self._selection.order == NEWEST) for piece in pieces
-        }
+        backwards = self._selection.order == NEWEST
+        unfinished = {piece.key: _Piece(piece, needed, backwards=backwards) for piece in pieces}
         reader, due_s = source.read(pieces), time.monotonic() + EVENT_INTERVAL_S
-        while not reader.is_finished:
+        while unfinished:
             for batch in reader.poll(1000 * EVENT_INTERVAL_S):
-                results[batch.partition].add(batch, self._matching(batch))
+                unfinished[batch.topic, batch.partition].add(batch, self._matching(batch))
+            for key in [key for key, piece in unfinished.items() if reader.position(key) >= piece.offsets.end]:
+                self._hand_over(unfinished.pop(key), merge)  # at once: its batches keep whole responses in memory
             if time.monotonic() >= due_s:
                 yield
                 due_s = time.monotonic() + EVENT_INTERVAL_S
-        for result in results.values():
-            matches = [
-                Match(record.offset, record.timestamp, self._rows.row(batch, record)) for batch, record in result.found
-            ]
-            covered, reached_ms = result.covered()
-            merge.add(covered, matches, reached_ms, result.size)
+
+    def _hand_over(self, piece: "_Piece", merge: Merge[Row]) -> None:
+        matches = [
+            Match(record.offset, record.timestamp, self._rows.row(batch, record)) for batch, record in piece.found
+        ]
+        covered, reached_ms = piece.covered()
+        merge.add(covered, matches, reached_ms, piece.size)
 
     def _follow(self, source: RangeSource, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
         """Of more matches than a page between two events, the older ones are counted as `skipped`."""
@@ -156,8 +164,8 @@ class RecordSearch:
 class _Piece:
     """What was read of a range. Only the `needed` matches at its near end are kept; the rest stays unread."""
 
-    def __init__(self, piece: OffsetRange, needed: int, *, backwards: bool) -> None:
-        self._piece, self._needed, self._backwards = piece, needed, backwards
+    def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:
+        self.offsets, self._needed, self._backwards = offsets, needed, backwards
         self.found: deque[Found] = deque(maxlen=needed)
         self._reached_ms: int | None = None
         self.size = 0
@@ -174,9 +182,11 @@ class _Piece:
     def covered(self) -> tuple[OffsetRange, int | None]:
         """The part whose matches are all kept, and the time at its far end."""
         if len(self.found) < self._needed:
-            return self._piece, self._reached_ms
+            return self.offsets, self._reached_ms
         _, last = self.found[0 if self._backwards else -1]
-        part = self._piece._replace(start=last.offset) if self._backwards else self._piece._replace(end=last.offset + 1)
+        part = (
+            self.offsets._replace(start=last.offset) if self._backwards else self.offsets._replace(end=last.offset + 1)
+        )
         return part, last.timestamp
 
 
@@ -186,12 +196,13 @@ def _cursor(total: int, remaining: Sequence[OffsetRange]) -> str:
 
 
 def _parse_cursor(cursor: str, topic: str, keys: Collection[Key]) -> tuple[int, list[OffsetRange]]:
-    """The total of the search, and what is left of it in these partitions. Raises Usage."""
+    """The total of the search, and what is left of it, without the rest of other partitions. Raises Usage."""
     total, *parts = cursor.split(",")
     try:
-        numbers = [[int(number[:19]) for number in part.split(":")] for part in parts]
+        numbers = [[int(number[:MAX_DIGITS]) for number in part.split(":")] for part in parts]
         ranges = [OffsetRange(topic, partition, start, end) for partition, start, end in numbers]
         readable = {*keys}
-        return int(total[:19]), [part for part in ranges if part.key in readable]
+        left_out = sum(part.length for part in ranges if part.key not in readable)
+        return int(total[:MAX_DIGITS]) - left_out, [part for part in ranges if part.key in readable]
     except ValueError:
         raise Usage("This is not the cursor of a search") from None

@@ -58,6 +58,11 @@ class RecordFeed:
     def selection(self) -> Selection | None:
         return self._current.selection if self._current else None
 
+    @property
+    def problem(self) -> str:
+        """Why the search has ended, or what it has left out."""
+        return printable(self._current.problem) if self._current else ""
+
     def start(self, cluster: MonitoredCluster, selection: Selection, leaderless: Collection[int]) -> None:
         self.stop()
         self._current = _Search(RecordSearch(cluster, selection, leaderless), selection)
@@ -76,7 +81,7 @@ class RecordFeed:
         if self._current is None:
             return ["Choose a topic in view 3, and press Enter."]
         search = self._current
-        return [printable(f"{search.selection.topic}: {_account(search)} {search.problem}"), HEAD, *search.lines]
+        return [printable(f"{search.selection.topic}: {_account(search)}"), HEAD, *search.lines]
 
 
 def _account(search: _Search) -> str:

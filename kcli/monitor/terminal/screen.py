@@ -119,6 +119,8 @@ class Screen:
         """The lines that stay in their place, and the rows below them."""
         state, error, window = self._poll_loop.status.state, self._poll_loop.error, self._window()
         errors = text.wrapped([f"critical  {printable(error.message)}"], window) if error else []
+        if self._view == RECORDS and self.records.problem:
+            errors += text.wrapped([f"warning   {self.records.problem}"], window)
         if state is None:
             findings = views.findings(self._poll_loop.doctor_loop.result, self._cluster.cluster_options, window)
             return errors, findings if error else ["The first poll is running."]

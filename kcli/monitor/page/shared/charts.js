@@ -82,6 +82,7 @@ function createPlot(root, series, data, range, format) {
     root,
   );
   plot.setScale("x", range);
+  root.querySelector("table").ariaLabel = "The newest values";
   const observer = new ResizeObserver(() => {
     if (root.isConnected) return plot.setSize({ width: root.clientWidth, height: HEIGHT });
     observer.disconnect();

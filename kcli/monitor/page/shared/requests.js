@@ -27,13 +27,15 @@ export const failureText = ({ message, advice }) => [message.replace(/\.?$/, "."
 
 const present = (fields) => Object.entries(fields).filter(([, value]) => ![null, undefined, "", false].includes(value));
 
+function noAnswer(error) {
+  throw error.name === "AbortError" ? error : new RequestError(NO_ANSWER, 0);
+}
+
 async function send(endpoint, query, options) {
   if (currentCluster !== null) query.set("cluster", currentCluster);
   const headers = { "x-kcli-key": localStorage.getItem(KEY) ?? "", "content-type": "application/json" };
   // With the origin: a page that was opened with a name and a password in its address may not fetch relative ones.
-  const response = await fetch(`${location.origin}/api/${endpoint}?${query}`, { ...options, headers }).catch((error) => {
-    throw error.name === "AbortError" ? error : new RequestError(NO_ANSWER, 0);
-  });
+  const response = await fetch(`${location.origin}/api/${endpoint}?${query}`, { ...options, headers }).catch(noAnswer);
   if (response.ok) return response;
   const isJson = response.headers.get("content-type")?.startsWith("application/json");
   throw new RequestError(isJson ? failureText(await response.json()) : await response.text(), response.status);
@@ -56,7 +58,8 @@ export const postJson = async (endpoint, fields) => (await sendForm(endpoint, fi
 export async function* streamJson(endpoint, fields, signal) {
   const reader = (await sendForm(endpoint, fields, signal)).body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
-  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+  const read = () => reader.read().catch(noAnswer);
+  for (let chunk = await read(); !chunk.done; chunk = await read()) {
     const lines = chunk.value.split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop();

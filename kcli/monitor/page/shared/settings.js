@@ -49,5 +49,5 @@ export function settingsTable(fields, { scope = () => [], actions = [] } = {}) {
     { title: "Set by", field: "source", cell: (row) => (row.changed ? badge("accent", row.source) : row.source), wide: true },
     actionColumn(buttons),
   ];
-  return new Table("Settings", columns, { id: "settings", pageSize: 8, actions });
+  return new Table("Settings", columns, { id: "settings", pageSize: 8, actions, stacked: true });
 }

@@ -22,13 +22,14 @@ export class Table {
   // id        begins the names of its parameters in the address; empty for the main table of a view
   // endpoint  the monitor filters, sorts and pages the rows, because there may be very many
   // actions   buttons beside the filter
-  constructor(title, columns, { id = "", empty = "None.", pageSize = 20, endpoint = null, actions = [] } = {}) {
+  // stacked   on small screens the first column gets a line of its own
+  constructor(title, columns, { id = "", empty = "None.", pageSize = 20, endpoint = null, actions = [], stacked = false } = {}) {
     Object.assign(this, { title, columns, id, empty, endpoint, rows: null, pageSize: endpoint ? SERVER_PAGE_SIZE : pageSize });
     const label = `Filter ${title.toLowerCase()}`;
     this.filter = el("input", { type: "search", value: this.query.find, placeholder: "Filter", "aria-label": label, hidden: !endpoint });
     this.filter.oninput = () => this.change({ find: this.filter.value, from: "" });
     this.pages = el("div", { class: "pages" });
-    this.content = el("div", { class: "table" }, note("Loading …"));
+    this.content = el("div", { class: stacked ? "table stacked" : "table" }, note("Loading …"));
     this.footer = el("div");
     const bar = el("div", { class: "bar" }, endpoint ? null : el("h2", {}, title), this.filter, actions, this.pages);
     this.root = el("section", { "aria-label": title, onkeydown: (event) => this.moveFocus(event) }, bar, this.content, this.footer);

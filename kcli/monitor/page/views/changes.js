@@ -36,7 +36,7 @@ const undoLast = () => ({
 });
 
 export function changes(root) {
-  const table = new Table("Commands that this page has run", COLUMNS, { pageSize: 50, empty: "Nothing has been changed from this page." });
+  const table = new Table("Commands that this page has run", COLUMNS, { pageSize: 50, stacked: true, empty: "Nothing has been changed from this page." });
   const file = el("div");
   root.append(heading("Changes", changeButton("Undo the last change", undoLast)), table.root, file);
 

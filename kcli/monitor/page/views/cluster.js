@@ -1,11 +1,11 @@
 // The cluster as a whole: partitions that move to other brokers, the quorum of controllers, and features.
-import { changeButton, openChange, openCommand } from "../shared/change.js";
+import { changeButton, openChange } from "../shared/change.js";
 import { quorumTable } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { countOf, formatBytes, formatCount, formatPercent } from "../shared/format.js";
-import { getJson, session } from "../shared/requests.js";
+import { getJson } from "../shared/requests.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
-import { button, heading, link, note, rowButton } from "../shared/widgets.js";
+import { heading, link, note, rowButton } from "../shared/widgets.js";
 
 const ids = (brokers) => brokers.join(", ") || "–";
 const progress = (share) => [share !== null && el("progress", { value: share, "aria-hidden": "true" }), " ", formatPercent(share)];
@@ -33,13 +33,10 @@ const balance = () => ({
   inputs: [{ name: "leaders", title: "Only leaders, copy nothing", kind: "checkbox" }, THROTTLE],
 });
 
-// A command of this page that moves partitions in batches is stopped itself: it would begin the next batch.
-async function stopMoves() {
-  const { rows } = await getJson("changes").catch(() => ({ rows: [] }));
-  const running = rows.find((row) => row.event === "running" && row.command.startsWith("kcli reassign"));
-  if (running && !session.readOnly) return openCommand(running.id);
-  openChange({ title: "Stop moves", about: "The partitions keep their former replicas.", fields: { form: "stop-moves" } });
-}
+const stopMoves = () => ({
+  about: "The partitions keep their former replicas. A kcli reassign that runs in a terminal has to be stopped there, too: it would go on with its next batch.",
+  fields: { form: "stop-moves" },
+});
 
 const changeFeature = ({ name, level, levels }) =>
   openChange({
@@ -59,7 +56,7 @@ const FEATURE_COLUMNS = [
 
 export function cluster(root) {
   const identity = el("p", { class: "quiet" }, " ");
-  const stop = button("Stop moves", stopMoves, { hidden: true, class: "danger" });
+  const stop = changeButton("Stop moves", stopMoves, { hidden: true, class: "danger" });
   const actions = [changeButton("Drain brokers", drain), changeButton("Balance", balance), stop];
   const moves = new Table("Moves", MOVE_COLUMNS, { id: "moves", empty: "No partition is moving.", actions });
   const quorum = quorumTable("Quorum", { withObservers: true });

@@ -12,7 +12,7 @@ const SUMMARY_CHARACTERS = 300;
 const isNotLive = ({ order }) => order !== "live";
 
 const INPUTS = [
-  { name: "text", title: "Text", hint: "anywhere in a record" },
+  { name: "text", title: "Text", hint: "anywhere" },
   { name: "key", title: "Key", hint: "exactly" },
   { name: "header", title: "Header", hint: "name=value" },
   { name: "partition", title: "Partition", hint: "all" },
@@ -68,6 +68,7 @@ class Search {
   async run() {
     this.controller = new AbortController();
     this.error = null;
+    if (this.isLive) this.progress = {};
     this.showProgress();
     try {
       for await (const event of streamJson("records", { ...this.selection, cursor: this.progress.cursor }, this.controller.signal)) this.add(event);
@@ -78,7 +79,8 @@ class Search {
     this.showProgress();
   }
 
-  add({ records: rows, notices = [], line, ...progress }) {
+  add({ records: rows, notices = [], line, partial, ...progress }) {
+    this.isPartial ||= partial;
     this.line ??= line;
     for (const notice of notices) this.notices.add(notice);
     if (rows) {
@@ -109,11 +111,12 @@ class Search {
   account(isRunning) {
     const { searched, total, reached, cursor } = this.progress;
     if (total === undefined) return isRunning ? "Reading …" : "Nothing was searched.";
-    if (!total) return "There are no records in this selection.";
+    const where = this.isPartial ? "the partitions that have a leader" : "this selection";
+    if (!total) return `There are no records in ${where}.`;
     const isBackwards = !this.selection.order && !this.selection.offset;
     const time = reached === null || reached < 0 ? "" : `, ${isBackwards ? "back" : "up"} to ${formatTime(reached)}`;
-    const scope = cursor ? `${formatCount(searched)} of ${countOf(total, "record")}${time}` : `all ${countOf(total, "record")}`;
-    if (!this.isFiltered) return cursor ? `Read ${scope}.` : `${countOf(this.found, "record")}; there are no more in this selection.`;
+    const scope = cursor ? `${formatCount(searched)} of ${countOf(total, "record")}${time}` : `all ${countOf(total, "record")}${this.isPartial ? ` of ${where}` : ""}`;
+    if (!this.isFiltered) return cursor ? `Read ${scope}.` : `${countOf(this.found, "record")}; there are no more in ${where}.`;
     const matches = `${this.found ? formatCount(this.found) : "none"} ${this.found > 1 ? "match" : "matches"}`;
     return `${isRunning ? "Searching" : "Searched"} ${scope}: ${matches}${cursor ? " so far" : ""}.`;
   }

@@ -132,7 +132,7 @@ function accessForm(operations) {
 export function security(root) {
   const question = el("div", { class: "question" }, note("Loading …"));
   const acls = aclTable();
-  const table = (title, id, columns, empty, action) => new Table(title, columns, { id, empty, pageSize: 10, actions: [action] });
+  const table = (title, id, columns, empty, action) => new Table(title, columns, { id, empty, pageSize: 10, actions: [action], stacked: true });
   const users = table("Users", "users", USER_COLUMNS, "No user has a SCRAM password.", changeButton("Add user", newUser));
   const quotas = table("Quotas", "quotas", QUOTA_COLUMNS, "There are no quotas.", changeButton("Add quota", newQuota));
   const tokens = table("Delegation tokens", "tokens", TOKEN_COLUMNS, "There are no tokens.", changeButton("Create token", newToken));

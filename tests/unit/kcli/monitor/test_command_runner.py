@@ -2,12 +2,10 @@
 
 from pathlib import Path
 
-import pytest
-
 from kcli.connection import Connection
 from kcli.monitor.audit_log import AuditedCommand, AuditLog
 from kcli.monitor.command_process import visible_text
-from kcli.monitor.command_runner import MAX_RUNNING, Change, CommandRunner, TooManyCommands
+from kcli.monitor.command_runner import MAX_RUNNING, Change, CommandRunner
 from kcli.monitor.forms.command import FormCommand
 from tests.support.waiting import until
 
@@ -46,11 +44,11 @@ def test_nothing_runs_if_the_audit_log_cannot_be_written(tmp_path: Path) -> None
     assert change.status.output.startswith("The audit log ")
 
 
-def test_questions_are_limited_and_declined_when_the_monitor_ends(tmp_path: Path) -> None:
+def test_the_oldest_question_makes_room_and_all_are_declined_when_the_monitor_ends(tmp_path: Path) -> None:
     runner = CommandRunner(AuditLog(str(tmp_path)), list)
-    changes = [start(runner, number) for number in range(MAX_RUNNING)]
-    with pytest.raises(TooManyCommands):
-        start(runner, MAX_RUNNING)
+    changes = [start(runner, number) for number in range(MAX_RUNNING + 1)]
+    changes[0].thread.join(60)
+    assert [change.status.state for change in changes[:2]] == ["declined", "asking"]
     runner.stop()
     assert {change.status.state for change in changes} == {"declined"}
 

@@ -196,6 +196,13 @@ def test_prometheus_reads_lag_under_kafka_exporters_names(poll_loop: PollLoop, f
     assert not [key for key in values if key[0].startswith("kafka_consumergroup") and ("topic", "a.b") in key]
 
 
+def as_user(application, role: str | None):
+    async def signed_in(scope, receive, send) -> None:
+        await application({**scope, "user": User("ann", role)}, receive, send)
+
+    return signed_in
+
+
 @pytest.mark.parametrize("endpoint", ["run", "status", "answer", "stop"])
 @pytest.mark.parametrize(
     ("access", "role", "key", "advice"),
@@ -210,11 +217,7 @@ def test_prometheus_reads_lag_under_kafka_exporters_names(poll_loop: PollLoop, f
     ],
 )
 def test_changes_need_the_option_and_the_key_or_the_role(endpoints, endpoint, access, role, key, advice) -> None:
-    application = create_application({"x": endpoints}, access)
-
-    async def signed_in(scope, receive, send) -> None:
-        await application({**scope, "user": User("ann", role)}, receive, send)
-
+    signed_in = as_user(create_application({"x": endpoints}, access), role)
     response = get(signed_in, f"/api/{endpoint}", {}, x_kcli_key=key)
     if advice:
         assert (response.status, response.data["advice"]) == (403, advice)
@@ -223,6 +226,12 @@ def test_changes_need_the_option_and_the_key_or_the_role(endpoints, endpoint, ac
     assert get(signed_in, f"/api/{endpoint}", x_kcli_key=key).status == 404
     assert get(signed_in, f"/api/{endpoint}", {}, x_kcli_key=key, content_type="text/plain").status == 403
     assert bool(get(signed_in, "/api/session", x_kcli_key=key).data["readOnly"]) == bool(advice)
+
+
+@pytest.mark.parametrize(("role", "status"), [("viewer", 401), ("editor", 303)])
+def test_a_viewer_who_signs_in_is_asked_for_another_password(endpoints, role: str, status: int) -> None:
+    application = as_user(create_application({"x": endpoints}, Access(True)), role)
+    assert get(application, "/sign-in").status == status
 
 
 @pytest.mark.parametrize("form", [[], {"form": 1}, {"topic": "x" * (5 << 20)}], ids=["list", "number", "large"])
