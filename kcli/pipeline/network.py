@@ -279,7 +279,9 @@ class Network:
                 self._metadata_is_stale = True
                 return
             if response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:
-                self._rebootstrap()
+                self._rebootstrap(
+                    f"The cluster at {connection.named} has moved; looking for it at {self._connection.named}"
+                )
                 return
             self.metadata_at = self.now_ms()
             if not response.brokers:  # a broker that has just started has no metadata yet
@@ -292,16 +294,13 @@ class Network:
         request = MetadataRequest(topics, allow_auto_topic_creation=self._create_topics)
         connection.request(METADATA, request, now_ms + self.settings.request_timeout_ms, on_response)
 
-    def _rebootstrap(self) -> None:
+    def _rebootstrap(self, message: str | None) -> None:
         """The metadata is wrong: close all connections, and start again from the bootstrap servers (KIP-1102)."""
         self._metadata_is_stale = True
         if self.settings.rebootstrap:
             self.topology.nodes = {}
             for connection in list(self._connections.values()):
-                self._lose_connection(
-                    connection,
-                    f"The cluster at {connection.named} has moved; looking for it at {self._connection.named}",
-                )
+                self._lose_connection(connection, message)
 
     def any_connection(self) -> BrokerConnection | None:
         """A connection to any broker; None: there is none yet."""
@@ -394,7 +393,7 @@ class Network:
                     for line in self._explain_unreachable(node, result):
                         self.notice(line)
                 if isinstance(result, cluster_check.WrongBroker):
-                    self._rebootstrap()
+                    self._rebootstrap(None)  # it was reported above, and only once
             else:
                 raise result
 
@@ -514,7 +513,7 @@ class Network:
         for connection in self._idle_connections.idle(self._connections.values(), now_ms):
             self._lose_connection(connection, f"The connection to {connection.named} was idle")
 
-    def _lose_connection(self, connection: BrokerConnection, message: str, *, hung_up: bool = False) -> None:
+    def _lose_connection(self, connection: BrokerConnection, message: str | None, *, hung_up: bool = False) -> None:
         node = next((node for node, each in self._connections.items() if each is connection), None)
         if node is None:
             return
@@ -533,7 +532,7 @@ class Network:
         self._metadata_is_stale = True
         self._renew_at.pop(connection, None)
         self._retry_at[node, connection.address] = self.now_ms() + self.settings.reconnect_ms
-        if not was_idle:  # brokers close idle connections: that is not reported
+        if message and not was_idle:  # brokers close idle connections: that is not reported
             self.notice(message)
         connection.drop()
 

@@ -34,7 +34,10 @@ def test_a_producer_returns_to_its_bootstrap_servers_and_writes_nothing_to_anoth
             cluster.advertised[1] = cluster.nodes[1].address
             made.producer.flush()
     assert (cluster.values(), other.produce_requests) == ([b"a"], 0)
-    assert made.told[0] == f"The broker at {other.bootstrap} is not broker 1 of the cluster c; trying again"
+    assert made.told == [
+        f"The broker at {other.bootstrap} is not broker 1 of the cluster c; trying again",
+        "If this lasts, correct advertised.listeners of broker 1, or what forwards that address.",
+    ]
 
 
 def test_an_admin_client_returns_to_its_bootstrap_servers() -> None:
