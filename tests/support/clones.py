@@ -199,8 +199,7 @@ def assert_same(
             key: [record for record in records if starts[key] <= record[0] < end_offsets[key]]
             for key, records in consumed(topics.bootstrap, keys, source_level).items()
         }
-        if level == isolation_level or level == "read_uncommitted" or _ends_whole(topics, end_offsets):
-            assert consumed(clone, keys, level) == expected, level
+        assert consumed(clone, keys, level) == expected, level
     with admin_of(topics.bootstrap) as source, admin_of(clone) as local:
         assert (ends(local, keys, EARLIEST), ends(local, keys)) == (starts, end_offsets)
         assert local.list_group_offsets([topics.group]) == source.list_group_offsets([topics.group])
@@ -215,12 +214,6 @@ def assert_same(
             _assert_same_fetches(local, key, originals, range(starts[key], end_offsets[key]), topics.rng)
             _assert_same_times(source, local, key, originals, topics.rng)
     return sum(map(len, expected.values()))
-
-
-def _ends_whole(topics: RandomTopics, end_offsets: Mapping[Key, int]) -> bool:
-    """Whether no transaction is cut off from its marker."""
-    with admin_of(topics.bootstrap) as source:
-        return ends(source, topics.keys) == end_offsets
 
 
 def _assert_same_batches(originals: Sequence[Stored], copies: Sequence[Stored], isolation_level: str) -> None:

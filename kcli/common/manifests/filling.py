@@ -63,7 +63,8 @@ class Filling:
         except Failure as failure:
             failure.message = f"The cluster is up, but the manifest has not been applied.\n{failure.message}"
             raise
-        return result._replace(text=f"{result.text}\n{report.text}", data=report.data)
+        failures = report.failures + result.failures
+        return result._replace(text=f"{result.text}\n{report.text}", data=report.data, failures=failures)
 
 
 def _without_security(manifest: Manifest) -> Manifest:

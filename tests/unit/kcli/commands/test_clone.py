@@ -107,31 +107,37 @@ def stopped_clone(cluster: LocalCluster, source: Broker, *topics: str) -> None:
         clone.fill(cluster, Request(Origin(bootstrap=source.bootstrap), topics))
 
 
-@pytest.mark.parametrize(("seed", "isolation_level"), [(1, "read_committed"), (2, "read_uncommitted")])
-def test_a_clone_of_random_topics_answers_as_the_source_does(
-    kcli: Kcli, source: Broker, seed: int, isolation_level: str
-) -> None:
+def test_a_part_of_random_topics_and_a_pull_answer_as_the_source_does(kcli: Kcli, source: Broker) -> None:
     """`python -m tests.chaos.cloning` tries more seeds, with several brokers and with kills."""
-    topics = RandomTopics(source.bootstrap, seed)
+    topics = RandomTopics(source.bootstrap, seed=1)
     topics.write(rounds=2)
     topics.delete_some()
     since, until = sorted([topics.random_time(), topics.random_time()])
-    bounds = ["--since", since, "--until", until] if seed % 2 else []
     with admin_of(source.bootstrap) as admin:
         latest = ends(admin, topics.keys)
         first_ends = {key: latest[key] if at < 0 else at for key, at in ends(admin, topics.keys, until).items()}
-        first_ends = first_ends if bounds else latest
-        starts = ends(admin, topics.keys, since if bounds else EARLIEST)
+        starts = ends(admin, topics.keys, since)
         starts = {key: first_ends[key] if at < 0 else min(at, first_ends[key]) for key, at in starts.items()}
 
-    options = [*topics.options, *bounds, "--isolation-level", isolation_level, "--port", 0, "--output", "json"]
+    options = [*topics.options, "--since", since, "--until", until, "--port", 0, "--output", "json"]
     bootstrap = kcli("up", "--from-bootstrap-server", source.bootstrap, *options).data["bootstrapServers"]
-    clones.assert_same(topics, bootstrap, starts, first_ends, isolation_level)
+    clones.assert_same(topics, bootstrap, starts, first_ends, "read_committed")
 
     topics.write(rounds=1)
     assert kcli("pull").out.endswith("The cluster is up again.\n")
     with admin_of(source.bootstrap) as admin:
-        assert clones.assert_same(topics, bootstrap, starts, ends(admin, topics.keys), isolation_level) > 50
+        assert clones.assert_same(topics, bootstrap, starts, ends(admin, topics.keys), "read_committed") > 50
+
+
+def test_read_uncommitted_keeps_aborted_records_and_markers(kcli: Kcli, source: Broker) -> None:
+    topics = RandomTopics(source.bootstrap, seed=2)
+    topics.write(rounds=2)
+    topics.delete_some()
+    options = [*topics.options, "--isolation-level", "read_uncommitted", "--port", 0, "--output", "json"]
+    bootstrap = kcli("up", "--from-bootstrap-server", source.bootstrap, *options).data["bootstrapServers"]
+    with admin_of(source.bootstrap) as admin:
+        offsets = ends(admin, topics.keys, EARLIEST), ends(admin, topics.keys)
+    assert clones.assert_same(topics, bootstrap, *offsets, "read_uncommitted") > 50
 
 
 def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Broker, topic: str) -> None:
@@ -210,20 +216,22 @@ def test_max_size_limits_each_pull_and_leaves_no_gap(
     assert (sum(pull["copiedRecords"] for pull in pulls), pulls[-1]["endOffset"]) == (100, 110)
 
 
-def test_a_source_that_has_lost_records_is_noticed(kcli: Kcli, cluster: LocalCluster, tmp_path: Path) -> None:
+def test_a_source_that_has_lost_records_is_noticed(kcli: Kcli, cluster: LocalCluster, source: Broker) -> None:
     """As after an unclean election: the offsets of one topic are used again, those of the other not yet."""
-    with Broker(tmp_path / "source") as source:
-        with admin_of(source.bootstrap) as admin:
-            admin.create_topics([NewTopic("rewritten", 1), NewTopic("shorter", 1)])
-        for name in ("rewritten", "shorter"):
-            write(source.bootstrap, name, 10)
-        stopped_clone(cluster, source, "rewritten", "shorter")
-        source.kill()
-        for segment in source.data.glob("[rs]*-0/*.log"):
-            segment.write_bytes(b"")
-        source.start()
-        write(source.bootstrap, "rewritten", 20)
-        result = kcli("pull")
+    names = ("rewritten", "shorter")
+    with admin_of(source.bootstrap) as admin:
+        admin.create_topics([NewTopic(name, 1) for name in names])
+    for name in names:
+        write(source.bootstrap, name, 10)
+    stopped_clone(cluster, source, *names)
+    source.kill()
+    for name in names:
+        (source.data / f"{name}-0" / f"{0:020}.log").write_bytes(b"")
+    source.start()
+    write(source.bootstrap, "rewritten", 20)
+
+    result = kcli("pull")
+
     assert result.code == 1
     assert "Not copied: rewritten-0, shorter-0: the source has lost records that the clone has." in result.err
 
