@@ -505,7 +505,10 @@ def test_a_broker_is_unregistered(tmp_path: Path) -> None:
             "list-endpoints -C a:1 --include-fenced-brokers",
             "The option --include-fenced-brokers is only supported with --bootstrap-server option",
         ),
-        ("cluster-id -b a:1 -C b:1", "argument --bootstrap-controller: not allowed with argument --bootstrap-server"),
+        (
+            "cluster-id -b a:1 -C b:1",
+            "argument --bootstrap-controller/-C: not allowed with argument --bootstrap-server/-b",
+        ),
         ("cluster-id --command-config none", "Properties file none does not exist."),
     ],
 )
