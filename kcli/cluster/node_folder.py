@@ -9,7 +9,7 @@ import os
 import signal
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from typing import NamedTuple
 
 from kcli.cluster import log_directories, process_record, processes, servers
@@ -95,8 +95,11 @@ class NodeFolder:
         """Start the node. Raises Failure; no process is left then."""
         self.prepare_data()
         command = [*servers.server_command(self.settings), "--cuts", self._blocked_addresses]
-        with processes.defer_interrupts():
-            starting = servers.launch_server(command, self.log, self.path)
+        with processes.defer_interrupts(), ExitStack() as pipe:
+            read_end, write_end = os.pipe()  # the node waits until it is recorded: this process may be killed before
+            pipe.callback(os.close, read_end)
+            pipe.callback(os.close, write_end)
+            starting = servers.launch_server([*command, "--wait-for", str(read_end)], self.log, self.path, [read_end])
             try:
                 record = process_record.create_record(starting.process, self.path, starting.log_start)
                 process_record.write_record(self._process_record, record)
@@ -105,6 +108,7 @@ class NodeFolder:
                 processes.wait_for_exit(starting.process, SIGNAL_TIMEOUT_S)
                 os.close(starting.ready)
                 raise
+            os.write(write_end, b"\n")
         return starting
 
     def wait_ready(self, starting: StartingServer, tick: Callable[[], None]) -> None:

@@ -72,13 +72,16 @@ class StartingServer(NamedTuple):
     ready: int
 
 
-def launch_server(command: Sequence[str], log: str, folder: str) -> StartingServer:
-    """Start a server in the background, by what `server_command` returns. Raises Failure."""
+def launch_server(command: Sequence[str], log: str, folder: str, inherited: Sequence[int] = ()) -> StartingServer:
+    """Start a server in the background, by what `server_command` returns. Raises Failure.
+
+    inherited  file descriptors that the command names
+    """
     log_start = os.path.getsize(log) if os.path.exists(log) else 0
     read_end, write_end = os.pipe()
     try:
         process = processes.spawn(
-            [*command, "--ready", str(write_end)], log, folder, server_environment(), (write_end,)
+            [*command, "--ready", str(write_end)], log, folder, server_environment(), (write_end, *inherited)
         )
     except BaseException:
         os.close(read_end)

@@ -1,8 +1,10 @@
-"""python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD]: run a node until told to stop.
+"""python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD] [--wait-for FD]: run a node.
 
 --cuts names a file of addresses that the node must not reach. It simulates a broken network.
 --ready is a file descriptor that the parent process has opened. The node writes `ready` there when it serves clients,
 and `waits` before that if it needs other controllers to start. If it ends, it closes the descriptor without a message.
+--wait-for is one from which the node first reads a byte. If it is closed without one, the parent process has died
+before it could record this one, and the node ends: no command would find it.
 SIGTERM and SIGINT stop the node cleanly. If it cannot start or continue, it prints the reason and exits with 1.
 """
 
@@ -34,7 +36,7 @@ from kcli_server.node import CannotStart, Node
 from kcli_server.ports import Disk, Network
 from kcli_server.system_ports import SystemClock, SystemRng
 
-USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD]"
+USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD] [--wait-for FD]"
 STARTUP_GC_THRESHOLDS = 10, 1_000  # the garbage collector runs rarely: objects that are made at the start stay
 OWN_FILES = MAX_OPEN_FILES + 100  # segments, and 100 for indexes, checkpoints, other nodes and listeners
 ELECTION_S = 5.0  # the controllers may take this long to elect a leader
@@ -54,6 +56,11 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
     except ConfigError as e:
         sys.stderr.write(f"{e}\n")
         return 1
+    if options.wait_for is not None:
+        with open(options.wait_for, "rb", buffering=0) as from_parent:
+            if not from_parent.read(1):
+                sys.stderr.write("The command that has started this node was killed.\n")
+                return 1
     logging.basicConfig(
         stream=sys.stdout, level=logging.INFO, format="[%(asctime)s] %(levelname)s %(message)s (%(name)s)"
     )
@@ -100,12 +107,13 @@ class _Options(NamedTuple):
     overrides: Mapping[str, str]
     cuts: str | None
     ready: int | None
+    wait_for: int | None
 
 
 def _arguments(arguments: Sequence[str]) -> _Options:
     """Raises ConfigError."""
     rest = list(arguments)
-    path, overrides, cuts, ready = None, {}, None, None
+    path, overrides, cuts, ready, wait_for = None, {}, None, None, None
     while rest:
         word = rest.pop(0)
         if word == "--override" and rest and "=" in rest[0]:
@@ -115,13 +123,15 @@ def _arguments(arguments: Sequence[str]) -> _Options:
             cuts = rest.pop(0)
         elif word == "--ready" and rest and rest[0].isdigit():
             ready = int(rest.pop(0))
+        elif word == "--wait-for" and rest and rest[0].isdigit():
+            wait_for = int(rest.pop(0))
         elif path is None and not word.startswith("-"):
             path = word
         else:
             raise ConfigError(USAGE)
     if path is None:
         raise ConfigError(USAGE)
-    return _Options(path, overrides, cuts, ready)
+    return _Options(path, overrides, cuts, ready, wait_for)
 
 
 def _config(path: str, overrides: Mapping[str, str]) -> NodeConfig:
