@@ -149,6 +149,8 @@ def test_nodes_log_in_to_one_another_by_tokens(
         "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER",
         "sasl.oauthbearer.token.endpoint.url": server.url,
         "sasl.oauthbearer.jwks.endpoint.url": keys.as_uri(),
+        "sasl.oauthbearer.expected.issuer": "tests",
+        "sasl.oauthbearer.allow.unverified.audience": "true",
     }
     kind = SmallKafkaBroker if broker_kind is kafka.KafkaBroker else broker_kind
     cluster = Cluster(tmp_path, brokers=2, controllers=1, properties=own, make=kind)
