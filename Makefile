@@ -30,7 +30,7 @@ sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) 
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
 chaos: $(READY)        ; $(BIN)/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 conformance: $(READY)  ; $(BIN)/python -m tests.conformance
-browser: $(READY)      ; $(BIN)/pytest tests/browser $(if $(KAFKA),--kafka)
+browser: $(READY)      ; $(BIN)/pytest tests/browser --timeout 600 $(if $(KAFKA),--kafka)
 hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers
 bench: $(READY)        ; $(BIN)/python -m tests.perf $(BENCH)

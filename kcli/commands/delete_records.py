@@ -74,7 +74,7 @@ def command(admin: Admin, offset_json_file: str, topic: str | None, before: str,
         )
     elif not yes and confirmation.is_interactive():
         deletions, failed = _preview(admin, offsets)
-        if any(deletion.until > deletion.start for deletion in deletions):
+        if any(deletion.until > deletion.start for deletion in deletions) or (topic and failed):
             confirmation.confirm_plan(render.deletion_preview(deletions, failed), "Delete these records?", yes=yes)
     answers = admin.delete_records(offsets)
     refused = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}

@@ -123,9 +123,12 @@ class Journal(Generic[EntryType]):
                     file.write(f"{self.tool} {entry}\n")
         except OSError as error:
             self._warn(error)
-            click.echo("So this change cannot be undone by kcli.", err=True)
-            return None
-        return entry
+        except Setup as no_folder:  # a container without a home and with a read-only /tmp
+            click.echo(f"The journal cannot be written. {no_folder.message}.", err=True)
+        else:
+            return entry
+        click.echo("So this change cannot be undone by kcli.", err=True)
+        return None
 
     def complete(self, entry: str, **rest: object) -> None:
         """Add fields to an entry that have become known. Errors are only reported."""

@@ -115,10 +115,16 @@ class Change:
             state = self._execute(*self.command.confirmed, receipts=receipts)
             self._undo = _undo_form(receipts) if self.command.can_undo else None
         finally:
-            self._log.add(self.audited, state, undo=self._undo)
+            self._log_end(state)
         if state != DECLINED:
             self._after_command()
         return state
+
+    def _log_end(self, state: str) -> None:
+        try:
+            self._log.add(self.audited, state, undo=self._undo)
+        except Failure as failure:  # the change has been made all the same
+            self._error = f"{failure.message}\n"
 
     def _execute(self, *options: str, receipts: IO[bytes]) -> str:
         command = self.command._replace(words=(*self.command.words, *options))

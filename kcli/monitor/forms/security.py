@@ -126,7 +126,7 @@ def _create_token(fields: Fields) -> FormCommand:
         *option("--owner-principal", owner and _principal(owner)),
         *option("--renewer-principal", renewer and _principal(renewer)),
     )
-    return previewed(words, "Create the token? Its secret is shown once, under HMAC.")
+    return previewed(words, "Create the token? The output will have its secret, under HMAC.")
 
 
 def _renew_token(fields: Fields) -> FormCommand:

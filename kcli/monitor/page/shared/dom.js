@@ -27,7 +27,7 @@ export function el(tag, attributes = {}, ...children) {
 }
 
 // Give an element new content by changing only what differs, so that the focus, selected text, scroll positions and open
-// details survive a refresh. The content is plain elements with `onclick` at most: no inputs, tables or charts.
+// details survive a refresh. The content is plain elements with `onclick` at most: no inputs, no `Table`, no charts.
 export function show(parent, ...children) {
   const fresh = nodes(children);
   const current = [...parent.childNodes];

@@ -83,6 +83,21 @@ def test_a_full_disk_leaves_no_part_of_an_entry() -> None:
     assert FEATURES.find(None, "c").undoes is None
 
 
+def test_a_user_without_any_folder_is_warned_and_not_stopped(tmp_path: Path, monkeypatch, capsys) -> None:
+    (tmp_path / "read-only").write_text("")
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "read-only"))
+    monkeypatch.setenv("HOME", "")
+    monkeypatch.delenv("XDG_STATE_HOME")
+    assert FEATURES.add("c", "upgrade", former={}) is None
+    assert capsys.readouterr().err.startswith("The journal cannot be written. There is no home folder")
+
+
+def test_a_caller_gets_a_receipt_for_each_entry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(journal.RECEIPTS, str(tmp_path / "receipts"))
+    entry = FEATURES.add("c", "upgrade", former={})
+    assert (tmp_path / "receipts").read_text() == f"features {entry}\n"
+
+
 def test_entries_that_are_written_at_once_are_all_there() -> None:
     with ThreadPoolExecutor(8) as pool:
         made = [*pool.map(lambda level: FEATURES.add("c", "upgrade", former={"f": level}), range(40))]
