@@ -11,7 +11,7 @@ import orjson
 from starlette.applications import Starlette
 from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import QueryParams
-from starlette.requests import Request
+from starlette.requests import ClientDisconnect, Request
 from starlette.responses import FileResponse, RedirectResponse, Response
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
@@ -162,7 +162,7 @@ def create_application(
             Route("/api/{name}", routes.api, methods=["GET", "POST"]),
             Mount("/page", StaticFiles(directory=PAGE_FILES)),
         ],
-        exception_handlers={Failure: _failure_response, 404: _unknown_address},
+        exception_handlers={Failure: _failure_response, ClientDisconnect: _no_response, 404: _unknown_address},
     )
 
 
@@ -197,6 +197,11 @@ async def _fields(request: Request) -> QueryParams:
 def _failure_response(request: Request, failure: Exception) -> Response:
     assert isinstance(failure, Failure)
     return _json(failure_row(failure), STATUS.get(type(failure), 503))
+
+
+def _no_response(request: Request, error: Exception) -> Response:
+    """The tab was closed, or has given up its request, before the form had arrived."""
+    return Response(status_code=400)
 
 
 def _unknown_address(request: Request, error: Exception) -> Response:

@@ -4,6 +4,7 @@
 """
 
 import json
+import socket
 import subprocess
 import sys
 import termios
@@ -13,6 +14,7 @@ from contextlib import closing
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import confluent_kafka
 import pytest
@@ -155,6 +157,23 @@ def test_a_topic_is_created_after_its_preview_and_that_is_undone(editor: Monitor
     until(lambda: admin.describe_topics(["payments"]) == (), WAIT_S, "the deletion")
 
 
+def test_a_dot_in_the_name_of_a_deleted_topic_matches_no_other(editor: MonitorPage, cluster, admin: Admin) -> None:
+    for name in ("a.b", "a-b"):
+        create_topic(cluster.bootstrap, name)
+    editor.go("topic", name="a.b")
+    editor.shows("1 replica each")
+    editor.change("Delete topic", preview="Would delete topic a.b with")
+    until(lambda: [topic.name for topic in admin.describe_topics(["a.b", "a-b"])] == ["a-b"], WAIT_S, "the deletion")
+
+
+def test_a_form_that_stops_arriving_is_no_error(monitor: str) -> None:
+    """The fixture checks that the monitor has printed nothing."""
+    head = b"POST /api/line HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 9\r\n\r\n"
+    with socket.create_connection((HOST, urlsplit(monitor).port)) as connection:
+        connection.sendall(head + b"{")
+    assert response_text(monitor, "session")
+
+
 def test_offsets_are_reset_when_somebody_has_seen_what_that_skips(editor: MonitorPage, admin: Admin) -> None:
     admin.alter_group_offsets("idle", {("orders", 0): CommittedOffset(0)})
     editor.go("group", name="idle")
@@ -180,7 +199,7 @@ def test_a_page_of_another_origin_can_change_nothing(browser: Browser, monitor: 
     """Not even if it knows the key."""
     home, _, key = monitor.partition("#key=")
     send = """async ([url, key]) => {
-        const body = JSON.stringify({ form: "delete-topic", topic: "orders" });
+        const body = JSON.stringify({ form: "stop-moves" });
         const headers = { "content-type": "application/json", "x-kcli-key": key };
         const results = ["cors", "no-cors"].map((mode) => fetch(url, { method: "POST", mode, headers, body }));
         return (await Promise.allSettled(results)).map((result) => result.status);
@@ -191,7 +210,7 @@ def test_a_page_of_another_origin_can_change_nothing(browser: Browser, monitor: 
             page.goto(f"http://{HOST}:{other.server_port}/")
             assert page.evaluate(send, [f"{home}api/run", key]) == ["rejected", "rejected"]
         other.shutdown()
-    assert "--delete" not in response_text(monitor, "changes")
+    assert "reassign stop" not in response_text(monitor, "changes")
 
 
 def test_a_small_terminal_shows_the_same_and_records(cluster: Cluster, tmp_path: Path) -> None:

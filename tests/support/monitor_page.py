@@ -28,7 +28,8 @@ def running_monitor(folder: Path, *options: str) -> Iterator[str]:
             assert process.stdout
             yield process.stdout.readline().strip()
             process.send_signal(signal.SIGINT)
-            assert process.communicate(timeout=60)[1] == ""
+            _, errors = process.communicate(timeout=60)
+            assert not errors, errors
         finally:
             process.kill()
 

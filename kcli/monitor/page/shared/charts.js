@@ -11,6 +11,7 @@ const USUAL_QUANTILE = 0.9; // of the distances; if two monitors write the histo
 const SPANS = [[1, "Hour"], [24, "Day"], [168, "Week"], [8760, "Year"]];
 const MIN_RANGE_MS = 300000; // so that a short history fills the chart
 const DAY_S = 86400;
+const WHOLE_STEPS = Array.from({ length: 18 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat(); // there is no half byte
 const COLORS = ["--first", "--second", "--third"];
 
 const hours = () => SPANS.find(([spanHours]) => String(spanHours) === parameter("hours"))?.[0] ?? 1;
@@ -63,7 +64,7 @@ function createPlot(root, series, data, range, format) {
       width: root.clientWidth,
       height: HEIGHT,
       scales: { x: { time: true }, y: { range: (_, low, high) => [Math.min(0, low ?? 0), Math.max(1, high ?? 1) * 1.05] } },
-      axes: [{ ...axis, size: 30, space: 70, values: timeLabels }, { ...axis, size: 64, values: (_, values) => values.map(format) }],
+      axes: [{ ...axis, size: 30, space: 70, values: timeLabels }, { ...axis, size: 64, incrs: WHOLE_STEPS, values: (_, values) => values.map(format) }],
       series: [
         { value: (_, seconds) => (hours() === 1 ? formatTimeOfDay : formatTime)(seconds && seconds * 1000) },
         ...series.map(([label], index) => ({
