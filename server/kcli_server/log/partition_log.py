@@ -16,7 +16,7 @@ from uuid import UUID
 
 from kcli_protocol.buffers import Buffer, Piece
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.records.batch import HEADER_SIZE, Header
+from kcli_protocol.records.batch import Header
 from kcli_server.background.steps import run_to_end
 from kcli_server.log import log_loader, log_reader, producer_snapshots, segment_deletion
 from kcli_server.log import partition_metadata_file as topic_id_file
@@ -118,7 +118,7 @@ class PartitionLog(AppendableLog):
                 f"Offset {offset} is not within [{self.log_start_offset}, {self.leo}].",
             )
         end = min(end_offset, self._written)
-        if offset >= end or (max_bytes < HEADER_SIZE and not minimum_one):
+        if offset >= end:
             return LogSlice(b"", offset, self._active.base, self._active.written)
         try:
             return self._reader.find(offset, max_bytes, end, minimum_one, at_once, self.hw)

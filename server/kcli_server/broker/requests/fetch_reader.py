@@ -263,7 +263,9 @@ def read_partition(
         partition.leo if request.replica_id >= 0 else row.last_stable_offset if committed else row.high_watermark
     )
     max_bytes = max(min(limit, want.partition_max_bytes), 0)
-    if want.fetch_offset < end_offset and (minimum_one or max_bytes) and (result.size or not result.is_last_try):
+    if not (minimum_one or max_bytes):
+        end_offset = want.fetch_offset  # the response is full: the file is not touched
+    elif want.fetch_offset < end_offset and (result.size or not result.is_last_try):
         uncached = partition.log.uncached_part(want.fetch_offset, max_bytes, end_offset)
         if uncached is not None:
             result.uncached.append(uncached)
