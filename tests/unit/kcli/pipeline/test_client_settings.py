@@ -18,7 +18,8 @@ def test_a_setting_that_is_known_is_read_somewhere() -> None:
     sources = (path for folder in folders for path in folder.rglob("*.py") if path != Path(known_settings.__file__))
     written = "".join(path.read_text() for path in sources)
     unread = {name for name in known_settings.PRODUCERS | known_settings.CONSUMERS if f'"{name}"' not in written}
-    assert unread == known_settings.NO_EFFECT
+    # The value of the first is checked; Confluent's scripts have a reader property with the name of the second.
+    assert unread == known_settings.NO_EFFECT - {"buffer.memory.allocation.strategy", "key.serializer"}
 
 
 def test_a_setting_of_another_client_is_told() -> None:
