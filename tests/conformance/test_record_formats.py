@@ -118,8 +118,8 @@ def test_avro_in_both_directions(shop):
     assert (out, code) == (f"{PRINTED_ORDER}\nplain\n\0\0\0ww?\nnull\n", 0)
     assert err.splitlines()[1:] == ["1 value was not decoded: the schema registry has no schema 30583."]
 
-    found = shop.kcli(f"console-consumer {ALL} --key ann --grep 4711 --grep 12.50 -f", "%k %S %s")[0]
-    assert found == f'"ann" {len(value)} {PRINTED_ORDER}'
+    printed = shop.kcli(f"console-consumer {ALL} --key ann --grep 4711 --grep 12.50 -f", "%k %S %s")[0]
+    assert printed == f'"ann" {len(value)} {PRINTED_ORDER}'
 
     typed = f'"bob"\t{PRINTED_ORDER}\n"bob"\t{PRINTED_ORDER.replace("12.50", "12.505")}\n'
     _, err, code = shop.kcli("console-producer --schema topic --key-schema topic", stdin=typed)

@@ -102,7 +102,7 @@ def carry_out(target: Target, job: Job, mode: Mode) -> Report:
         return Report(text + render.DRY_RUN * bool(plan.changes), data | render.result_data("dry-run"))
     if plan.changes:
         _show(text, mode)
-        _ask(plan, target, mode)
+        _confirm(plan, target, mode)
         text = ""
     with journal.only_run(target.cluster_id):
         continued = journal.unfinished_run(target.cluster_id, job.task)
@@ -123,7 +123,7 @@ def _show(text: str, mode: Mode) -> None:
         raise Failure("The plan cannot be shown: the output is closed", "Nothing was changed.") from None
 
 
-def _ask(plan: Plan, target: Target, mode: Mode) -> None:
+def _confirm(plan: Plan, target: Target, mode: Mode) -> None:
     intention = f"This would make {render.count_changes(plan.changes)} on the cluster {target.description}."
     confirmation.require_confirmation([intention], "Make them?", yes=mode.yes)
     if losses := render.losses(plan):

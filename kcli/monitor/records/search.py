@@ -30,7 +30,7 @@ LIVE_BYTES_PER_S = 20_000_000
 MIN_FETCH_BYTES = 1 << 14  # of a partition
 MAX_DIGITS = 18  # of a number in a cursor
 TIMEOUT = {"default.api.timeout.ms": "15000"}
-Found = tuple[FetchedBatch, Record]
+BatchRecord = tuple[FetchedBatch, Record]
 
 
 class RecordSearch:
@@ -126,7 +126,7 @@ class RecordSearch:
 
     def _hand_over(self, piece: "_Piece", merge: Merge[Row]) -> None:
         matches = [
-            Match(record.offset, record.timestamp, self._rows.row(batch, record)) for batch, record in piece.found
+            Match(record.offset, record.timestamp, self._rows.row(batch, record)) for batch, record in piece.matches
         ]
         covered, reached_ms = piece.covered()
         merge.add(covered, matches, reached_ms, piece.size)
@@ -135,20 +135,20 @@ class RecordSearch:
         """Of more matches than a page between two events, the older ones are counted as `skipped`."""
         reader = source.read(ranges, follow=True, rate=LIVE_BYTES_PER_S)
         deadline_s, skipped = time.monotonic() + LIVE_LIMIT_S, 0
-        found: deque[Found] = deque(maxlen=PAGE_SIZE)
+        matches: deque[BatchRecord] = deque(maxlen=PAGE_SIZE)
         while True:
-            records = [self._rows.row(*match) for match in sorted(found, key=lambda match: match[1].timestamp)]
+            records = [self._rows.row(*match) for match in sorted(matches, key=lambda match: match[1].timestamp)]
             searched = reader.progress().records
             yield {"records": records, "notices": self._take_notices(), "searched": searched, "skipped": skipped}
             if reader.is_finished or time.monotonic() >= deadline_s:
                 return
-            found.clear()
+            matches.clear()
             due_s = time.monotonic() + EVENT_INTERVAL_S
             while (wait_s := due_s - time.monotonic()) > 0:
                 for batch in reader.poll(1000 * wait_s):
                     matching = self._matching(batch)
-                    skipped += max(0, len(found) + len(matching) - PAGE_SIZE)
-                    found.extend((batch, record) for record in matching)
+                    skipped += max(0, len(matches) + len(matching) - PAGE_SIZE)
+                    matches.extend((batch, record) for record in matching)
 
     def _matching(self, batch: FetchedBatch) -> list[Record]:
         if self._filter.selects_all:
@@ -166,24 +166,24 @@ class _Piece:
 
     def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:
         self.offsets, self._needed, self._backwards = offsets, needed, backwards
-        self.found: deque[Found] = deque(maxlen=needed)
+        self.matches: deque[BatchRecord] = deque(maxlen=needed)
         self._reached_ms: int | None = None
         self.size = 0
 
     def add(self, batch: FetchedBatch, matching: Sequence[Record]) -> None:
         self.size += batch.head.size * batch.count // batch.head.count
         if not self._backwards:
-            matching = matching[: self._needed - len(self.found)]
+            matching = matching[: self._needed - len(self.matches)]
             self._reached_ms = batch.head.max_timestamp if batch.is_whole else batch.records()[-1].timestamp
         elif self._reached_ms is None:
             self._reached_ms = batch.records()[0].timestamp
-        self.found.extend((batch, record) for record in matching)
+        self.matches.extend((batch, record) for record in matching)
 
     def covered(self) -> tuple[OffsetRange, int | None]:
         """The part whose matches are all kept, and the time at its far end."""
-        if len(self.found) < self._needed:
+        if len(self.matches) < self._needed:
             return self.offsets, self._reached_ms
-        _, last = self.found[0 if self._backwards else -1]
+        _, last = self.matches[0 if self._backwards else -1]
         part = (
             self.offsets._replace(start=last.offset) if self._backwards else self.offsets._replace(end=last.offset + 1)
         )

@@ -93,11 +93,11 @@ class LatestRecords:
 
     def _keep(self, keys: Sequence[Any], numbers: range) -> None:
         """Store the latest number of each key, which may be None."""
-        kept, former_size = self._kept, len(self._kept)
-        kept.update(zip(keys, numbers, strict=True))
-        kept.pop(None, None)
-        new = len(kept) - former_size
-        self._kept_bytes += new * KEPT_BYTES + sum(map(len, islice(reversed(kept), new)))
+        numbers_by_key, former_size = self._kept, len(self._kept)
+        numbers_by_key.update(zip(keys, numbers, strict=True))
+        numbers_by_key.pop(None, None)
+        new = len(numbers_by_key) - former_size
+        self._kept_bytes += new * KEPT_BYTES + sum(map(len, islice(reversed(numbers_by_key), new)))
         if self._kept_bytes > self._buffer_bytes:
             self._supersede_all_but_kept()
             self._begin_cells()

@@ -76,7 +76,7 @@ class _Reader:
         self._unknown_setting = cache(self._describe_unknown_setting)
 
     def read(self, document: Node) -> Manifest:
-        sections = self._known(document, (), KEYS)
+        sections = self._known_entries(document, (), KEYS)
         scope = self._scope(sections["manages"]) if "manages" in sections else None
         self._defaults = self._settings(sections.get("defaults"), ("defaults",), TOPICS)
         self._read_rules(sections.get("require"))
@@ -113,7 +113,7 @@ class _Reader:
         self._report(node, path, "names with values are expected here: {name: value}")
         return {}
 
-    def _known(self, node: Node, path: Path, known: Sequence[str]) -> Mapping[str, Node]:
+    def _known_entries(self, node: Node, path: Path, known: Sequence[str]) -> Mapping[str, Node]:
         children = self._mapping(node, path)
         for key, child in children.items():
             if key not in known and (path or not key.startswith(EXTENSION_PREFIX)):
@@ -157,7 +157,7 @@ class _Reader:
 
     def _scope(self, node: Node) -> Scope:
         scope = {}
-        for key, child in self._known(node, ("manages",), names.SCOPE_KEYS).items():
+        for key, child in self._known_entries(node, ("manages",), names.SCOPE_KEYS).items():
             patterns = [text for text, _ in self._texts(child, ("manages", key))]
             if key == USERS:
                 patterns = [re.sub(f"^(!?){names.USER_TYPE}", r"\1", pattern) for pattern in patterns]
@@ -241,12 +241,12 @@ class _Reader:
     def _user(self, node: Node, path: Path) -> Values:
         """No message here quotes a value: it may be a password."""
         iterations = {}
-        for mechanism, child in self._known(node, path, [*MECHANISMS]).items():
+        for mechanism, child in self._known_entries(node, path, [*MECHANISMS]).items():
             here = (*path, mechanism.lower())
             if child.value is None:
                 continue
             is_long = isinstance(child.value, Mapping)
-            parts = self._known(child, here, ("password", "iterations")) if is_long else {"password": child}
+            parts = self._known_entries(child, here, ("password", "iterations")) if is_long else {"password": child}
             password, count = parts.get("password"), parts.get("iterations")
             if password is None or not isinstance(password.value, str):
                 self._report(child, here, 'a password is expected here: "${NAME}" or "@/path/of/a/file"')

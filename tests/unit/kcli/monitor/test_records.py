@@ -51,27 +51,27 @@ def fill(cluster: LogCluster, rng: random.Random, count: int) -> list[str]:
 @pytest.mark.parametrize(("text", "count"), [("", 170), ("rare", 1500)])
 def test_pages_have_every_match_once_and_in_order_of_time(cluster, seed: int, order: str, text: str, count) -> None:
     expected = [value for value in fill(cluster, random.Random(seed), count) if text in value.lower()]
-    found, progress = [], {"cursor": ""}
-    while not found or progress["cursor"]:
+    shown, progress = [], {"cursor": ""}
+    while not shown or progress["cursor"]:
         records, progress = page(search(cluster, Selection("t", order, text=text)), progress["cursor"])
-        found += [record["value"]["text"] for record in records]
+        shown += [record["value"]["text"] for record in records]
         assert len(records) == PAGE_SIZE or not progress["cursor"]
         if progress["reached"] is not None:  # no match before that time is missing
             reached = progress["reached"] - 1000
             covered = range(reached + 1, count) if order == "newest" else range(reached)
-            assert {value for value in expected if int(value.split()[0]) in covered} <= {*found}
-    assert found == (expected[::-1] if order == "newest" else expected)
+            assert {value for value in expected if int(value.split()[0]) in covered} <= {*shown}
+    assert shown == (expected[::-1] if order == "newest" else expected)
     assert (progress["searched"], progress["total"]) == (count, count)
 
 
 def test_a_search_that_is_stopped_goes_on_from_any_event(cluster: LogCluster) -> None:
     expected = [value for value in fill(cluster, random.Random(1), 400) if "Rare" in value][::-1]
-    selection, found = Selection("t", text="Rare"), []
+    selection, shown = Selection("t", text="Rare"), []
     for event in search(cluster, selection).events():
-        found += event.get("records", ())
+        shown += event.get("records", ())
         if event.get("cursor"):
             rest, _ = page(search(cluster, selection), event["cursor"])
-            assert [record["value"]["text"] for record in (*found, *rest)] == expected
+            assert [record["value"]["text"] for record in (*shown, *rest)] == expected
 
 
 def test_a_partition_without_a_leader_is_named_and_the_others_are_read(cluster: LogCluster) -> None:
