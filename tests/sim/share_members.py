@@ -48,10 +48,11 @@ class Ledger:
     maybe_rejected: set[int] = field(default_factory=set)
     delivered: dict[int, int] = field(default_factory=dict)
 
-    def given(self, first: int, last: int, count: int) -> None:
+    def given(self, first: int, last: int, count: int, done_before: set[int]) -> None:
+        """done_before: the records that were certainly done when the broker gave these out."""
         assert 0 < count <= LIMIT, f"{first}-{last} is delivered for the {count}th time"
         for offset in range(first, last + 1):
-            assert offset not in self.done, f"{offset} is done, and is delivered again"
+            assert offset not in done_before, f"{offset} is done, and is delivered again"
             self.delivered[offset] = max(self.delivered.get(offset, 0), count)
 
     def says(self, first: int, last: int, kind: int) -> None:
@@ -149,6 +150,8 @@ class ShareMember:
     ) -> ShareFetchResponse:
         """Acknowledge the acquired records and fetch more. Raises Broken."""
         ledger, said = self._ledger, list(zip(held, kinds, strict=True))
+        now = asyncio.get_running_loop().time
+        sent_s, done_when_sent = now(), set(ledger.done)
 
         def heard(answer: ShareFetchResponse) -> None:
             rows = [row for topic in answer.responses for row in topic.partitions]
@@ -156,8 +159,15 @@ class ShareMember:
                 for (first, last), kind in said:
                     if kind != RELEASE:
                         ledger.holds(first, last, kind)
+            # A cut link can hold a response back until its locks have ended, and others have done its records.
+            is_outdated = (now() - sent_s) * 1000 > LOCK_MS
             for each in [record for row in rows for record in row.acquired_records]:
-                ledger.given(each.first_offset, each.last_offset, each.delivery_count)
+                ledger.given(
+                    each.first_offset,
+                    each.last_offset,
+                    each.delivery_count,
+                    done_when_sent if is_outdated else ledger.done,
+                )
 
         for (first, last), kind in said:
             if kind != RELEASE:
