@@ -14,6 +14,7 @@ from kcli.model import ConfigResource, CreatedTopic, NewTopic, Topic
 from kcli.model.offsets import EARLIEST, LATEST
 from kcli.render.units import count_of
 from kcli.report import Report
+from kcli.transport import request_trace
 
 JOURNAL = journal_of_changes("topics")
 ALTER = "alter"
@@ -43,11 +44,12 @@ def record_growth(admin: Admin, topics: Sequence[Topic], partitions: int) -> Non
 
 def delete_topics(admin: Admin, topics: Sequence[Topic], undoes: str | None = None) -> Mapping[str, Refused | None]:
     """Delete topics after they were written to the journal, with their settings. Returns the error of each."""
-    answers = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], defaults=())
+    with request_trace.optional_requests():  # a user may delete a topic without the right to see its settings
+        answers = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], defaults=())
     configs = {
         resource.name: {row.name: row.value for row in rows if row.source == OWN and row.value is not None}
         for resource, rows in answers.items()
-        if not isinstance(rows, Refused)  # a user may delete a topic without the right to see its settings
+        if not isinstance(rows, Refused)
     }
     former = [_existing(topic, configs.get(topic.name)) for topic in topics]
     entry = JOURNAL.add(admin.cluster_id(), UNDO if undoes else "delete", former=former, new=[], undoes=undoes)

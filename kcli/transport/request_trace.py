@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Protocol
 
 if TYPE_CHECKING:  # each start of kcli imports this module
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from kcli_protocol.buffers import Buffer
 
@@ -31,3 +32,14 @@ class RequestTracer(Protocol):
 
 
 tracer: RequestTracer | None = None  # of this process
+
+
+@contextmanager
+def optional_requests() -> Iterator[None]:
+    """The tracer does not get the requests of this block: the command needs no rights for them."""
+    global tracer
+    former, tracer = tracer, None
+    try:
+        yield
+    finally:
+        tracer = former
