@@ -23,7 +23,7 @@ def printed(made: Reader, last: int) -> list[bytes | None]:
     made.fetcher.assign(read_range.starts(made.fetcher, [T0]))
     found: list[bytes | None] = []
     while read_range.pending or not read_range.is_complete(made.fetcher):
-        read_range.look_up(made.fetcher)
+        read_range.look_up(made.fetcher, made.network.now_ms())
         for batch in made.fetcher.poll(10)[0]:
             if read_range.limit(batch):
                 found += batch.values()

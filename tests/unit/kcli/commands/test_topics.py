@@ -89,11 +89,11 @@ def test_a_failure_prints_no_notices(world: World, tmp_path: Path) -> None:
             "--describe --topic test.*",
             ["list_topics", "describe_topics", "describe_configs", "list_partition_reassignments"],
         ),
-        ("--create --topic new", ["create_topics"]),
+        ("--create --topic new", ["create_topics", "describe_cluster"]),  # the journal names the cluster
         ("--create --topic new --partitions 0", []),
         ("--create --topic new --config a", []),
         ("--alter --topic none --partitions 3 --if-exists", ["describe_topics"]),
-        ("--delete --topic orders", ["describe_topics", "delete_topics"]),
+        ("--delete --topic orders", ["describe_topics", "describe_configs", "describe_cluster", "delete_topics"]),
         ("--delete --topic orders --dry-run", ["describe_topics"]),
     ],
 )
