@@ -56,11 +56,12 @@ WAIT_S = 240
 
 def stalls(bench: Bench) -> Iterator[Row]:
     nodes = [bench.stack.enter_context(kind(bench.folder / kind.__name__, QUICK)) for kind in KINDS]
+    uncached = bench.records(500_000)
     for what, measure in (
         ("compaction of 100 MB, 100 keys", partial(_compaction, bench.records(1_000_000), 100, "none")),
         ("compaction of 100 MB, 500,000 keys", partial(_compaction, bench.records(1_000_000), 0, "none")),
         ("compaction of 100 MB, 500,000 keys, zstd", partial(_compaction, bench.records(1_000_000), 0, "zstd")),
-        ("500 MB read that are not in the page cache", partial(_uncached, bench.records(500_000))),
+        (f"{uncached // 1000} MB read that are not in the page cache", partial(_uncached, uncached)),
         ("retention of 300 segments", partial(_retention, 300)),
         ("look-up by time in 60 partitions of small records", partial(_times, bench.records(900_000))),
         ("a batch of 1,000,000 tiny records, compacted topic", partial(_tiny, 1_000_000)),
