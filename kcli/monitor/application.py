@@ -159,6 +159,7 @@ def create_application(
             Route("/sign-in", routes.sign_in),
             Route("/metrics", routes.metrics),
             Route("/api/session", routes.session),
+            Route("/api/clusters", lambda request: _json([*clusters])),  # for scripts; the page asks for the session
             Route("/api/{name}", routes.api, methods=["GET", "POST"]),
             Mount("/page", StaticFiles(directory=PAGE_FILES)),
         ],
