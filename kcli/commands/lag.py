@@ -19,7 +19,7 @@ from kcli.client import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
-from kcli.common.groups import lag as fetch
+from kcli.common.groups import lag as group_lag
 from kcli.common.seconds import Seconds
 from kcli.errors import Usage
 from kcli.plan import lag as plan
@@ -98,11 +98,11 @@ def command(
     topic_matches = topic_matcher(topic)
     history: deque[plan.OffsetSnapshot] = deque()
     if interval:
-        history.append(fetch.poll(admin, group, topic_matches).offsets)
+        history.append(group_lag.poll(admin, group, topic_matches).offsets)
     for number in itertools.count(1):
         time.sleep(interval)
-        polled = fetch.poll(admin, group, topic_matches)
-        lags = fetch.lags(admin, polled, history[0] if history else None)
+        polled = group_lag.poll(admin, group, topic_matches)
+        lags = group_lag.lags(admin, polled, history[0] if history else None)
         if topic is not None:
             lags = tuple(lag for lag in lags if lag.partitions != ())
         exceeded = plan.exceeded_limits(lags, max_lag, max_lag_seconds)

@@ -55,7 +55,7 @@ class FetchResult:
     throttled_bytes: int = 0
     is_delayed: bool = False  # the throttle delays further records
     follows: bool = False  # whether a follower fetches
-    read: list[tuple[BrokerTopicMetrics, int]] = field(default_factory=list)  # the bytes of each partition
+    read: list[tuple[BrokerTopicMetrics, int]] = field(default_factory=list)  # with the bytes that were read
     is_last_try: bool = False  # the first records are read even if that waits for the disk
     uncached: list[UncachedPart] = field(default_factory=list)  # what was left out, since it is on disk only
 
