@@ -15,7 +15,7 @@ import socket
 import struct
 import time
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -36,15 +36,15 @@ from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsR
 
 MAX_FRAME_BYTES = 1 << 30
 STAGING_BYTES = 1 << 16
-SMALL_BYTES = 1 << 10  # smaller pieces are copied into one buffer
-MAX_BUFFERS = 64  # of one sendmsg
+SMALL_BYTES = 1 << 14  # for TLS, smaller pieces are joined: each call sends a record of its own
+MAX_BUFFERS = 256  # of one sendmsg
 FRONT_BYTES = 8  # api, version and correlation id
 _size = struct.Struct(">i")
 _front = struct.Struct(">ihhi").pack  # size, api, version, correlation id
 
-# Gets the body of a response, or the message in it; None: there will be no response.
-OnResponseBody = Callable[[memoryview | None], None]
-OnResponse = Callable[[Any], None]
+# Gets the bodies of responses that have arrived together, in order; None: there will be no response.
+OnResponseBodies = Callable[[Sequence[memoryview | None]], None]
+OnResponse = Callable[[Any], None]  # gets the message in a response, or None
 
 
 class Malformed(Failure):
@@ -62,7 +62,7 @@ class HeaderFormat(NamedTuple):
     response_version: int  # the version of the response header
 
 
-PendingRequest = tuple[int, HeaderFormat, float, OnResponseBody]  # correlation id, manner, deadline in ms
+PendingRequest = tuple[int, HeaderFormat, float, OnResponseBodies]  # with its correlation id and deadline in ms
 
 
 class BrokerVersions(NamedTuple):
@@ -187,7 +187,8 @@ class BrokerConnection:
         """
         version = self.version(api) if newest is None else min(self.version(api), newest)
 
-        def on_body(body: memoryview | None) -> None:
+        def on_body(bodies: Sequence[memoryview | None]) -> None:
+            (body,) = bodies
             on_response(None if body is None else self.decode_response(api, version, body))
 
         try:
@@ -197,7 +198,7 @@ class BrokerConnection:
         except ValueError as error:
             why = f"The values do not fit into a request {api_name(api)}: {error}"
             raise Refused(ErrorCode.INVALID_REQUEST, why) from error
-        self.request_encoded(api, version, [body], deadline_ms, on_body)
+        self.request_encoded(api, version, [[body]], deadline_ms, on_body)
 
     def decode_response(self, api: int, version: int, body: Buffer) -> Any:
         """The message in the body of a response. If it says that the client is throttled, the connection is muted."""
@@ -212,32 +213,30 @@ class BrokerConnection:
         return message
 
     def request_encoded(
-        self, api: int, version: int, body: Sequence[Buffer], deadline_ms: float, on_body: OnResponseBody | None
+        self,
+        api: int,
+        version: int,
+        bodies: Iterable[Sequence[Buffer]],
+        deadline_ms: float,
+        on_bodies: OnResponseBodies | None,
     ) -> None:
-        """Queue a request that is already encoded; `on_body` gets the body of the response, or None if none will come.
-
-        Without `on_body` no response is expected.
-        """
-        if request_trace.tracer and on_body:
-            on_body = _traced(request_trace.tracer, api, version, [bytes(piece) for piece in body], on_body)
-        self._correlation = (self._correlation + 1) & 0x7FFFFFFF
+        """Queue requests that are already encoded, each in pieces. Without `on_bodies` no responses are expected."""
         header_format = self._header_formats.get((api, version)) or self._header_format(api, version)
-        size = FRONT_BYTES + len(header_format.request_tail) + sum(map(len, body))
-        header = _front(size, api, version, self._correlation) + header_format.request_tail
-        if self.meter:
-            self.meter.request_sent(self.scope, api, size + _size.size)
-            if on_body:
-                self._sent_requests.append((api, self.meter.now_ms()))
-        if body and len(body[0]) < SMALL_BYTES:
-            self._outgoing.append(header + body[0])
-            self._outgoing.extend(body[1:])
-        else:
-            self._outgoing.append(header)
-            self._outgoing.extend(body)
-        if on_body:
-            if self.muted_until_ms:
-                deadline_ms += max(0.0, self.muted_until_ms - self._now_ms())
-            self._pending.append((self._correlation, header_format, deadline_ms, on_body))
+        tail, outgoing, tracer = header_format.request_tail, self._outgoing, request_trace.tracer
+        if self.muted_until_ms:
+            deadline_ms += max(0.0, self.muted_until_ms - self._now_ms())
+        for body in bodies:
+            self._correlation = correlation = (self._correlation + 1) & 0x7FFFFFFF
+            size = sum(map(len, body), FRONT_BYTES + len(tail))
+            outgoing.append(_front(size, api, version, correlation) + tail)
+            outgoing += body
+            if on_bodies:
+                callback = _traced(tracer, api, version, body, on_bodies) if tracer else on_bodies
+                self._pending.append((correlation, header_format, deadline_ms, callback))
+            if self.meter:
+                self.meter.request_sent(self.scope, api, size + _size.size)
+                if on_bodies:
+                    self._sent_requests.append((api, self.meter.now_ms()))
 
     def _header_format(self, api: int, version: int) -> HeaderFormat:
         frame = frames.request_frame(RequestHeader(api, version, 0, self._client_id), b"")
@@ -261,15 +260,14 @@ class BrokerConnection:
                         queue.clear()
                         return
                 else:
+                    _join_small_pieces(queue)
                     sent = self._socket.send(queue[0])
                     if self.meter:
                         self.meter.add(CLIENT, "operation")
-                while sent:
-                    first = queue.popleft()
-                    if sent < len(first):
-                        queue.appendleft(memoryview(first)[sent:])
-                        break
-                    sent -= len(first)
+                while queue and sent >= len(queue[0]):
+                    sent -= len(queue.popleft())
+                if sent:
+                    queue[0] = memoryview(queue[0])[sent:]
         except BlockingIOError:
             return
         except OSError as error:
@@ -303,7 +301,7 @@ class BrokerConnection:
                 self._large_frame_bytes += received
                 if self._large_frame_bytes == len(self._large_frame):
                     frame, self._large_frame = self._large_frame, None
-                    self._deliver(frame)
+                    self._deliver([frame])
                     if self._sends_many_buffers and not self._pending:
                         return  # no further response is expected
             if received < len(buffer) and self._sends_many_buffers:
@@ -314,10 +312,10 @@ class BrokerConnection:
     def continue_on(self, new_connection: "BrokerConnection", timeout_ms: float) -> None:
         """Continue on the socket of another connection, as soon as `can_switch` allows it."""
 
-        def on_final_response(body: memoryview | None) -> None:
+        def on_final_response(bodies: Sequence[memoryview | None]) -> None:
             self._final_request = 0
 
-        self.request_encoded(API_VERSIONS, 0, [], self._now_ms() + timeout_ms, on_final_response)
+        self.request_encoded(API_VERSIONS, 0, [[]], self._now_ms() + timeout_ms, on_final_response)
         self._next_connection, self._final_request = new_connection, self._correlation
         self._old_outgoing, self._outgoing = self._outgoing, deque()
 
@@ -359,30 +357,30 @@ class BrokerConnection:
         self._outgoing.clear()
         self._old_outgoing.clear()
         for request in pending:
-            request[-1](None)
+            request[-1]([None])
 
     def _take_frames(self) -> None:
-        at, staged, staging = 0, self._staged_bytes, self._staging
-        frames = []
+        at, staged = 0, self._staged_bytes
+        received = memoryview(self._staging[:staged].tobytes())  # a copy, since callbacks may keep their views
+        complete_frames = []
         while staged - at >= 4:
-            (size,) = _size.unpack_from(staging, at)
+            (size,) = _size.unpack_from(received, at)
             end = at + 4 + size
             if not 4 <= size <= MAX_FRAME_BYTES:
                 raise Malformed(f"The server at {self.named} does not speak Kafka's protocol", "Check the port.")
             if end <= staged:
-                frames.append(bytes(staging[at + 4 : end]))
+                complete_frames.append(received[at + 4 : end])
                 at = end
             elif size > STAGING_BYTES // 2:
                 self._large_frame, self._large_frame_bytes = self._frame_buffer(size), staged - at - 4
-                self._large_frame[: self._large_frame_bytes] = staging[at + 4 : staged]
+                self._large_frame[: self._large_frame_bytes] = received[at + 4 :]
                 at = staged
             else:
                 break
-        if at < staged:
-            staging[: staged - at] = bytes(staging[at:staged])
+        if 0 < at < staged:
+            self._staging[: staged - at] = received[at:]
         self._staged_bytes = staged - at
-        for frame in frames:
-            self._deliver(frame)
+        self._deliver(complete_frames)
 
     def _frame_buffer(self, size: int) -> memoryview:
         """Memory for a large frame: that of an earlier one without views, since new memory is expensive."""
@@ -398,30 +396,48 @@ class BrokerConnection:
         self._frame_buffers = [*self._frame_buffers[-1:], new_buffer]
         return memoryview(new_buffer)[:size]
 
-    def _deliver(self, frame: Buffer) -> None:
-        if not self._pending or self._pending[0][0] != _size.unpack_from(frame)[0]:
-            raise Malformed(f"The broker at {self.named} sent a response without a request")
-        _, header_format, _, on_body = self._pending.popleft()
-        if self.meter:
-            self.meter.response_received(self.scope, len(frame) + _size.size, *self._sent_requests.popleft())
-        try:
-            _, at = frames.decode_response_header(frame, header_format.response_version)
-        except Rejected as error:
-            raise Malformed(f"The broker at {self.named} sent an invalid response: {error.message}") from error
-        on_body(memoryview(frame)[at:])
+    def _deliver(self, responses: Sequence[memoryview]) -> None:
+        """Pass on responses. Successive ones with the same callback are passed in one call."""
+        bodies = []
+        for frame in responses:
+            pending = self._pending  # a callback may have replaced it
+            if not pending or pending[0][0] != _size.unpack_from(frame)[0]:
+                raise Malformed(f"The broker at {self.named} sent a response without a request")
+            _, header_format, _, on_bodies = pending.popleft()
+            try:
+                _, at = frames.decode_response_header(frame, header_format.response_version)
+            except Rejected as error:
+                raise Malformed(f"The broker at {self.named} sent an invalid response: {error.message}") from error
+            if self.meter:
+                self.meter.response_received(self.scope, len(frame) + _size.size, *self._sent_requests.popleft())
+            bodies.append(frame[at:])
+            if frame is responses[-1] or not pending or pending[0][3] != on_bodies:
+                on_bodies(bodies)
+                bodies = []
 
 
 def _traced(
-    tracer: request_trace.RequestTracer, api: int, version: int, request: Sequence[Buffer], on_body: OnResponseBody
-) -> OnResponseBody:
-    """Pass the response to the tracer (--explain) before `on_body` gets it."""
+    tracer: request_trace.RequestTracer, api: int, version: int, request: Sequence[Buffer], on_bodies: OnResponseBodies
+) -> OnResponseBodies:
+    """Pass the response to one request to the tracer (--explain) before `on_bodies` gets it."""
+    pieces = [bytes(piece) for piece in request]
 
-    def traced_on_body(body: memoryview | None) -> None:
-        if body is not None:
-            tracer.on_response(api, version, request, body)
-        on_body(body)
+    def on_traced_body(bodies: Sequence[memoryview | None]) -> None:
+        if bodies[0] is not None:
+            tracer.on_response(api, version, pieces, bodies[0])
+        on_bodies(bodies)
 
-    return traced_on_body
+    return on_traced_body
+
+
+def _join_small_pieces(queue: deque[Buffer]) -> None:
+    """Join the first pieces, until they have SMALL_BYTES or a large one follows."""
+    pieces, size = list[Buffer](), 0
+    while queue and size < SMALL_BYTES and len(queue[0]) <= SMALL_BYTES:
+        size += len(queue[0])
+        pieces.append(queue.popleft())
+    if pieces:
+        queue.appendleft(b"".join(pieces))
 
 
 def _needs_retry(error: OSError) -> bool:

@@ -52,9 +52,10 @@ class Batch(NamedTuple):
 
     def pieces(self, producer: tuple[int, int, int] = NO_PRODUCER, attributes: int = 0) -> tuple[bytes, bytes]:
         """Header and body. `producer`: id, epoch, and sequence number of the first record."""
-        covered = _COVERED(self.codec | attributes, self.count - 1, self.base_ms, self.max_ms, *producer, self.count)
-        crc = crc32c(self.body, crc32c(covered))
-        return _FRONT(0, self.size - LENGTH_END, -1, MAGIC, crc) + covered, self.body
+        body, codec, count, base_ms, max_ms = self[:5]
+        covered = _COVERED(codec | attributes, count - 1, base_ms, max_ms, *producer, count)
+        crc = crc32c(body, crc32c(covered))
+        return _FRONT(0, len(body) + HEADER_SIZE - LENGTH_END, -1, MAGIC, crc) + covered, body
 
 
 class OpenBatch:

@@ -2,8 +2,7 @@
 
 Producers and fetchers use a Network: they get connections from it and call `poll`. Responses arrive through the
 callbacks of requests, only within `poll`. Opening a connection blocks (see broker_connection.py), so each is opened in
-a thread
-of its own; everything else runs in the caller's thread.
+a thread of its own; everything else runs in the caller's thread.
 
 Times are monotonic, in ms.
 """
@@ -77,9 +76,8 @@ class Network:
         self.topology = Topology()
         self._selector = selectors.DefaultSelector()
         self._connections: dict[int, BrokerConnection] = {}
-        self._renew_at: dict[
-            BrokerConnection, float
-        ] = {}  # connections whose login expires: when to open their next socket
+        # Connections whose login expires, and when to open their next socket
+        self._renew_at: dict[BrokerConnection, float] = {}
         self._idle_connections = IdleConnections(self.settings.idle_ms, self.now_ms())
         self.changes = 0  # of connections and of the metadata
         self._opening: set[int] = set()
@@ -215,6 +213,16 @@ class Network:
         self._request_metadata()
         self.flush()
         return ready
+
+    def receive(self) -> bool:
+        """Handle the responses that have arrived, and nothing else. Returns whether there were any."""
+        is_answered = False
+        for connection in list(self._connections.values()):
+            if in_flight := connection.in_flight:
+                self._receive(connection)
+                if connection.in_flight < in_flight:
+                    connection.received_ms, is_answered = self.now_ms(), True
+        return is_answered
 
     def wait_for_responses(self, timeout_ms: float) -> None:
         """Wait until all requests have been answered, at most for this time."""

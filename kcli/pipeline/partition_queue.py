@@ -7,22 +7,23 @@ number, and can neither be lost nor be duplicated. This leads to the following r
 - A sequence number stays with its records as long as it is uncertain whether they are in the log.
 - After a failure nothing is sent until all requests in flight have ended; then sending continues in order.
 - When a batch is given up, the broker will never accept the sequence numbers after it: the sequence is broken.
-Uncertain batches are then sent first, one by one, with their old numbers; the others are numbered from 0 in the next
-epoch.
+  Uncertain batches are then sent first, one by one, with their old numbers; the others are numbered from 0 in the next
+  epoch.
 - After an uncertain batch only other uncertain ones are sent: the broker remembers five batches, and the first must be
   among them when it arrives again.
 - A broker that does not know a producer accepts any number from it. So the first batch of an epoch is sent alone:
   otherwise the second could get into the log after the first was rejected.
 - "Out of order" means that a batch is not in the log. For the first batch of the queue it also means that the broker
-has forgotten this producer: the sequence is broken, and nothing is lost.
+  has forgotten this producer: the sequence is broken, and nothing is lost.
 
 Epochs are counted for each partition separately, as brokers do.
 Source: KIP-98, KIP-360, KIP-91 (delivery time-out).
 """
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from enum import Enum, auto
+from itertools import islice
 
 from kcli.pipeline import decoding
 from kcli.pipeline.client_settings import ProducerSettings
@@ -31,10 +32,8 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE, MAX_SEQUENCE
 
 MAX_EPOCH = 0x7FFF
-COMPRESSION_MARGIN, MAX_COMPRESSION_RATIO = (
-    0.95,
-    16,
-)  # for compressed batches: the margin for those that shrink less, and the maximum ratio
+COMPRESSION_MARGIN = 0.95  # for batches that shrink less than the one before
+MAX_COMPRESSION_RATIO = 16
 NO_ID_YET = -2  # idempotent, but there is no id yet
 
 # Errors after which another broker, or a retry, may accept the batch. STALE_METADATA: the metadata is out of date.
@@ -69,7 +68,7 @@ ABANDONED = "Failing batch since transaction was aborted"
 class QueuedBatch:
     """A batch in the queue."""
 
-    __slots__ = ("attempts", "created_ms", "encoded", "in_flight", "may_be_in_log", "number")
+    __slots__ = ("attempts", "created_ms", "encoded", "in_flight", "may_be_in_log", "number", "size")
 
     def __init__(self, batch: Batch, created_ms: float, number: tuple[int, int, int] | None = None) -> None:
         self.encoded, self.created_ms = batch, created_ms
@@ -77,6 +76,12 @@ class QueuedBatch:
         self.attempts = 0
         self.in_flight = False
         self.may_be_in_log = False
+        self.size = HEADER_SIZE + len(batch.body)
+
+    def pieces(self, attributes: int) -> tuple[bytes, bytes]:
+        """The header and the records of a batch that is in flight."""
+        assert self.number, "a batch is numbered when it is taken"
+        return self.encoded.pieces(self.number, attributes)
 
 
 class Outcome(Enum):
@@ -97,7 +102,7 @@ class BufferUse:
 class PartitionQueue:
     """The queue of one partition. All queues of a producer share its `BufferUse`."""
 
-    def __init__(self, topic: str, partition: int, settings: ProducerSettings, stock: BufferUse) -> None:
+    def __init__(self, topic: str, partition: int, settings: ProducerSettings, buffer_use: BufferUse) -> None:
         self.topic, self.partition, self._settings = topic, partition, settings
         self.key = topic, partition
         self.producer_id = NO_ID_YET if settings.idempotence else NO_PRODUCER[0]
@@ -105,7 +110,7 @@ class PartitionQueue:
         self.current: OpenBatch | None = None
         self._opened_ms = 0.0
         self._queue: deque[QueuedBatch] = deque()
-        self._buffer_use = stock
+        self._buffer_use = buffer_use
         self._batch_size = min(settings.batch_size, settings.max_request)
         self.target_size = self._batch_size  # of the records of a batch before compression
         self._in_flight_count = 0
@@ -131,8 +136,9 @@ class PartitionQueue:
         """Queue a closed batch after all others; no batch may be open."""
         if closed_batch.codec:
             self._adjust_size(closed_batch.size / (HEADER_SIZE + closed_batch.plain_size))
-        self._queue.append(QueuedBatch(closed_batch, opened_ms))
-        self._buffer_use.held_bytes += closed_batch.size
+        queued = QueuedBatch(closed_batch, opened_ms)
+        self._queue.append(queued)
+        self._buffer_use.held_bytes += queued.size
 
     def _adjust_size(self, ratio: float) -> None:
         """Let compressed batches reach the full size: expect the next one to shrink as much as this one."""
@@ -148,11 +154,6 @@ class PartitionQueue:
         return self.current is None or not (flush or now_ms - self._opened_ms >= self._settings.linger_ms)
 
     @property
-    def is_at_limit(self) -> bool:
-        """Whether the maximum number of batches is in flight."""
-        return self._in_flight_count >= (self._settings.in_flight if self._epoch_is_known else 1)
-
-    @property
     def waiting_count(self) -> int:
         """How many closed batches have not been sent yet."""
         return len(self._queue) - self._in_flight_count
@@ -161,9 +162,9 @@ class PartitionQueue:
     def next_size(self) -> int:
         """The maximum size of the next batch."""
         if self._recovering:  # any of them may have to be sent first
-            return max((batch.encoded.size for batch in self._queue), default=0)
+            return max((batch.size for batch in self._queue), default=0)
         if self.waiting_count:
-            return self._queue[self._in_flight_count].encoded.size
+            return self._queue[self._in_flight_count].size
         return self.current.size if self.current else 0
 
     @property
@@ -189,36 +190,51 @@ class PartitionQueue:
         self.producer_id, self._epoch, self._sequence = producer_id, epoch, sequence
         self._epoch_is_known = self._recovering = self._sequence_is_broken = False
 
-    def next_batch(self, now_ms: float, *, flush: bool = False) -> QueuedBatch | None:
-        """The next batch to send now, numbered and marked as in flight; None: there is none, or it has to wait."""
+    def next_batches(self, now_ms: float, most: int, *, flush: bool = False) -> list[QueuedBatch]:
+        """The batches to send now, at most `most`, numbered and marked as in flight."""
         if self.current and (flush or now_ms - self._opened_ms >= self._settings.linger_ms):
             self.close()
-        if len(self._queue) == self._in_flight_count or self.is_at_limit or now_ms < self._retry_ms:
-            return None
+        first = self._in_flight_count
+        if len(self._queue) == first or now_ms < self._retry_ms:
+            return []
         if self._recovering:
-            if self._in_flight_count:
-                return None
+            if first:
+                return []
             uncertain = self._repair_sequence()
             if uncertain:
-                return self._mark_in_flight(uncertain)
+                return self._mark_in_flight([uncertain])
         if self.needs_producer_id:
-            return None
-        # Batches in flight are the first of the queue: they are sent in order, and alone if one is sent first
-        # (_repair_sequence).
-        batch = self._queue[self._in_flight_count]
-        if self._in_flight_count and self._queue[self._in_flight_count - 1].may_be_in_log and not batch.may_be_in_log:
-            return None
-        return self._mark_in_flight(batch)
+            return []
+        # Batches in flight are the first of the queue: they are sent in order, and alone if one is sent first.
+        stop = min(first + most, self._settings.in_flight if self._epoch_is_known else 1)
+        batches, follows_uncertain = [], first > 0 and self._queue[first - 1].may_be_in_log
+        for batch in islice(self._queue, first, stop):
+            if follows_uncertain and not batch.may_be_in_log:
+                break
+            follows_uncertain = batch.may_be_in_log
+            batches.append(batch)
+        return self._mark_in_flight(batches)
+
+    def on_delivered(self, batches: Sequence[QueuedBatch]) -> None:
+        """Remove batches in flight that are in the log now."""
+        size = 0
+        for batch in batches:
+            self._queue.remove(batch)
+            size += batch.size
+        self._in_flight_count -= len(batches)
+        self._buffer_use.held_bytes -= size
+        self._buffer_use.delivered_bytes += size
+        if not self._epoch_is_known:
+            number = batches[-1].number
+            self._epoch_is_known = number is not None and number[:2] == (self.producer_id, self._epoch)
 
     def on_response(self, batch: QueuedBatch, error: int, now_ms: float) -> Outcome:
         """Handle a broker's result. RETRY: the batch stays in the queue; otherwise it has been removed."""
+        if error in IN_THE_LOG:
+            self.on_delivered((batch,))
+            return Outcome.DELIVERED
         batch.in_flight = False
         self._in_flight_count -= 1
-        if error in IN_THE_LOG:
-            self._remove(batch)
-            if not self._epoch_is_known:
-                self._epoch_is_known = batch.number is not None and batch.number[:2] == (self.producer_id, self._epoch)
-            return Outcome.DELIVERED
         self._recovering = True
         if self._settings.transactional_id and (
             error in FENCED or (error in UNKNOWN_SEQUENCE and self._queue[0] is batch)
@@ -269,16 +285,17 @@ class PartitionQueue:
 
     # --- rules
 
-    def _mark_in_flight(self, batch: QueuedBatch) -> QueuedBatch:
-        if batch.number is None:
-            batch.number = NO_PRODUCER
-            if self.producer_id >= 0:
-                batch.number = self.producer_id, self._epoch, self._sequence
-                self._sequence = (self._sequence + batch.encoded.count) & MAX_SEQUENCE
-        batch.attempts += 1
-        batch.in_flight = True
-        self._in_flight_count += 1
-        return batch
+    def _mark_in_flight(self, batches: list[QueuedBatch]) -> list[QueuedBatch]:
+        for batch in batches:
+            if batch.number is None:
+                batch.number = NO_PRODUCER
+                if self.producer_id >= 0:
+                    batch.number = self.producer_id, self._epoch, self._sequence
+                    self._sequence = (self._sequence + batch.encoded.count) & MAX_SEQUENCE
+            batch.attempts += 1
+            batch.in_flight = True
+        self._in_flight_count += len(batches)
+        return batches
 
     def _repair_sequence(self) -> QueuedBatch | None:
         """Start a new sequence, since nothing is in flight; or return an uncertain batch that has to be sent before."""
@@ -300,8 +317,8 @@ class PartitionQueue:
 
     def _remove(self, batch: QueuedBatch) -> None:
         self._queue.remove(batch)
-        self._buffer_use.held_bytes -= batch.encoded.size
-        self._buffer_use.delivered_bytes += batch.encoded.size
+        self._buffer_use.held_bytes -= batch.size
+        self._buffer_use.delivered_bytes += batch.size
 
     def _give_up(self, batch: QueuedBatch) -> Outcome:
         self._remove(batch)

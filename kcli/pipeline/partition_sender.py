@@ -5,7 +5,6 @@ state of the metadata: when either changes, the producer creates others. Respons
 here.
 """
 
-from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
@@ -18,7 +17,7 @@ from kcli.pipeline.produce_request import NO_RESPONSE, SENT, ProduceResult
 from kcli.pipeline.topology import Topic
 from kcli_protocol.messages.produce import ProduceResponse
 
-OnBatchResult = Callable[[PartitionQueue, QueuedBatch, ProduceResult], None]
+OnResult = Callable[[PartitionQueue, Sequence[QueuedBatch], ProduceResult], None]  # of each of these batches
 
 
 class ProduceOptions(NamedTuple):
@@ -33,61 +32,68 @@ class ProduceOptions(NamedTuple):
 
 
 class PartitionSender:
-    """`on_result` gets the broker's result for each batch; NO_RESPONSE: there is none."""
+    """`on_result` gets the broker's result for each batch; NO_RESPONSE: there is none.
+
+    Batches are sent and reported several at a time: in Python, the calls for a batch of 16 KB cost more than its bytes.
+    """
 
     def __init__(
         self,
-        outbox: PartitionQueue,
+        queue: PartitionQueue,
         connection: BrokerConnection,
         version: int,
         topic: Topic,
-        terms: ProduceOptions,
-        landed: OnBatchResult,
+        options: ProduceOptions,
+        on_result: OnResult,
     ) -> None:
-        self.queue, self.connection, self.version, self.topic, self.options = outbox, connection, version, topic, terms
-        self.on_result = landed
-        self._in_flight: deque[QueuedBatch] = deque()
+        self.queue, self.connection, self.version, self.topic = queue, connection, version, topic
+        self.options, self.on_result = options, on_result
+        self._in_flight: list[QueuedBatch] = []
         self._request = produce_request.SingleBatchRequest(
-            version, terms.acks, terms.timeout_ms, topic, outbox.partition, terms.transactional_id
+            version, options.acks, options.timeout_ms, topic, queue.partition, options.transactional_id
         )
 
     @property
-    def is_ready(self) -> bool:
-        """Whether a request may be sent now."""
+    def room(self) -> int:
+        """How many requests may be sent now."""
         connection = self.connection
         if connection.muted_until_ms:
-            return False
-        # Without acknowledgements, only the socket shows how much the broker accepts.
-        return connection.in_flight < self.options.in_flight if self.options.acks else not connection.has_unsent_data
+            return 0
+        if not self.options.acks:  # only the socket shows how much the broker accepts
+            return 0 if connection.has_unsent_data else self.options.in_flight
+        return max(self.options.in_flight - connection.in_flight, 0)
 
-    def send(self, batch: QueuedBatch, now_ms: float) -> None:
-        """Send a batch that the queue has returned."""
-        assert batch.number, "a batch is numbered when it is taken"
-        options = self.options
-        header, records = batch.encoded.pieces(batch.number, options.attributes)
-        request = self._request.encode(header, records)
+    def send(self, batches: Sequence[QueuedBatch], now_ms: float) -> None:
+        """Send batches that the queue has returned, each in a request of its own."""
+        options, encode = self.options, self._request.encode
+        requests = [encode(batch.pieces(options.attributes)) for batch in batches]
         if options.acks:
-            self._in_flight.append(batch)
-            self.connection.request_encoded(
-                PRODUCE, self.version, request, now_ms + options.timeout_ms, self._on_response
-            )
+            self._in_flight += batches
+            deadline_ms = now_ms + options.timeout_ms
+            self.connection.request_encoded(PRODUCE, self.version, requests, deadline_ms, self._on_responses)
         else:
-            self.connection.request_encoded(PRODUCE, self.version, request, 0, None)
-            self.on_result(self.queue, batch, SENT)
+            self.connection.request_encoded(PRODUCE, self.version, requests, 0, None)
+            self.on_result(self.queue, batches, SENT)
 
-    def _on_response(self, body: memoryview | None) -> None:
-        batch, result = self._in_flight.popleft(), NO_RESPONSE  # responses arrive in order
-        if body is not None:
-            offset = self._request.success_offset(body)
-            if offset is None:
-                result = _read_results(self.connection, self.version, body, (self.topic,)).get(
-                    self.queue.key, NO_RESPONSE
-                )
-            else:
-                result = SENT._replace(base_offset=offset) if self.options.wants_offsets else SENT
-                if self.connection.meter:
-                    self.connection.meter.add(CLIENT, "produce throttle", 0)
-        self.on_result(self.queue, batch, result)
+    def _on_responses(self, bodies: Sequence[memoryview | None]) -> None:
+        batches = self._in_flight[: len(bodies)]  # responses arrive in order
+        del self._in_flight[: len(bodies)]
+        offsets = self._request.success_offsets(bodies)
+        if self.connection.meter:
+            for _ in offsets:
+                self.connection.meter.add(CLIENT, "produce throttle", 0)
+        if self.options.wants_offsets:
+            for batch, offset in zip(batches, offsets, strict=False):
+                self.on_result(self.queue, (batch,), SENT._replace(base_offset=offset))
+        elif offsets:
+            self.on_result(self.queue, batches[: len(offsets)], SENT)
+        for at in range(len(offsets), len(bodies)):
+            self.on_result(self.queue, (batches[at],), self._result(bodies[at]))
+
+    def _result(self, body: memoryview | None) -> ProduceResult:
+        if body is None:
+            return NO_RESPONSE
+        return _read_results(self.connection, self.version, body, (self.topic,)).get(self.queue.key, NO_RESPONSE)
 
 
 def _read_results(
@@ -106,20 +112,19 @@ def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]]
     connection, options = first_sender.connection, first_sender.options
     batches: dict[Topic, list[tuple[int, produce_request.BatchPieces]]] = {}
     for sender, batch in batches_to_send:
-        assert batch.number, "a batch is numbered when it is taken"
-        encoded = batch.encoded.pieces(batch.number, options.attributes)
-        batches.setdefault(sender.topic, []).append((sender.queue.partition, encoded))
+        batches.setdefault(sender.topic, []).append((sender.queue.partition, batch.pieces(options.attributes)))
     body = produce_request.encode_request(version, options.acks, options.timeout_ms, batches, options.transactional_id)
 
     def pass_on(results: Mapping[tuple[str, int], ProduceResult], default: ProduceResult) -> None:
-        for lane, parcel in batches_to_send:
-            lane.on_result(lane.queue, parcel, results.get(lane.queue.key, default))
+        for sender, batch in batches_to_send:
+            sender.on_result(sender.queue, (batch,), results.get(sender.queue.key, default))
 
-    def on_response(body: memoryview | None) -> None:
+    def on_response(bodies: Sequence[memoryview | None]) -> None:
+        (body,) = bodies
         pass_on(_read_results(connection, version, body, batches) if body is not None else {}, NO_RESPONSE)
 
     connection.request_encoded(
-        PRODUCE, version, body, now_ms + options.timeout_ms, on_response if options.acks else None
+        PRODUCE, version, [body], now_ms + options.timeout_ms, on_response if options.acks else None
     )
     if not options.acks:
         pass_on({}, SENT)

@@ -4,7 +4,7 @@ Source: KIP-98 (v3), KIP-467 (v8: errors of single records), KIP-482 (v9), KIP-5
 """
 
 import struct
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 from uuid import UUID
 
@@ -59,9 +59,7 @@ class SingleBatchRequest:
     """Requests with one batch of one partition, which is the usual case, and their responses.
 
     They differ only in the batch and its size, so everything else is encoded once, and a successful response is
-    recognised instead of decoded. This takes 0.4 us for a batch, where the general code takes 6.5 us: a batch of 16 KB
-    costs a
-    producer 85 us in all.
+    recognised instead of decoded. This takes 0.4 us for a batch, where the general code takes 6.5 us.
     """
 
     def __init__(
@@ -84,22 +82,28 @@ class SingleBatchRequest:
         self._size, self._prefix = -1, b""
         self._success = _success(version, topic, partition)
         # After that: base offset, append time and start offset; record errors, message, tagged fields; throttle time.
-        self._success_layout = struct.Struct(f">{len(self._success)}sq16s4si")
+        self._success_layout = struct.Struct(f">{len(self._success)}sq16x4si")
 
-    def encode(self, header: bytes, records: bytes) -> list[Buffer]:
-        """The body of the request for this batch."""
+    def encode(self, batch: tuple[bytes, bytes]) -> tuple[bytes, bytes, bytes]:
+        """The body of the request for a batch, which is given as its header and its records."""
+        header, records = batch
         size = len(header) + len(records)
         if size != self._size:
             self._size = size
             self._prefix = self._start + (uvarint(size + 1) if self._compact else _int32(size))
-        return [self._prefix + header, records, self._end] if self._end else [self._prefix + header, records]
+        return self._prefix + header, records, self._end
 
-    def success_offset(self, response: Buffer) -> int | None:
-        """The base offset, if the response reports nothing but success; None: it must be decoded."""
-        if not self._compact or len(response) < self._success_layout.size:
-            return None
-        beginning, offset, _, errors, throttle_ms = self._success_layout.unpack_from(response)
-        return offset if beginning == self._success and errors == _NO_ERRORS and not throttle_ms else None
+    def success_offsets(self, responses: Iterable[Buffer | None]) -> list[int]:
+        """The base offsets of the first responses, as long as they report nothing but success."""
+        offsets, layout = list[int](), self._success_layout
+        for response in responses if self._compact else ():
+            if response is None or len(response) < layout.size:
+                break
+            beginning, offset, errors, throttle_ms = layout.unpack_from(response)
+            if beginning != self._success or errors != _NO_ERRORS or throttle_ms:
+                break
+            offsets.append(offset)
+        return offsets
 
 
 def _success(version: int, topic: Topic, partition: int) -> bytes:

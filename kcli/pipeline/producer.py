@@ -27,7 +27,7 @@ from kcli_protocol.records.batch import HEADER_SIZE
 
 FULL = 7 / 8
 PATIENCE = 1 / 4  # of the delivery time-out: how long records may stay in the buffer while throttled
-SELDOM = 64  # closed batches between two polls that nothing requires
+BURST_BYTES = 1 << 16  # closed batches are sent when they have this size, or when one window is full of them
 
 
 class Producer(Sender):
@@ -49,7 +49,7 @@ class Producer(Sender):
         self._timestamp_ms, self._rng = timestamp_ms, rng or random.Random()
         self._sticky: dict[str, StickyPartitioner] = {}
         self._partitions = AvailablePartitions(network, settings.max_block_ms, settings.rack)
-        self._closed_batches = 0
+        self._burst_batches = self._burst_bytes = 0  # closed since the last burst was sent
         # Since when a quota throttles, and the bytes delivered before
         self._throttled_since: tuple[float, int] | None = None
         self._largest = min(settings.max_request, settings.buffer_memory)  # of a record
@@ -90,7 +90,7 @@ class Producer(Sender):
         time_ms = self._timestamp_ms() if timestamp_ms is None else timestamp_ms
         queue = self._queue_of(topic, partition)
         if queue.current and queue.current.size + size - HEADER_SIZE > queue.target_size:
-            self._close_batch(queue)
+            self._close_batch(queue, queue.current.size)
             queue = self._queue_of(topic, partition)
         batch = queue.current or queue.open_batch(self._network.now_ms(), time_ms)
         batch.add(key, value, headers, time_ms)
@@ -107,12 +107,7 @@ class Producer(Sender):
             for index, value in enumerate(values):
                 self.send(topic, None, value, mark=mark, index=index)
             return
-        sticky, time_ms, now_ms, first = (
-            self._sticky_partitioner(topic),
-            self._timestamp_ms(),
-            self._network.now_ms(),
-            0,
-        )
+        sticky, time_ms, now_ms = self._sticky_partitioner(topic), self._timestamp_ms(), self._network.now_ms()
         codec, level = self._settings.codec, self._settings.level
         # A batch is never older than its delivery time-out, which limits its time differences.
         overhead = encoding.value_overhead(largest, self._settings.delivery_ms)
@@ -120,53 +115,49 @@ class Producer(Sender):
             ends = list(range(0, (largest + overhead) * len(sizes) + 1, largest + overhead))
         else:
             ends = list(accumulate([size + overhead for size in sizes], initial=0))
+        first, available = 0, self._partitions.of(topic)[1]
         while first < len(values):
-            queue = self._queue_of(topic, sticky.partition(self._partitions.of(topic)[1]))
+            queue = self._queue_of(topic, sticky.partition(available))
             start_size, used_bytes = ends[first], queue.current.size if queue.current else HEADER_SIZE
             stop = bisect_right(ends, start_size + queue.target_size - used_bytes, first) - 1
-            if stop <= first:
-                if queue.current:
-                    now_ms = self._close_batch(queue)
-                    sticky.change_partition()
-                    continue
+            if stop <= first and not queue.current:
                 stop = first + 1  # larger than a batch: it gets its own
-            batch_values, batch_sizes, size = values[first:stop], sizes[first:stop], ends[stop] - start_size
-            marks = () if mark is None else (MarkedRecords(mark, first, stop - first),)
-            first = stop
-            if (
-                queue.current is None
-                and used_bytes + size - len(batch_values) * encoding.SPARE > queue.target_size * FULL
-            ):
-                queue.append(encoding.encode_values(batch_values, batch_sizes, time_ms, codec, level, marks), now_ms)
-            else:
-                batch = queue.open_batch(now_ms, time_ms)
-                batch.add_values(batch_values, batch_sizes, time_ms)
-                batch.marks += marks
-                if batch.size <= queue.target_size * FULL:
-                    sticky.added(size)
-                    continue
-            now_ms = self._close_batch(
-                queue
-            )  # there is room for few more records only, which would cost another round and a copy
+            size, full_size = 0, queue.target_size * FULL
+            if stop > first:
+                size = ends[stop] - start_size
+                marks = () if mark is None else (MarkedRecords(mark, first, stop - first),)
+                batch_values, batch_sizes, first = values[first:stop], sizes[first:stop], stop
+                if queue.current is None and used_bytes + size - len(batch_sizes) * encoding.SPARE > full_size:
+                    full_batch = encoding.encode_values(batch_values, batch_sizes, time_ms, codec, level, marks)
+                    queue.append(full_batch, now_ms)
+                else:
+                    batch = queue.open_batch(now_ms, time_ms)
+                    batch.add_values(batch_values, batch_sizes, time_ms)
+                    batch.marks += marks
+                    if batch.size <= full_size:  # beyond that, few more records would cost another round and a copy
+                        sticky.added(size)
+                        continue
             sticky.change_partition()
+            if self._close_batch(queue, used_bytes + size):
+                now_ms, available = self._network.now_ms(), self._partitions.of(topic)[1]
 
-    def _close_batch(self, queue: PartitionQueue) -> float:
-        """Close a full batch, send it if possible, and wait while the buffer is full. Returns the time after that."""
-        queue.close()
-        self._closed_batches += 1
-        poll_interval = self._max_burst  # while the maximum is in flight, create one burst between two polls
-        if not queue.is_at_limit:
-            self._send_ready(queue)
-            self._network.flush()
-            poll_interval = SELDOM  # sent batches need a poll only now and then
-        if self.held_bytes > self._settings.buffer_memory:
+    def _close_batch(self, queue: PartitionQueue, size: int) -> bool:
+        """Close a full batch. Every few batches, send them, and wait while the buffer is full; returns True then."""
+        if queue.current:
+            queue.close()
+        self._burst_batches += 1
+        self._burst_bytes += size
+        if self._buffer_use.held_bytes > self._settings.buffer_memory:
             with timing(self._network.meter, "room"):
                 self._make_room()
-        elif self._closed_batches % poll_interval == 0:
-            self.poll(0)
+        elif self._burst_batches >= self._max_burst or self._burst_bytes >= BURST_BYTES:
+            self._exchange(has_new_batches=True)
+        else:
+            return False
+        self._burst_batches = self._burst_bytes = 0
         if self._network.throttled:
             self._slow_down()
-        return self._network.now_ms()
+        return True
 
     def _slow_down(self) -> None:
         """When throttled, accept only as much as can be sent in time: records would expire in the buffer."""

@@ -18,6 +18,7 @@ from kcli.pipeline.meter import CLIENT
 from kcli.pipeline.network import FOREVER_MS, Network
 from kcli.pipeline.partition_queue import (
     ABANDONED,
+    IN_THE_LOG,
     STALE_METADATA,
     TOO_LARGE,
     BufferUse,
@@ -33,7 +34,8 @@ from kcli_protocol.ids import ZERO_UUID
 
 MOST_AT_ONCE = 8  # batches that are created between two polls while the maximum is in flight
 AMPLE_BYTES, EASE_MS = 1 << 18, 100.0  # a sufficient backlog; the longest wait for it
-LOOKS = 40  # polls for a response before sleeping: waking up takes longer than these
+QUICK_POLLS = 40  # looks for a response before sleeping: waking up takes longer than these
+FULL_POLL_MS = 2.0  # how often a busy producer attends to timers, metadata and new connections
 ROW_BYTES = 64  # the largest overhead of a batch in a request, without the topic's name
 EXPIRE_MS = 50.0  # the precision of the delivery time-out
 PARTLY_INVALID = "Failed to append record because it was part of a batch which had one more more invalid records"
@@ -144,17 +146,26 @@ class Sender:
         target_bytes = max(
             AMPLE_BYTES, 2 * self._max_burst * self._settings.batch_size * self._network.connection_count
         )
-        quick_polls = LOOKS if self._settings.acks and self._has_one_broker else 0
-        deadline_ms = self._network.now_ms() + EASE_MS
+        quick_polls = QUICK_POLLS if self._settings.acks and self._has_one_broker else 0
+        deadline_ms, empty_polls = self._network.now_ms() + EASE_MS, 0
         while (held_bytes := self.held_bytes) > target_bytes and (
             remaining_ms := deadline_ms - self._network.now_ms()
         ) > 0:
-            for _ in range(quick_polls):
-                if self.held_bytes < held_bytes:
-                    break
+            if empty_polls < quick_polls:
+                self._exchange(has_new_batches=False)
+            else:
+                self.poll(remaining_ms)
+            empty_polls = 0 if self.held_bytes < held_bytes else empty_polls + 1
+            if 0 < empty_polls < quick_polls:
                 os.sched_yield()  # the broker may be waiting for this processor
-                self._network.poll(0)
-            self.poll(0 if self.held_bytes < held_bytes else remaining_ms)
+
+    def _exchange(self, *, has_new_batches: bool) -> None:
+        """Receive and send without waiting. Cheaper than `poll`, which it calls only every few milliseconds."""
+        if self._network.now_ms() >= self._network.polled_ms + FULL_POLL_MS:
+            self.poll(0)
+        elif self._network.receive() or has_new_batches or self._network.has_unsent_data:
+            self._send_ready()
+            self._network.flush()
 
     def abandon(self) -> None:
         """Give up all batches that are not in flight, since their transaction will be aborted."""
@@ -180,26 +191,23 @@ class Sender:
             if queue.is_empty:
                 self._active.pop(queue, None)
 
-    def _send_ready(self, single_queue: PartitionQueue | None = None) -> bool:
-        """Send batches that are ready, of one queue or of all. Returns whether any was sent."""
+    def _send_ready(self) -> bool:
+        """Send the batches that are ready. Returns whether there were any."""
         if self._settings.idempotence and self._producer_ids.producer is None and self._active:
             self._producer_ids.request_id()
         if self._producer_ids.must_abandon:
             self.abandon()
         now_ms, any_sent = self._network.now_ms(), False
         self._network.receive_after_pause(now_ms)
-        if single_queue is None and len(self._active) == 1:
-            (single_queue,) = self._active
-        if single_queue is None:
-            while self._send_one_each(now_ms):
+        if len(self._active) == 1:
+            (queue,) = self._active
+            sender = self._ready_sender(queue, now_ms)
+            while sender and (room := sender.room) and (batches := self._next_batches(queue, now_ms, room)):
+                sender.send(batches, now_ms)
                 any_sent = True
-        elif sender := self._ready_sender(single_queue, now_ms):
-            half_burst = (self._max_burst + 1) // 2
-            while sender.is_ready and (batch := self._next_batch(single_queue, now_ms)):
-                sender.send(batch, now_ms)
-                any_sent = True
-                if sender.connection.in_flight == half_burst and self._has_one_broker:
-                    self._network.flush()  # let the broker start while further batches are prepared
+            return any_sent
+        while self._send_one_each(now_ms):
+            any_sent = True
         return any_sent
 
     def _send_one_each(self, now_ms: float) -> bool:
@@ -213,23 +221,23 @@ class Sender:
             size = sizes.get(sender.connection, 0) + queue.next_size + ROW_BYTES + len(queue.topic)
             if size > self._settings.max_request and sender.connection in requests:
                 continue
-            batch = self._next_batch(queue, now_ms)
-            if batch:
+            for batch in self._next_batches(queue, now_ms, 1):
                 self._active[queue] = self._active.pop(queue)
                 requests.setdefault(sender.connection, []).append((sender, batch))
                 sizes[sender.connection] = size
         for batches in requests.values():
             if len(batches) == 1:
-                batches[0][0].send(batches[0][1], now_ms)
+                batches[0][0].send([batches[0][1]], now_ms)
             else:
                 send_together(batches, now_ms)
         return bool(requests)
 
-    def _next_batch(self, queue: PartitionQueue, now_ms: float) -> QueuedBatch | None:
-        batch = queue.next_batch(now_ms, flush=self._flushing)
-        if batch and self._network.meter:
-            self._network.meter.add(CLIENT, "queue", now_ms - batch.created_ms)
-        return batch
+    def _next_batches(self, queue: PartitionQueue, now_ms: float, most: int) -> list[QueuedBatch]:
+        batches = queue.next_batches(now_ms, most, flush=self._flushing)
+        if self._network.meter:
+            for batch in batches:
+                self._network.meter.add(CLIENT, "queue", now_ms - batch.created_ms)
+        return batches
 
     def _ready_sender(self, queue: PartitionQueue, now_ms: float) -> PartitionSender | None:
         """The sender of a queue with batches to send, if one may be sent now."""
@@ -240,7 +248,7 @@ class Sender:
             self._senders_made_for = state
             self._partition_senders.clear()
         sender = self._partition_senders.get(queue) or self._new_sender(queue)
-        return sender if sender and sender.is_ready and self._producer_ids.prepare(queue) else None
+        return sender if sender and sender.room and self._producer_ids.prepare(queue) else None
 
     def _new_sender(self, queue: PartitionQueue) -> PartitionSender | None:
         """Create the sender for a partition's leader; None: there is no leader, or no connection to it yet."""
@@ -263,24 +271,30 @@ class Sender:
             self._wants_offsets,
         )
         sender = self._partition_senders[queue] = PartitionSender(
-            queue, connection, version, topic, options, self._on_batch_result
+            queue, connection, version, topic, options, self._on_result
         )
         return sender
 
-    def _on_batch_result(self, queue: PartitionQueue, queued: QueuedBatch, result: ProduceResult) -> None:
-        """Handle the broker's result for a batch, or that there is none."""
-        if result.error in STALE_METADATA:
-            self._network.refresh_metadata()
-        outcome = queue.on_response(queued, result.error, self._network.now_ms())
-        if outcome is Outcome.DELIVERED:
-            delivered = queued.encoded._replace(offset=result.base_offset) if self._wants_offsets else queued.encoded
-            self._delivered(queue.topic, queue.partition, delivered)
-        elif outcome is Outcome.FAILED:
-            self._give_up(queue, queued, result.message or error_message(result.error), result)
-        elif self._network.meter:
-            self._network.meter.retried(queue.topic, queued.encoded.count, split=result.error in TOO_LARGE)
+    def _on_result(self, queue: PartitionQueue, batches: Sequence[QueuedBatch], result: ProduceResult) -> None:
+        """Handle the broker's result for batches, or that there is none."""
+        if result.error in IN_THE_LOG:
+            queue.on_delivered(batches)
+            for batch in batches:
+                encoded = batch.encoded._replace(offset=result.base_offset) if self._wants_offsets else batch.encoded
+                self._delivered(queue.topic, queue.partition, encoded)
+        else:
+            for batch in batches:
+                self._on_error(queue, batch, result)
         if queue.is_empty:
             self._active.pop(queue, None)
+
+    def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
+        if result.error in STALE_METADATA:
+            self._network.refresh_metadata()
+        if queue.on_response(batch, result.error, self._network.now_ms()) is Outcome.FAILED:
+            self._give_up(queue, batch, result.message or error_message(result.error), result)
+        elif self._network.meter:
+            self._network.meter.retried(queue.topic, batch.encoded.count, split=result.error in TOO_LARGE)
 
     def _give_up(self, queue: PartitionQueue, batch: QueuedBatch, reason: str, result: ProduceResult = EXPIRED) -> None:
         reasons = {index: message or reason for index, message in result.record_errors}

@@ -55,11 +55,11 @@ def asked(link: BrokerConnection, count: int) -> list[bytes | None]:
     """Send `count` requests; their answers will be put into the list."""
     found: list[bytes | None] = []
 
-    def answered(answer: memoryview | None) -> None:
-        found.append(None if answer is None else bytes(answer))
+    def answered(answers) -> None:
+        found.extend(None if answer is None else bytes(answer) for answer in answers)
 
     for _ in range(count):
-        link.request_encoded(FETCH, VERSION, [b"body"], 1000, answered)
+        link.request_encoded(FETCH, VERSION, [[b"body"]], 1000, answered)
     link.flush()
     return found
 
@@ -98,7 +98,7 @@ def test_what_somebody_still_looks_at_is_not_written_over() -> None:
     bodies = [bytes([number]) * 100_000 for number in range(6)]
     with linked() as (link, broker):
         for number, body in enumerate(bodies, 1):
-            link.request_encoded(FETCH, VERSION, [], 1000, kept.append)  # type: ignore[arg-type]
+            link.request_encoded(FETCH, VERSION, [[]], 1000, kept.extend)
             broker.sendall(frame(number, body))
             while len(kept) < min(number, 3):
                 link.receive()
@@ -136,7 +136,7 @@ def test_requests_are_framed_and_numbered() -> None:
 def test_what_the_socket_does_not_take_waits() -> None:
     with linked() as (link, broker):
         body = bytes(range(256)) * 20_000
-        link.request_encoded(FETCH, VERSION, [body[:1000], body[1000:]], 1000, None)
+        link.request_encoded(FETCH, VERSION, [[body[:1000], body[1000:]]], 1000, None)
         link.flush()
         assert link.has_unsent_data
         got = b""
@@ -158,7 +158,7 @@ def test_nothing_is_sent_to_a_broker_that_reads_no_more() -> None:
         assert (link.muted_until_ms, link.next_deadline_ms) == (1300, 1300)
         now[0] = 1100
         link.mute(100)  # that is within the time that it keeps still anyway
-        link.request_encoded(FETCH, VERSION, [b"body"], 1150, lambda answer: None)
+        link.request_encoded(FETCH, VERSION, [[b"body"]], 1150, lambda answer: None)
         link.flush()
         assert select.select([broker], [], [], 0)[0] == []
         for number in (1, 2):

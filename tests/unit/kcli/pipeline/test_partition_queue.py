@@ -35,10 +35,7 @@ def add(box: PartitionQueue, values: list[bytes], now_ms: float = 0) -> None:
 
 def taken(box: PartitionQueue, now_ms: float = 0) -> list[QueuedBatch]:
     """All batches that may be sent now."""
-    found = []
-    while parcel := box.next_batch(now_ms):
-        found.append(parcel)
-    return found
+    return box.next_batches(now_ms, 100)
 
 
 def numbers(parcels: list[QueuedBatch]) -> list[tuple[int, int]]:
@@ -67,15 +64,15 @@ def test_the_first_batch_of_a_producer_goes_alone() -> None:
 def test_an_open_batch_goes_out_when_it_has_lingered() -> None:
     box = outbox(settings=SETTINGS._replace(linger_ms=50))
     box.open_batch(100, 1000).add(None, b"a", (), 1000)
-    assert box.next_batch(149) is None
+    assert taken(box, 149) == []
     assert 150 in list(box.wake_times())
-    assert box.next_batch(150)
+    assert taken(box, 150)
 
 
 def test_a_flush_does_not_wait_for_that() -> None:
     box = outbox(settings=SETTINGS._replace(linger_ms=50))
     box.open_batch(100, 1000).add(None, b"a", (), 1000)
-    assert box.next_batch(100, flush=True)
+    assert box.next_batches(100, 1, flush=True)
 
 
 def test_a_lost_answer_is_asked_for_again_under_the_same_number() -> None:
@@ -193,7 +190,7 @@ def test_a_fenced_producer_asks_for_a_new_id() -> None:
     box = outbox(1)
     (parcel,) = taken(box)
     assert box.on_response(parcel, ErrorCode.INVALID_PRODUCER_EPOCH, 0) is AGAIN
-    assert box.next_batch(0) is None
+    assert taken(box, 0) == []
     assert box.needs_producer_id
     box.set_producer(8, 0)
     assert taken(box) == [parcel]
@@ -216,7 +213,7 @@ def test_epochs_run_out() -> None:
     first, second = taken(box)
     box.on_response(first, INVALID_RECORD, 0)
     box.on_response(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0)
-    assert box.next_batch(0) is None
+    assert taken(box, 0) == []
     assert box.needs_producer_id
 
 

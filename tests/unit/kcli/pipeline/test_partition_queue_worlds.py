@@ -58,9 +58,8 @@ class World:
         if self.box.needs_producer_id:
             self.ids += 1
             self.box.set_producer(self.ids, 0)
-        if parcel := self.box.next_batch(self.now):
-            assert parcel.number
-            self.under_way.append((parcel, b"".join(parcel.encoded.pieces(parcel.number))))
+        for batch in self.box.next_batches(self.now, self.rng.randint(1, 5)):
+            self.under_way.append((batch, b"".join(batch.pieces(0))))
 
     def arrive(self) -> None:
         """The next request reaches the broker; or it does not; or the connection breaks."""

@@ -60,7 +60,7 @@ def test_a_batch_that_goes_alone_is_sent_as_among_many(version: int) -> None:
     for size in (40, 40, 0, 20_000, 40):
         batch = b"h" * 61, bytes([size % 251]) * size
         among_many = produce_request.encode_request(version, 1, 900, {Topic("a", ID): [(300, batch)]})
-        assert b"".join(alone.encode(*batch)) == b"".join(among_many)
+        assert b"".join(alone.encode(batch)) == b"".join(among_many)
 
 
 @pytest.mark.parametrize("version", versions(PRODUCE))
@@ -79,12 +79,13 @@ def test_success_is_known_at_a_glance_and_nothing_else_is_taken_for_it(
 ) -> None:
     """Records that the fast path does not recognise are parsed."""
     message = ProduceResponse((TopicProduceResponse("a", ID, (row,)),), 0)
-    offset = SingleBatchRequest(version, 1, 900, Topic("a", ID), 3).success_offset(
-        api.encode_response(PRODUCE, version, message)
-    )
-    assert offset is None or produce_request.read_results(message, {}) == {("a", 3): ProduceResult(0, offset, None, ())}
+    response = api.encode_response(PRODUCE, version, message)
+    offsets = SingleBatchRequest(version, 1, 900, Topic("a", ID), 3).success_offsets([response, None, response])
+    if offsets:
+        (offset,) = offsets  # those after a missing response are not looked at
+        assert produce_request.read_results(message, {}) == {("a", 3): ProduceResult(0, offset, None, ())}
     if api.header_versions(PRODUCE, version)[0] > 1:
-        assert (offset is not None) == (row == PartitionProduceResponse(3, 0, 77, -1, 5))
+        assert bool(offsets) == (row == PartitionProduceResponse(3, 0, 77, -1, 5))
 
 
 @pytest.mark.parametrize("version", versions(PRODUCE))
