@@ -38,6 +38,7 @@ from kcli_server.system_ports import SystemClock, SystemRng
 
 USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD] [--wait-for FD]"
 STARTUP_GC_THRESHOLDS = 10, 1_000  # the garbage collector runs rarely: objects that are made at the start stay
+THREAD_TURN_S = 0.000_5  # how long Python code in a thread holds up the loop, after each system call of the loop
 OWN_FILES = MAX_OPEN_FILES + 100  # segments, and 100 for indexes, checkpoints, other nodes and listeners
 ELECTION_S = 5.0  # the controllers may take this long to elect a leader
 MAC_OPEN_FILES = 10_240  # OPEN_MAX: the most that macOS allows, even if its limit says more
@@ -215,6 +216,7 @@ async def _serve_over(network: Network, config: NodeConfig, disk: Disk, ready: i
 
 async def _run_node(node: Node, config: NodeConfig, ready: int | None) -> str | None:
     gc.set_threshold(YOUNG_OBJECTS, *STARTUP_GC_THRESHOLDS)
+    sys.setswitchinterval(THREAD_TURN_S)
     stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stop.set)

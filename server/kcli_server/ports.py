@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol, TypeVar
 from uuid import UUID
 
-from kcli_protocol.buffers import Buffer
+from kcli_protocol.buffers import Buffer, Socket
 
 if TYPE_CHECKING:
     import asyncio
@@ -61,10 +61,11 @@ class File(Protocol):
         """
         ...
 
-    def send(self, socket: int, size: int, offset: int) -> int:
+    def send(self, socket: Socket, size: int, offset: int) -> int | None:
         """Let the system send up to `size` bytes to a non-blocking socket; return how many it accepted.
 
-        Raises nothing: an error is found by the next read or write.
+        The socket refers to the file's pages until the client has read them. None: the call failed; the next read or
+        write finds the reason, unless the file system cannot send.
         """
         ...
 

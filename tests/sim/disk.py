@@ -39,6 +39,7 @@ from tests.sim.inodes import (
     surviving,
 )
 from tests.sim.loop import Killed, current_process
+from tests.sim.transport import MemorySocket
 
 ENDLESS = 1 << 50
 
@@ -74,14 +75,20 @@ class MemoryFile:
         self._disk.faults_for("read", self._path)
         if size < 0 or offset < 0:
             raise _error(errno.EINVAL, self._path)
-        self._disk.uncached.discard(self._path)
+        self._disk.load(self._path)
         return bytes(memoryview(self._inode.seen)[offset : offset + size])
 
     def is_cached(self, size: int, offset: int) -> bool:
         return self._path not in self._disk.uncached
 
-    def send(self, socket: int, size: int, offset: int) -> int:
-        raise NotImplementedError("connections in memory have no socket")
+    def send(self, socket: MemorySocket, size: int, offset: int) -> int | None:
+        self._check()
+        try:
+            self._disk.faults_for("read", self._path)
+        except OSError:
+            return None
+        self._disk.load(self._path)
+        return socket.send_pages(self._inode.seen, offset, size)
 
     def pwritev(self, buffers: Sequence[Buffer], offset: int) -> int:
         self._check()
@@ -141,6 +148,7 @@ class MemoryDisk:
         self.open_files = 0
         self.locks: set[str] = set()
         self.uncached: set[str] = set()  # files that are not in the page cache, until they are read
+        self.waited_for: list[str] = []  # those of them that were read, in order
         self._timestamp_ms = timestamp_ms
         self._rng = rng or Random(0)  # only for how much of a failing write lands
         self._names, self._durable = Names(), Names()
@@ -160,6 +168,7 @@ class MemoryDisk:
 
     def read(self, path: str) -> bytes:
         self.faults_for("read", path)
+        self.load(path)
         return bytes(self._file(path).seen)
 
     def replace(self, path: str, data: bytes) -> None:
@@ -317,6 +326,11 @@ class MemoryDisk:
         return self._file(path).synced
 
     # -- what its files use
+
+    def load(self, path: str) -> None:
+        if path in self.uncached:
+            self.uncached.remove(path)
+            self.waited_for.append(path)
 
     def announce(self, operation: str, path: str) -> None:
         self.before(operation, path)

@@ -60,6 +60,23 @@ MUTANTS = (
         "if self._segment.truncation_count != self._truncation_count:",
         "if False:",
         "a reader gets the end of an old batch, and the midst of a new one behind it",
+        seed=2,
+    ),
+    Mutant(
+        "sent-pages-cut-in-place",
+        "slow",
+        TRUNCATION,
+        "if active.written < active.sent_up_to:",
+        "if False:",
+        "a socket sends zeros, or new batches, from pages that it got before the truncation",
+    ),
+    Mutant(
+        "short-send-taken-for-whole",
+        "slow",
+        "server/kcli_server/net/send_queue.py",
+        "self._count_sent(sent)",
+        "self._count_sent(size)",
+        "a reader misses the bytes that its socket had no room for",
     ),
     Mutant(
         "removed-segment-found-by-its-name",

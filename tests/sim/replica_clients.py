@@ -16,7 +16,7 @@ from kcli_protocol.records import batch, body
 from kcli_protocol.records.build import build
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.broker.requests.fetch_reader import FetchResult, read_partition
+from kcli_server.broker.requests.fetch_reader import ReadLimits, read_partition
 from kcli_server.handlers import list_offsets
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.replication.fetch_sessions import SessionPartition
@@ -187,7 +187,7 @@ class Reader(_Client):
             "t", partition.topic_id, FetchPartition(0, -1, at, partition_max_bytes=world.rng.choice([1, 1000]))
         )
         try:
-            row = read_partition(FetchResult(is_last_try=True), partition, request, tracked, 1_000, True, None)
+            row, _ = read_partition(partition, request, tracked, ReadLimits(1_000), None)
         except Rejected as e:
             row = PartitionData(0, e.code, -1, records=b"")
         row.records = bytes(cast(Any, row.records) or b"")

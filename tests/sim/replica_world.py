@@ -20,7 +20,7 @@ from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, LeaderIdAndEpoch, PartitionData
 from kcli_protocol.records import batch, body
 from kcli_server.broker.partitions.partition import Partition, PartitionHost
-from kcli_server.broker.requests.fetch_reader import FetchResult, read_partition
+from kcli_server.broker.requests.fetch_reader import ReadLimits, read_partition
 from kcli_server.broker.staged_writes import StagedWrites
 from kcli_server.log.log_owner import LogContext
 from kcli_server.log.open_files import OpenFiles
@@ -262,8 +262,8 @@ class World:
         eligible = known is not None and known.active and known.epoch == epoch
         request = FetchRequest(replica_id=node, isolation_level=0)
         try:
-            result, tracked = FetchResult(is_last_try=True), SessionPartition("t", TOPIC, want)
-            row = read_partition(result, leader.partition, request, tracked, 1_000, True, (node, epoch, eligible))
+            tracked = SessionPartition("t", TOPIC, want)
+            row, _ = read_partition(leader.partition, request, tracked, ReadLimits(1_000), (node, epoch, eligible))
         except Rejected as e:
             return PartitionData(0, e.code, -1, current_leader=LeaderIdAndEpoch(), records=b"")
         self.settle(leader)

@@ -13,7 +13,7 @@ from struct import Struct
 from typing import cast
 
 from kcli_protocol.records import build
-from kcli_protocol.records.batch import Record, crc32c
+from kcli_protocol.records.batch import Record
 from kcli_server.background.inline_workers import InlineWorkers
 from kcli_server.log.compaction_round import CompactionRound, RoundLimits
 from kcli_server.log.open_files import OpenFiles
@@ -31,7 +31,8 @@ from tests.support.logs import FOLDER, NOW, new_disk, open_log
 READERS, STEPS, PORT = 3, 120, 9092
 RECORD_BYTES, SEGMENT_BYTES, MOST_BYTES = 40_000, 500_000, 2_000_000
 KEYS = 12
-_head = Struct(">iI")  # size, checksum
+PATIENCE_S = 5  # a reader pauses for at most a second
+_number = Struct(">i")
 
 
 @dataclass
@@ -45,12 +46,16 @@ class Report:
 
 
 class Reader(asyncio.Protocol):
-    """Checks the received bytes: a response begins with its size and its checksum."""
+    """Checks the received bytes: a response begins with the number under which `expected` has its content."""
 
-    def __init__(self, rng: Random, report: Report) -> None:
-        self._rng, self._report, self._answer = rng, report, bytearray()
+    def __init__(self, rng: Random, report: Report, expected: list[bytes]) -> None:
+        self._rng, self._report, self._expected, self._answer = rng, report, expected, bytearray()
         self._transport: asyncio.Transport
-        self._ended = False
+        self._ended, self._received_s = False, asyncio.get_running_loop().time()
+
+    @property
+    def is_stuck(self) -> bool:
+        return not self._ended and asyncio.get_running_loop().time() > self._received_s + PATIENCE_S
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
@@ -62,10 +67,12 @@ class Reader(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._answer += data
-        size, checksum = _head.unpack_from(self._answer) if len(self._answer) >= _head.size else (None, 0)
-        if size is not None and len(self._answer) == _head.size + size:
-            found = crc32c(memoryview(self._answer)[_head.size :])
-            assert found == checksum, "a reader got bytes that were not there when it asked"
+        self._received_s = asyncio.get_running_loop().time()
+        if len(self._answer) < _number.size:
+            return
+        expected, received = self._expected[_number.unpack_from(self._answer)[0]], self._answer[_number.size :]
+        assert expected.startswith(received), "a reader got bytes that were not there when it asked"
+        if len(received) == len(expected):
             self._answer = bytearray()
             self._report.whole += 1
             asyncio.get_running_loop().call_later(self._rng.uniform(0, 1), self._ask)
@@ -89,6 +96,7 @@ class World:
         self.files = OpenFiles(self.disk, limit=2)  # so that files are closed while answers wait
         self.registry = ConnectionRegistry(ConnectionLimits())
         self.log = self._opened()
+        self.expected: list[bytes] = []  # the content of each answer
 
     def _opened(self) -> PartitionLog:
         policy = frozenset({"compact", "delete"})
@@ -98,10 +106,12 @@ class World:
         loop, network = asyncio.get_running_loop(), MemoryNetwork(Random(self.rng.random()))
         await listen(network.host("broker"), ConnectionOptions(self.registry, self._serve, lambda: None), "", PORT)
         self.append()
-        changes = (self.truncate, self.begin_anew, self.retain, self.compact, self.delete)
+        changes = (self.truncate, self.begin_anew, self.retain, self.compact, self.delete, self.disk.drop_caches)
+        readers = list[Reader]()
         for _ in range(STEPS):
             if len(self.registry) < READERS:
-                await network.host("reader").dial(lambda: Reader(self.rng, self.report), "broker", PORT)
+                readers.append(Reader(self.rng, self.report, self.expected))
+                await network.host("reader").dial(lambda: readers[-1], "broker", PORT)
             if self.rng.random() < 0.85:
                 self.append()
             else:
@@ -110,6 +120,7 @@ class World:
                 change()
                 self.report.changes += 1
             await asyncio.sleep(self.rng.uniform(0, 0.5))
+        assert not any(reader.is_stuck for reader in readers), "a reader waits for the rest of its answer in vain"
         self.registry.close_all()
 
     def _serve(self, peer: ConnectionPeer) -> Service:
@@ -119,8 +130,8 @@ class World:
             log = self.log
             offset = self.rng.randint(log.log_start_offset, log.leo)
             batches = log.find_batches(offset, MOST_BYTES, log.leo, at_once=PORTION_BYTES)
-            there = bytes(log.read(offset, MOST_BYTES, log.leo).data)
-            return [_head.pack(len(there), crc32c(there)), batches.data]
+            self.expected.append(bytes(log.read(offset, MOST_BYTES, log.leo).data))
+            return [_number.pack(len(self.expected) - 1), batches.data]
 
         return serve
 
@@ -131,7 +142,8 @@ class World:
             key = str(self.rng.randrange(KEYS)).encode()
             self.log.append(bytearray(build.build([Record(0, NOW, key, self.rng.randbytes(RECORD_BYTES))])), 0, NOW)
             self.report.records += 1
-        self.log.hw = self.log.leo
+        if self.rng.random() < 0.7:  # only committed batches are sent from their files
+            self.log.hw = self.log.leo
 
     def truncate(self) -> None:
         self.log.truncate_to(self.rng.randint(self.log.log_start_offset, self.log.leo))
@@ -140,11 +152,13 @@ class World:
         self.log.truncate_fully_and_start_at(self.rng.randint(0, self.log.leo), NOW)
 
     def retain(self) -> None:
+        self.log.hw = self.log.leo
         self.log.flush()
         self.log.advance_log_start(self.rng.randint(self.log.log_start_offset, self.log.leo))
         self.log.tick(0, NOW, self.log.leo)
 
     def compact(self) -> None:
+        self.log.hw = self.log.leo
         self.log.roll(NOW)
         self.log.flush()
         CompactionRound(self.log, 0, NOW, RoundLimits(1 << 20, float("inf")), "round").begin(

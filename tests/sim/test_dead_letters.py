@@ -84,7 +84,7 @@ class ShareNode(OneNode):
         topic = TopicProduceData("orders", self.topic_id("orders"), [PartitionProduceData(0, data)])
         await self.call(ProduceRequest(acks=-1, timeout_ms=1000, topic_data=[topic]))
 
-    async def _join(self) -> None:
+    async def join(self) -> None:
         """Send heartbeats until the group is assigned its partition."""
         async with asyncio.timeout(30):
             epoch = 0
@@ -96,7 +96,7 @@ class ShareNode(OneNode):
                 epoch = answer.member_epoch
                 await asyncio.sleep(0.1)
 
-    async def _fetch(
+    async def fetch(
         self, epoch: int, count: int, batches: Sequence[AcknowledgementBatch] = ()
     ) -> list[AcquiredRecords]:
         topics = [FetchTopic(self.topic_id("orders"), [FetchPartition(0, batches)])]
@@ -109,18 +109,18 @@ class ShareNode(OneNode):
 
     async def take(self, acknowledgement: int, count: int) -> None:
         """Fetch records, and acknowledge all of them."""
-        await self._join()
+        await self.join()
         acquired, epoch = list[AcquiredRecords](), 0
         async with asyncio.timeout(30):
             while sum(batch.last_offset - batch.first_offset + 1 for batch in acquired) < count:
-                acquired += await self._fetch(epoch, 1)
+                acquired += await self.fetch(epoch, 1)
                 epoch += 1
         batches = [AcknowledgementBatch(row.first_offset, row.last_offset, [acknowledgement]) for row in acquired]
-        await self._fetch(epoch, 0, batches)
+        await self.fetch(epoch, 0, batches)
 
     async def fetch_once(self) -> None:
-        await self._join()
-        await self._fetch(0, 1)
+        await self.join()
+        await self.fetch(0, 1)
 
     async def letters(self) -> list[Record]:
         """The records in all partitions of `dlq.orders`, a second later."""

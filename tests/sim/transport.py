@@ -4,6 +4,9 @@ A stream arrives whole, in order and once, in pieces of any size, or its connect
 retransmission does, and after GIVE_UP_S without progress the sender's side is ended by a time-out. A receiver that
 pauses reading fills the window, and then the sender's buffer: `pause_writing` is called as asyncio does.
 
+The transport's socket takes parts of files, as from sendfile(2): it refers to their pages, so the receiver gets what
+the file holds when it reads them, as on the loopback. What has been cut off the file by then is zeros.
+
 Protocols are called as asyncio calls them: BufferedProtocol by get_buffer and buffer_updated, Protocol by
 data_received.
 """
@@ -14,6 +17,7 @@ import errno
 import os
 from collections import deque
 from collections.abc import Callable
+from dataclasses import dataclass
 from random import Random
 from typing import Any, Protocol
 
@@ -36,6 +40,28 @@ class Wires(Protocol):
     def note(self, *words: object) -> None: ...
 
 
+@dataclass(frozen=True, slots=True)
+class Pages:
+    """Bytes of a file that are on their way."""
+
+    content: bytearray
+    start: int
+    size: int
+
+    def __len__(self) -> int:
+        return self.size
+
+    def __bytes__(self) -> bytes:
+        return bytes(self.content[self.start : self.start + self.size]).ljust(self.size, b"\0")
+
+
+class MemorySocket:
+    """What a transport returns as its socket."""
+
+    def __init__(self, send_pages: Callable[[bytearray, int, int], int]) -> None:
+        self.send_pages = send_pages
+
+
 class MemoryTransport(asyncio.Transport):
     """One end of a connection. What it sends waits in `_unsent`, then in the peer's `_arriving`, then `_unread`."""
 
@@ -49,7 +75,7 @@ class MemoryTransport(asyncio.Transport):
         address: tuple[str, int],
         peer_address: tuple[str, int],
     ) -> None:
-        super().__init__({"peername": peer_address, "sockname": address, "socket": None})
+        super().__init__({"peername": peer_address, "sockname": address, "socket": MemorySocket(self._send_pages)})
         self._net, self._protocol, self._context = net, protocol, context
         self._loop = asyncio.get_running_loop()
         self.source, self._target = address[0], peer_address[0]
@@ -59,7 +85,7 @@ class MemoryTransport(asyncio.Transport):
         self._eof_sent = self._eof_shipped = self._eof_read = False
         self._unsent: deque[bytes] = deque()
         self._unsent_size = 0
-        self._arriving: deque[tuple[float, bytes | None]] = deque()  # None: the end of the stream
+        self._arriving: deque[tuple[float, bytes | Pages | None]] = deque()  # None: the end of the stream
         self._unread = bytearray()
         self._held = 0  # bytes in _arriving and _unread
         self._reading, self._writing_paused = True, False
@@ -87,7 +113,7 @@ class MemoryTransport(asyncio.Transport):
     def resume_reading(self) -> None:
         if not self._reading:
             self._reading = True
-            self.soon(self._read)
+            self.soon(self._arrive if self._has_pages_next() else self._read)
 
     def get_write_buffer_size(self) -> int:
         return self._unsent_size
@@ -151,10 +177,18 @@ class MemoryTransport(asyncio.Transport):
             self._eof_shipped = True
             self._ship(None)
 
+    def _send_pages(self, content: bytearray, start: int, size: int) -> int:
+        """Put as much of a file on the way as the window takes, ahead of what the transport has not sent."""
+        assert not self.gone, "the socket is closed, and its number may belong to another file"
+        size = min(size, len(content) - start, WINDOW - self.peer._held)
+        if size > 0:
+            self._ship(Pages(content, start, size))
+        return max(size, 0)
+
     def _piece(self, size: int) -> int:
         return size if self._net.rng.random() < 0.8 else self._net.rng.randrange(1, size + 1)
 
-    def _ship(self, data: bytes | None) -> None:
+    def _ship(self, data: bytes | Pages | None) -> None:
         loop = self._loop
         self._last_s = max(self._last_s, loop.time() + self._net.delay_s())
         self.peer._arriving.append((self._last_s, data))
@@ -190,8 +224,14 @@ class MemoryTransport(asyncio.Transport):
             return
         self._stuck_since_s = None
         while self._arriving and self._arriving[0][0] <= loop.time():
-            self._take(self._arriving.popleft()[1])
+            if self._has_pages_next() and not self._reading and not self.is_closing():
+                break
+            data = self._arriving.popleft()[1]
+            self._take(None if data is None else bytes(data))
         self._read()
+
+    def _has_pages_next(self) -> bool:
+        return bool(self._arriving) and isinstance(self._arriving[0][1], Pages)
 
     def _take(self, data: bytes | None) -> None:
         if self.gone:

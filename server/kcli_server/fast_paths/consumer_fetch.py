@@ -75,7 +75,7 @@ class ConsumerFetch:
             return None
         began_ms = self._clock.now_ms()
         try:
-            if log.uncached_part(offset, self._limit, hw) is not None:
+            if log.uncached_parts(offset, self._limit, hw):
                 return None
             batches = partition.find(offset, self._limit, hw, at_once=AT_ONCE_BYTES)
         except Rejected:  # the normal way finds the same error, and reports it

@@ -23,8 +23,6 @@ epochs), KIP-73 (throttles), KIP-219 (quotas), KIP-392 (v11), KIP-951 (v16).
 
 from collections.abc import Awaitable, Iterable
 from dataclasses import dataclass
-from functools import partial
-from itertools import accumulate
 from uuid import UUID
 
 from kcli_protocol.ids import NO_LEADER, NodeId, TopicId
@@ -35,8 +33,8 @@ from kcli_protocol.messages.fetch import (
     NodeEndpoint,
     PartitionData,
 )
-from kcli_server.background.jobs import run_in_thread
 from kcli_server.broker.broker import Broker
+from kcli_server.broker.partitions.cache_loading import load_into_cache
 from kcli_server.broker.partitions.purgatory import DelayedFetch
 from kcli_server.broker.requests.fetch_reader import (
     RESPONSE_BYTES,
@@ -46,7 +44,7 @@ from kcli_server.broker.requests.fetch_reader import (
     read_partitions,
 )
 from kcli_server.broker.requests.leader_hints import end_points
-from kcli_server.log.uncached_reads import READS, load_into_cache
+from kcli_server.log.uncached_reads import LOADS_PER_READ
 from kcli_server.quotas.quota_meters import ClientQuotaMeter
 from kcli_server.replication.fetch_sessions import FINAL_EPOCH, FetchPlan, SessionPartition
 from kcli_server.request_context import RequestContext
@@ -170,32 +168,28 @@ class _Fetch:
             delayed_fetch = self.start_waiting(result, wait_ms)
         return _response(self.broker, self.ctx, self.plan, result, self.by_id, self.meter)
 
-    def _read_again(self) -> FetchResult:
+    def _read_again(self, *, is_last_try: bool = True) -> FetchResult:
         self.plan = self.plan.after_wait()
-        return self.read(None, is_last_try=True)
+        return self.read(None, is_last_try=is_last_try)
 
-    async def run_after_loading(self, first_try: FetchResult, deadline_ms: int) -> FetchResponse:
-        await self._load(first_try)
-        result = self._read_again()
+    async def run_after_loading(self, result: FetchResult, deadline_ms: int) -> FetchResponse:
+        for loads in range(1, LOADS_PER_READ + 1):
+            if result.uncached:
+                await load_into_cache(self.broker.logs, result.uncached, RESPONSE_BYTES)
+                result = self._read_again(is_last_try=loads == LOADS_PER_READ)
         wait_ms = deadline_ms - self.broker.clock.now_ms()
         if wait_ms <= 0 or self.is_complete(result):
             return _response(self.broker, self.ctx, self.plan, result, self.by_id, self.meter)
         return await self.wait(result, self.start_waiting(result, wait_ms), deadline_ms)
 
-    async def _load(self, result: FetchResult) -> None:
-        """Let a thread wait for the disk, for as many of the missing bytes as one response takes."""
-        sizes_before = accumulate((part.size for part in result.uncached), initial=0)
-        parts = [part for part, size in zip(result.uncached, sizes_before, strict=False) if size <= self.limit]
-        logs = self.broker.logs
-        await run_in_thread(logs.workers, READS, partial(load_into_cache, logs.disk, parts))
-
     async def run_in_turns(self, deadline_ms: int) -> FetchResponse:
         """Read thousands of partitions of one consumer in several turns of the event loop."""
         while True:
             result = await self._read_in_turns(FetchResult())
-            if result.uncached:
-                await self._load(result)
-                result = await self._read_in_turns(FetchResult(is_last_try=True))
+            for loads in range(1, LOADS_PER_READ + 1):
+                if result.uncached:
+                    await load_into_cache(self.broker.logs, result.uncached, RESPONSE_BYTES)
+                    result = await self._read_in_turns(FetchResult(is_last_try=loads == LOADS_PER_READ))
             wait_ms = deadline_ms - self.broker.clock.now_ms()
             if wait_ms <= 0 or self.is_complete(result):
                 break

@@ -114,7 +114,7 @@ def _special_position(partition: Partition, timestamp: int, end: int) -> Result 
 
 async def _by_time(broker: Broker, partition: Partition, timestamp: int) -> FoundOffset | None:
     if timestamp == MAX_TIMESTAMP:
-        timestamp = partition.log.largest_timestamp()
+        timestamp = await lookups.largest_timestamp(broker.logs, partition.log)
         if timestamp < 0:
             return None
     return await lookups.offset_by_timestamp(broker.logs, partition.log, timestamp)

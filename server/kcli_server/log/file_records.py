@@ -11,23 +11,30 @@ sent that way. A truncation keeps those, except after an unclean election: then 
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager
+from typing import Protocol
 
+from kcli_protocol.buffers import Socket
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.log.log_segment import LogSegment
+from kcli_server.log.uncached_reads import UncachedPart
 from kcli_server.ports import File
 
-FenceOnError = Callable[[], AbstractContextManager[None]]  # an OSError within it fences the log
+
+class LogOfRecords(Protocol):
+    """What batches need of their log while they are sent."""
+
+    def fence_on_error(self) -> AbstractContextManager[None]: ...
+
+    def load_into_cache(self, part: UncachedPart, on_loaded: Callable[[], None]) -> None: ...
 
 
 class FileRecords:
     """See `kcli_protocol.buffers.Stored`."""
 
-    __slots__ = ("_committed", "_fence_on_error", "_position", "_segment", "_size", "_truncation_count")
+    __slots__ = ("_committed", "_log", "_position", "_segment", "_size", "_truncation_count")
 
-    def __init__(
-        self, fence_on_error: FenceOnError, segment: LogSegment, position: int, size: int, *, committed: bool
-    ) -> None:
-        self._fence_on_error, self._segment, self._truncation_count = fence_on_error, segment, segment.truncation_count
+    def __init__(self, log: LogOfRecords, segment: LogSegment, position: int, size: int, *, committed: bool) -> None:
+        self._log, self._segment, self._truncation_count = log, segment, segment.truncation_count
         self._position, self._size, self._committed = position, size, committed
 
     def __len__(self) -> int:
@@ -35,21 +42,28 @@ class FileRecords:
 
     def read(self, start: int, size: int) -> bytes:
         """Raises Rejected: the batches were cut off, their topic was deleted, or the disk failed."""
-        with self._fence_on_error():
+        with self._log.fence_on_error():
             data = self._file().pread(size, self._position + start)
         if len(data) < size:
             raise Rejected(ErrorCode.CORRUPT_MESSAGE, f"{self._segment.log_path} is shorter than it was.")
         return data
 
-    def send(self, socket: int, start: int, size: int) -> int:
-        """Raises Rejected, as `read`."""
+    def send(self, socket: Socket, start: int, size: int) -> int | None:
         if not self._committed:
-            return 0
+            return None
         position = self._position + start
-        with self._fence_on_error():
+        with self._log.fence_on_error():
             sent = self._file().send(socket, size, position)
-        self._segment.sent_up_to = max(self._segment.sent_up_to, position + sent)
+        if sent:
+            self._segment.sent_up_to = max(self._segment.sent_up_to, position + sent)
         return sent
+
+    def start_loading(self, start: int, size: int, on_loaded: Callable[[], None]) -> bool:
+        with self._log.fence_on_error():
+            if self._file().is_cached(size, self._position + start):
+                return False
+        self._log.load_into_cache(UncachedPart(self._segment.log_path, self._position + start, size), on_loaded)
+        return True
 
     def _file(self) -> File:
         if self._segment.truncation_count != self._truncation_count:

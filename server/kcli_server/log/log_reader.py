@@ -12,7 +12,7 @@ from kcli_protocol.buffers import Buffer, Piece
 from kcli_protocol.records import batch, compression, fast_reader
 from kcli_protocol.records.batch import HEADER_SIZE, LENGTH_END, Header
 from kcli_server.log import batch_scan, txn_index
-from kcli_server.log.file_records import FenceOnError, FileRecords
+from kcli_server.log.file_records import FileRecords, LogOfRecords
 from kcli_server.log.log_segment import LogSegment
 from kcli_server.log.log_segments import LogSegments
 from kcli_server.log.txn_index import AbortedTxn
@@ -21,6 +21,7 @@ from kcli_server.log.uncached_reads import UncachedPart
 Data = TypeVar("Data", bound=Piece, covariant=True)
 REMEMBERED_ENDS = 64  # readers of one log that continue where they stopped
 READ_AT_ONCE_BYTES = 4 * 1024  # so few bytes are cheaper to read now than to keep for later
+SEARCHED_BYTES = 1024 * 1024  # what a look-up by time reads: one batch, of which the size is not known yet
 _unpack_place = Struct(">qi").unpack_from  # base offset, length
 _unpack_delta = Struct(">i").unpack_from
 _DELTA_AT = 23
@@ -44,9 +45,8 @@ class FoundOffset(NamedTuple):
 
 
 class LogReader:
-    def __init__(self, segments: LogSegments, fence_on_error: FenceOnError) -> None:
-        """fence_on_error: a context manager that fences the log when the disk fails within it"""
-        self._segments, self._fence_on_error = segments, fence_on_error
+    def __init__(self, segments: LogSegments, log: LogOfRecords) -> None:
+        self._segments, self._log = segments, log
         self._ends: dict[int, tuple[LogSegment, int]] = {}
 
     def forget(self) -> None:
@@ -72,18 +72,13 @@ class LogReader:
                 return self._read_from(segment, start[0], offset, max_bytes, end, minimum_one, at_once, hw)
         return LogSlice(b"", offset, segments.active.base, segments.active.written)
 
-    def uncached_part(self, offset: int, max_bytes: int) -> UncachedPart | None:
-        """The bytes that `find` would read, unless they are in the page cache."""
+    def uncached_parts(self, offset: int, max_bytes: int) -> list[UncachedPart]:
+        """What `find` would read first that is not in the page cache: the indexes, or else the batches."""
         remembered = self._ends.get(offset)
         if remembered is not None and remembered[1] < remembered[0].written:
             segment, position = remembered
-        else:
-            segment = self._segments[self._segments.floor(offset)]
-            position = segment.offsets.entry_before(offset - segment.base)[1]
-            max_bytes += batch_scan.HEADERS_CHUNK
-        size = min(max(max_bytes, HEADER_SIZE), segment.written - position)
-        is_cached = size <= 0 or segment.file().is_cached(size, position)
-        return None if is_cached else UncachedPart(segment.log_path, position, size)
+            return segment.uncached_indexes() or segment.uncached_batches(position, max(max_bytes, HEADER_SIZE))
+        return _uncached_from(self._segments[self._segments.floor(offset)], offset, max_bytes)
 
     def _read_from(
         self,
@@ -115,10 +110,16 @@ class LogReader:
         if size <= len(data):
             piece: Piece = data if size == len(data) else memoryview(data)[:size]
         else:
-            piece = FileRecords(self._fence_on_error, segment, position, size, committed=next_offset <= hw)
+            piece = FileRecords(self._log, segment, position, size, committed=next_offset <= hw)
             if size <= max(at_once, READ_AT_ONCE_BYTES):
                 piece = piece.read(0, size)
         return LogSlice(piece, next_offset, segment.base, position)
+
+
+def _uncached_from(segment: LogSegment, offset: int, size: int) -> list[UncachedPart]:
+    return segment.uncached_indexes() or segment.uncached_batches(
+        segment.offsets.before(offset - segment.base), size + batch_scan.HEADERS_CHUNK
+    )
 
 
 def _whole(segment: LogSegment, position: int, data: bytes, room: int, first: int, end: int) -> tuple[int, int]:
@@ -171,6 +172,18 @@ def batch_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> tup
             if head.max_timestamp >= timestamp and head.last_offset >= start:
                 return head, file.pread(head.size, at)
     return None
+
+
+def uncached_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> list[UncachedPart]:
+    """What `batch_by_timestamp` would read first that is not in the page cache: the indexes, or else the batches."""
+    if indexes := [part for each in segments if not each.knows_max_timestamp for part in each.uncached_indexes()]:
+        return indexes
+    for segment in segments:
+        if segment.written and segment.max_timestamp[0] >= timestamp:
+            return segment.uncached_indexes() or _uncached_from(
+                segment, max(segment.base + segment.times.before(timestamp), start), SEARCHED_BYTES
+            )
+    return []
 
 
 def first_since(head: Header, data: Buffer, timestamp: int, start: int) -> FoundOffset | None:

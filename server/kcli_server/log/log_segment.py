@@ -21,6 +21,7 @@ from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.sync import sync_all
 from kcli_server.log.time_index import NO_TIMESTAMP, TimeIndex
 from kcli_server.log.txn_index import AbortedTxn, TxnIndex
+from kcli_server.log.uncached_reads import UncachedPart, uncached_files
 from kcli_server.model.log_settings import LogSettings
 from kcli_server.ports import Disk, File
 
@@ -182,6 +183,25 @@ class LogSegment:
             # Without aborted transactions there is no file.
             self._txns = index if index is not None else TxnIndex()
         return self._txns
+
+    def uncached_indexes(self) -> list[UncachedPart]:
+        """The index files for which a read of this segment would wait for the disk. Raises OSError."""
+        if self._offsets is not None and self._times is not None:
+            return []
+        suffixes = file_names.INDEX, file_names.TIME_INDEX, file_names.TXN_INDEX
+        return uncached_files(self._files.disk, map(self._path, suffixes))
+
+    def uncached_batches(self, position: int, size: int) -> list[UncachedPart]:
+        """These bytes of the file, as far as it has them, unless they are in the page cache. Raises OSError."""
+        size = min(size, self.written - position)
+        return (
+            [] if size <= 0 or self.file().is_cached(size, position) else [UncachedPart(self.log_path, position, size)]
+        )
+
+    @property
+    def knows_max_timestamp(self) -> bool:
+        """Whether `max_timestamp` needs no index file."""
+        return self._max_timestamp is not None
 
     def _load(self) -> None:
         """Read the offset and the time index, or build both from the batches."""

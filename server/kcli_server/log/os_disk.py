@@ -12,7 +12,7 @@ import shutil
 import stat
 from collections.abc import Sequence
 
-from kcli_protocol.buffers import Buffer
+from kcli_protocol.buffers import Buffer, Socket
 
 MAX_BUFFERS = 1024  # what one pwritev takes (IOV_MAX)
 _FLAGS = os.O_RDWR | os.O_CLOEXEC
@@ -84,11 +84,13 @@ class OsFile:
             return error.errno != errno.EAGAIN
         return True
 
-    def send(self, socket: int, size: int, offset: int) -> int:
+    def send(self, socket: Socket, size: int, offset: int) -> int | None:
         try:
-            return os.sendfile(socket, self._fd, offset, size)
-        except OSError:  # the socket is full or closed, the disk failed, or the file system cannot do it
+            return os.sendfile(socket.fileno(), self._fd, offset, size)
+        except BlockingIOError:
             return 0
+        except OSError:
+            return None
 
     def pwritev(self, buffers: Sequence[Buffer], offset: int) -> int:
         total = sum(map(len, buffers))

@@ -125,12 +125,12 @@ class PartitionLog(AppendableLog):
         except OSError as error:
             self._fail(error)
 
-    def uncached_part(self, offset: int, max_bytes: int, end_offset: int) -> UncachedPart | None:
-        """For which bytes `find_batches` would wait for the disk; None: for none, or it would fail."""
+    def uncached_parts(self, offset: int, max_bytes: int, end_offset: int) -> list[UncachedPart]:
+        """For which bytes `find_batches` would wait for the disk first; none if it would fail."""
         if self.failed or not self.log_start_offset <= offset < min(end_offset, self._written):
-            return None
+            return []
         try:
-            return self._reader.uncached_part(offset, max_bytes)
+            return self._reader.uncached_parts(offset, max_bytes)
         except OSError as error:
             self._fail(error)
 
@@ -138,7 +138,7 @@ class PartitionLog(AppendableLog):
         """The bytes [begin, end) of batches that were just read, as they are in the segment's file."""
         segment = self.segments[self.segments.floor(batches.segment)]
         return FileRecords(
-            self.fence_on_error,
+            self,
             segment,
             batches.position + begin,
             end - begin,
@@ -152,6 +152,11 @@ class PartitionLog(AppendableLog):
         """
         with self.fence_on_error():
             return log_reader.batch_by_timestamp(self.segments, timestamp, start)
+
+    def uncached_by_timestamp(self, timestamp: int, start: int) -> list[UncachedPart]:
+        """For which bytes `batch_by_timestamp` would wait for the disk first."""
+        with self.fence_on_error():
+            return log_reader.uncached_by_timestamp(self.segments, timestamp, start)
 
     def largest_timestamp(self) -> int:
         """The largest timestamp of all records; -1 if no record has one."""

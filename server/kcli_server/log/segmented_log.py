@@ -26,8 +26,9 @@ from kcli_server.log.log_owner import LogContext, StorageFailed
 from kcli_server.log.log_reader import LogReader
 from kcli_server.log.log_segment import LogSegment, SegmentLimits
 from kcli_server.log.sync import SyncJob, UnsyncedFiles
+from kcli_server.log.uncached_reads import LoadIntoCache, UncachedPart
 from kcli_server.model.log_settings import LogSettings
-from kcli_server.ports import QUORUM, SYNCS, ThreadJob
+from kcli_server.ports import QUORUM, READS, SYNCS, ThreadJob
 
 log = logging.getLogger(f"{__package__}.partition_log")  # one logger for all layers of a log
 
@@ -57,7 +58,7 @@ class SegmentedLog:
         self.files, self.segments = context.files, loaded.segments
         self._disk, self._jitter = self.files.disk, context.jitter
         self.epochs_file = LeaderEpochCheckpoint(self._disk, path, loaded.epochs)
-        self._reader = LogReader(self.segments, self.fence_on_error)
+        self._reader = LogReader(self.segments, self)
         self._active = self.segments.active
         self._pending: list[Buffer] = []
         self._written = loaded.leo  # what is below can be read
@@ -101,6 +102,9 @@ class SegmentedLog:
     def run_in_thread(self, job: ThreadJob) -> None:
         """Run a job in a thread. The metadata log has a queue of its own, and does not wait for other logs."""
         self.owner.run_in_thread(job, QUORUM if self.topic == METADATA_TOPIC else SYNCS)
+
+    def load_into_cache(self, part: UncachedPart, on_loaded: Callable[[], None]) -> None:
+        self.owner.run_in_thread(LoadIntoCache(self._disk, [part], on_loaded), READS)
 
     # -- failing
 

@@ -1,7 +1,8 @@
 """The answers that one connection has to send, in order.
 
 Records in files stay there until the socket can take them. On an unencrypted connection the system sends them from the
-file. So a client that does not read costs the memory of one portion, however large its answers are.
+file, past the transport. When the socket is full, the transport gets a small portion, so that it reports when there is
+room again. So a client that does not read costs the memory of one portion, however large its answers are.
 """
 
 import asyncio
@@ -10,12 +11,11 @@ from collections import deque
 from collections.abc import Callable
 from typing import cast
 
-from kcli_protocol.buffers import Buffer, Piece
+from kcli_protocol.buffers import Buffer, Piece, Socket, Stored
 from kcli_protocol.errors import Rejected
-from kcli_server.net.connection_limits import PORTION_BYTES, PORTIONS_A_TURN, SENT_AT_ONCE_BYTES
+from kcli_server.net.connection_limits import PORTION_BYTES, SENT_AT_ONCE_BYTES, SMALL_PORTION_BYTES, WRITES_A_TURN
 
 IN_MEMORY = (bytes, bytearray, memoryview)
-NO_SOCKET = -1
 # In these versions `writelines` of asyncio's own transports, used without uvloop, ignores the limit (gh-127655).
 _FORGETS_LIMIT = (3, 12) <= sys.version_info < (3, 12, 9) or (3, 13) <= sys.version_info < (3, 13, 2)
 
@@ -23,7 +23,19 @@ _FORGETS_LIMIT = (3, 12) <= sys.version_info < (3, 12, 9) or (3, 13) <= sys.vers
 class SendQueue:
     """is_full: the client has not read everything that was sent"""
 
-    __slots__ = ("_on_read_error", "_on_sent", "_paused", "_pieces", "_sent_bytes", "_socket", "_transport", "is_full")
+    __slots__ = (
+        "_cached_bytes",
+        "_has_waited",
+        "_loading",
+        "_on_read_error",
+        "_on_sent",
+        "_paused",
+        "_pieces",
+        "_sent_bytes",
+        "_socket",
+        "_transport",
+        "is_full",
+    )
 
     def __init__(
         self, transport: asyncio.WriteTransport, on_sent: Callable[[], None], on_read_error: Callable[[Rejected], None]
@@ -35,9 +47,11 @@ class SendQueue:
         self._transport, self._on_sent, self._on_read_error = transport, on_sent, on_read_error
         self._pieces: deque[Piece] = deque()
         self._sent_bytes = 0  # of the first piece, if it is in a file
-        self._paused = self.is_full = False
-        socket = None if transport.get_extra_info("ssl_object") else transport.get_extra_info("socket")
-        self._socket = NO_SOCKET if socket is None else socket.fileno()
+        self._paused = self._loading = self.is_full = False
+        self._has_waited = False  # for the client: pages that were cached when it asked may be gone
+        self._cached_bytes = 0  # the first piece is in the page cache up to here, as found out after the last wait
+        is_encrypted = transport.get_extra_info("ssl_object") is not None
+        self._socket: Socket | None = None if is_encrypted else transport.get_extra_info("socket")
 
     def limit(self) -> None:
         """Make the transport call pause_writing as soon as the socket does not take everything.
@@ -48,12 +62,15 @@ class SendQueue:
 
     def send(self, pieces: list[Piece]) -> None:
         """Send the pieces of some answers. The first piece of each answer is in memory."""
+        if self._transport.is_closing():
+            return  # uvloop raises an error if it is written to before it has called connection_lost
         if self.is_full:
             self._pieces += pieces
         elif len(pieces) == 1:
             self._transport.write(cast(Buffer, pieces[0]))
         elif pieces:
             self._pieces += pieces
+            self._has_waited = False
             self._write()
 
     def pause(self) -> None:
@@ -62,67 +79,98 @@ class SendQueue:
 
     def resume(self) -> None:
         """The transport's buffer is empty again."""
-        self._paused = False
+        self._paused, self._has_waited, self._cached_bytes = False, True, 0
         self._continue()
 
     def clear(self) -> None:
         """Drop what is not sent yet."""
         self._pieces.clear()
-        self._sent_bytes = 0
+        self._sent_bytes = self._cached_bytes = 0
 
     def _continue(self) -> None:
-        if not self._paused:
+        if not self._paused and not self._loading:
             self._write()
             if not self.is_full:
                 self._on_sent()
 
     def _write(self) -> None:
-        """Write until the transport's buffer is full, or other connections must be served."""
-        for _ in range(PORTIONS_A_TURN):
-            if self._paused or not self._pieces:
-                break
-            portion, error = list[Buffer](), None
-            try:
-                self._fill(portion)
-            except Rejected as e:
-                error = e
+        """Write until the socket is full, the disk has to be waited for, or other connections must be served."""
+        for _ in range(WRITES_A_TURN):
+            if self._transport.is_closing():  # the number of its socket may belong to another file by now
                 self.clear()
+            if self._paused or self._loading or not self._pieces:
+                break
+            try:
+                self._write_next()
+            except Rejected as error:
+                self.clear()
+                self._on_read_error(error)
+        self.is_full = self._paused or bool(self._pieces)
+        if self.is_full and not self._paused and not self._loading:
+            asyncio.get_running_loop().call_soon(self._continue)
+
+    def _write_next(self) -> None:
+        """Raises Rejected."""
+        piece, room = self._pieces[0], PORTION_BYTES
+        if not isinstance(piece, IN_MEMORY) and self._is_worth_sending_from_file(piece):
+            size = min(len(piece) - self._sent_bytes, SENT_AT_ONCE_BYTES)
+            if not self._is_cached(piece, size):
+                return
+            assert self._socket is not None
+            is_in_order = not self._transport.get_write_buffer_size()
+            sent = piece.send(self._socket, self._sent_bytes, size) if is_in_order else None
+            if sent is not None:
+                self._count_sent(sent)
+                if sent == size:
+                    return
+                room = SMALL_PORTION_BYTES
+        portion = list[Buffer]()
+        try:
+            self._fill(portion, room)
+        finally:
             self._transport.writelines(portion)
             if _FORGETS_LIMIT:
                 self.limit()
-            if error is not None:
-                self._on_read_error(error)
-            elif self._sent_bytes and not self._paused and self._socket != NO_SOCKET:
-                self._send_from_file()
-        self.is_full = self._paused or bool(self._pieces)
-        if self.is_full and not self._paused:
-            asyncio.get_running_loop().call_soon(self._continue)
 
-    def _fill(self, portion: list[Buffer]) -> None:
-        """Move the next pieces into a portion, up to its size; of a piece in a file, only the next bytes."""
-        pieces, room = self._pieces, PORTION_BYTES
+    def _is_worth_sending_from_file(self, piece: Stored) -> bool:
+        """Small pieces are cheaper to read, and to write together with others."""
+        return self._socket is not None and len(piece) - self._sent_bytes > SMALL_PORTION_BYTES
+
+    def _fill(self, portion: list[Buffer], room: int) -> None:
+        """Move the next pieces into a portion of `room` bytes; of a piece in a file, only the next bytes."""
+        pieces = self._pieces
         while pieces and room > 0:
             piece = pieces[0]
             if isinstance(piece, IN_MEMORY):
                 portion.append(piece)
                 room -= len(piece)
                 pieces.popleft()
-            else:
-                size = min(len(piece) - self._sent_bytes, room)
-                portion.append(piece.read(self._sent_bytes, size))
-                room -= size
-                self._count_sent(size)
+                continue
+            size = min(len(piece) - self._sent_bytes, room)
+            if (portion and self._is_worth_sending_from_file(piece)) or not self._is_cached(piece, size):
+                break
+            portion.append(piece.read(self._sent_bytes, size))
+            room -= size
+            self._count_sent(size)
 
-    def _send_from_file(self) -> None:
-        """Send more of the first piece from its file. If the socket does not take all, the next portion has to wait."""
-        piece = self._pieces[0]
-        assert not isinstance(piece, IN_MEMORY)
-        size = min(len(piece) - self._sent_bytes, SENT_AT_ONCE_BYTES)
-        self._count_sent(piece.send(self._socket, self._sent_bytes, size))
+    def _is_cached(self, piece: Stored, size: int) -> bool:
+        """Whether the next bytes of the first piece can be read at once. If not, sending goes on when they can."""
+        if not self._has_waited or self._sent_bytes + size <= self._cached_bytes:
+            return True
+        self._cached_bytes = min(len(piece), self._sent_bytes + SENT_AT_ONCE_BYTES)
+        self._loading = piece.start_loading(self._sent_bytes, self._cached_bytes - self._sent_bytes, self._on_loaded)
+        return not self._loading
+
+    def _on_loaded(self) -> None:
+        asyncio.get_running_loop().call_soon(self._continue_after_loading)  # workers may call this at once
+
+    def _continue_after_loading(self) -> None:
+        self._loading = False
+        self._continue()
 
     def _count_sent(self, size: int) -> None:
         """Count bytes of the first piece, which is in a file, as sent."""
         self._sent_bytes += size
         if self._sent_bytes == len(self._pieces[0]):
             self._pieces.popleft()
-            self._sent_bytes = 0
+            self._sent_bytes = self._cached_bytes = 0

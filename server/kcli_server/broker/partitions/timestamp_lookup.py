@@ -1,18 +1,32 @@
 """Offsets by time: indexes tell in which batch to look, and a thread decompresses and reads that batch."""
 
+import sys
 from functools import partial
 
 from kcli_server.background.jobs import run_in_thread
+from kcli_server.broker.partitions.cache_loading import load_into_cache
 from kcli_server.log.log_manager import LogManager
 from kcli_server.log.log_reader import first_since
 from kcli_server.log.partition_log import FoundOffset, PartitionLog
+from kcli_server.log.uncached_reads import LOADS_PER_READ
 from kcli_server.ports import READS
 
 MAX_RECORDS_ON_LOOP = 50  # reading so few takes less time than a thread's start
 
 
+async def largest_timestamp(logs: LogManager, log: PartitionLog) -> int:
+    """The largest timestamp of all records; -1 if no record has one. Raises Rejected(KAFKA_STORAGE_ERROR)."""
+    if indexes := log.uncached_by_timestamp(sys.maxsize, log.log_start_offset):
+        await load_into_cache(logs, indexes)
+    return log.largest_timestamp()
+
+
 async def offset_by_timestamp(logs: LogManager, log: PartitionLog, timestamp: int) -> FoundOffset | None:
     """Find the first record at `timestamp` (ms) or later. Raises Rejected(CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR)."""
+    for _ in range(LOADS_PER_READ):
+        if not (parts := log.uncached_by_timestamp(timestamp, log.log_start_offset)):
+            break
+        await load_into_cache(logs, parts)
     start = log.log_start_offset
     while (batch := log.batch_by_timestamp(timestamp, start)) is not None:
         header, data = batch

@@ -10,7 +10,7 @@ KIP-73 (throttles).
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import cast
+from typing import NamedTuple, cast
 from uuid import UUID
 
 from kcli_protocol.buffers import Buffer
@@ -34,8 +34,7 @@ from kcli_server.replication.fetch_sessions import FetchPlan, SessionPartition
 READ_COMMITTED = 1
 UNKNOWN = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)
 # How long a response waits that has only a new high watermark. Without that, more than half of a follower's fetches
-# under
-# load return nothing else.
+# under load return nothing else.
 WATERMARK_DELAY_MS = 5
 RESPONSE_BYTES = 16 * 1024 * 1024  # the client fetches the rest with its next request
 AT_ONCE_BYTES = PORTION_BYTES  # read into memory for one response; the rest is read while it is sent
@@ -67,6 +66,20 @@ class FetchResult:
                 metrics.replicated_out += size
             else:
                 metrics.bytes_out += size
+
+
+class ReadLimits(NamedTuple):
+    """How much is read from one partition.
+
+    minimum_one     the first batch is read even if it is larger than `max_bytes`
+    in_memory       beyond this many bytes, the batches stay in their file until they are sent
+    waits_for_disk  whether batches are read that are not in the page cache
+    """
+
+    max_bytes: int
+    minimum_one: bool = True
+    in_memory: int = AT_ONCE_BYTES
+    waits_for_disk: bool = True
 
 
 def read_partitions(
@@ -118,9 +131,10 @@ def read_partitions(
                 if is_throttled and throttle is not None:
                     max_bytes = min(max_bytes, throttle.allowance - result.throttled_bytes)
                     minimum_one = minimum_one and max_bytes > 0
-                row = read_partition(
-                    result, partition, request, tracked, max_bytes, minimum_one, follower, any_replica=any_replica
-                )
+                in_memory = max((FOLLOWER_AT_ONCE_BYTES if result.follows else AT_ONCE_BYTES) - result.size, 0)
+                limits = ReadLimits(max_bytes, minimum_one, in_memory, result.is_last_try and not result.size)
+                row, uncached = read_partition(partition, request, tracked, limits, follower, any_replica=any_replica)
+                result.uncached += uncached
                 if is_throttled:
                     result.throttled_bytes += len(row.records or b"")
                     if max_bytes <= 0 and tracked.want.fetch_offset < partition.leo:
@@ -230,17 +244,16 @@ def _empty_row(partition: Partition, tracked: SessionPartition) -> PartitionData
 
 
 def read_partition(
-    result: FetchResult,
     partition: Partition,
     request: FetchRequest,
     tracked: SessionPartition,
-    limit: int,
-    minimum_one: bool,
+    limits: ReadLimits,
     follower: Follower | None,
     *,
     any_replica: bool = False,
-) -> PartitionData:
-    want = tracked.want
+) -> tuple[PartitionData, list[UncachedPart]]:
+    """The partition's row; and what must be loaded before the row can have records. Raises Rejected."""
+    want, (limit, minimum_one, in_memory, waits_for_disk) = tracked.want, limits
     leader = (
         partition.require_replica(want.current_leader_epoch)
         if any_replica
@@ -257,20 +270,18 @@ def read_partition(
             raise Rejected(ErrorCode.OFFSET_OUT_OF_RANGE)
         if epoch < want.last_fetched_epoch or end < want.fetch_offset:
             row.diverging_epoch = EpochEndOffset(epoch, end)
-            return row
+            return row, []
     committed = request.isolation_level == READ_COMMITTED
     end_offset = (
         partition.leo if request.replica_id >= 0 else row.last_stable_offset if committed else row.high_watermark
     )
-    max_bytes = max(min(limit, want.partition_max_bytes), 0)
+    max_bytes, uncached = max(min(limit, want.partition_max_bytes), 0), []
     if not (minimum_one or max_bytes):
         end_offset = want.fetch_offset  # the response is full: the file is not touched
-    elif want.fetch_offset < end_offset and (result.size or not result.is_last_try):
-        uncached = partition.log.uncached_part(want.fetch_offset, max_bytes, end_offset)
-        if uncached is not None:
-            result.uncached.append(uncached)
+    elif want.fetch_offset < end_offset and not waits_for_disk:
+        uncached = partition.log.uncached_parts(want.fetch_offset, max_bytes, end_offset)
+        if uncached:
             end_offset = want.fetch_offset
-    in_memory = max((FOLLOWER_AT_ONCE_BYTES if result.follows else AT_ONCE_BYTES) - result.size, 0)
     batches = partition.find(want.fetch_offset, max_bytes, end_offset, minimum_one=minimum_one, at_once=in_memory)
     if follower is not None:
         replica, epoch, eligible = follower
@@ -280,4 +291,4 @@ def read_partition(
     if committed:
         aborted = partition.log.aborted_transactions(want.fetch_offset, batches.next_offset)
         row.aborted_transactions = [AbortedTransaction(txn.producer_id, txn.first_offset) for txn in aborted]
-    return row
+    return row, uncached

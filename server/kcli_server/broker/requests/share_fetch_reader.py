@@ -1,7 +1,8 @@
 """Reads records for a ShareFetch: repeatedly, until there is something to return or the request's time is over.
 
 Records are acquired only when there are enough of them. When records are added to a partition, the fetch that has
-waited longest is woken; if it leaves some, it wakes the next one.
+waited longest is woken; if it leaves some, it wakes the next one. Records that are not in the page cache are loaded by
+a thread first.
 
 Source: KIP-932, KIP-1206 (strict limits).
 """
@@ -16,6 +17,7 @@ from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.share_fetch import AcquiredRecords, LeaderIdAndEpoch, PartitionData, ShareFetchRequest
 from kcli_protocol.records import batch
 from kcli_server.broker.broker import Broker
+from kcli_server.broker.partitions.cache_loading import load_into_cache
 from kcli_server.broker.partitions.purgatory import DelayedFetch
 from kcli_server.broker.requests.fetch_reader import AT_ONCE_BYTES, RESPONSE_BYTES
 from kcli_server.broker.requests.leader_hints import current_leader
@@ -23,6 +25,7 @@ from kcli_server.broker.requests.share_acknowledgements import find_partition
 from kcli_server.broker.shares.share_partition_leader import SharePartitionLeader
 from kcli_server.log.log_reader import READ_AT_ONCE_BYTES
 from kcli_server.log.partition_log import LogSlice, PartitionLog
+from kcli_server.log.uncached_reads import LOADS_PER_READ, UncachedPart
 from kcli_server.request_context import RequestContext
 from kcli_server.shares.record_deliveries import AcquireLimits, Range
 from kcli_server.shares.share_sessions import ShareSession
@@ -44,9 +47,7 @@ class ReadBatches(NamedTuple):
         return sum(len(log_slice.data) for log_slice in self.slices)
 
     def records(self, log: PartitionLog, first: int, last: int, in_memory: int) -> list[Buffer]:
-        """The record batches with these offsets. Beyond `in_memory` bytes, they stay in their file until
-        they are sent.
-        """
+        """The record batches with these offsets. Beyond `in_memory` bytes, they stay in their file until sent."""
         slices: dict[int, tuple[int, int]] = {}
         for index, begin, end, low, high in self.batches:
             if high >= first and low <= last:
@@ -57,9 +58,8 @@ class ReadBatches(NamedTuple):
             if in_memory >= 0 or end - begin < READ_AT_ONCE_BYTES:
                 records.append(memoryview(log_slice.data)[begin:end])
             else:
-                records.append(
-                    cast(Buffer, log.file_records(log_slice, begin, end))
-                )  # encoders leave records as they are
+                stored = log.file_records(log_slice, begin, end)
+                records.append(cast(Buffer, stored))  # encoders leave records as they are
         return records
 
 
@@ -77,6 +77,8 @@ class ShareFetchReader:
     rows: dict[TopicIdPartition, PartitionData] = field(default_factory=dict)
     throttle_ms: int = 0
     _shared: dict[TopicIdPartition, SharePartitionLeader] = field(default_factory=dict)
+    _uncached: list[UncachedPart] = field(default_factory=list)  # what the last read has left out
+    _loads: int = 0  # since the last read that had records
 
     async def run(self) -> dict[TopicIdPartition, PartitionData]:
         request, clock = self.request, self.broker.clock
@@ -87,6 +89,7 @@ class ShareFetchReader:
             wait_ms = deadline_ms - clock.now_ms()
             waiting_for = self._read_all(last=wait_ms <= 0)
             if waiting_for is None:
+                await self._load_uncached()
                 continue
             if not waiting_for:
                 return self.rows
@@ -100,11 +103,21 @@ class ShareFetchReader:
                     partition.wake_next()
                 raise
 
+    async def _load_uncached(self) -> None:
+        self._loads = self._loads + 1 if self._uncached else 0
+        try:
+            if self._uncached:
+                await load_into_cache(self.broker.logs, self._uncached, RESPONSE_BYTES)
+        except BaseException:  # the client has disconnected: another one may get the records
+            for partition in self._shared.values():
+                partition.wake_next()
+            raise
+
     def _read_all(self, *, last: bool) -> list[SharePartitionLeader] | None:
         """Acquire available records. Returns the partitions to wait for; an empty list: the request is finished.
 
         last  there is no time left to wait
-        None  only invisible records were read, such as aborted ones: read again
+        None  only invisible records were read, such as aborted ones, or some must be loaded: read again
         """
         request, partitions = self.request, list[SharePartitionLeader]()
         max_bytes = min(request.max_bytes, self.broker.config.number("fetch.max.bytes"), RESPONSE_BYTES)
@@ -112,6 +125,7 @@ class ShareFetchReader:
         if meter is not None:
             max_bytes = min(max_bytes, meter.max_fetch_bytes)
         read_batches, size, records = list[tuple[TopicIdPartition, SharePartitionLeader, ReadBatches]](), 0, 0
+        self._uncached = []
         for key in self.session.rotated_partitions():
             try:
                 share_partition = self._find(key)
@@ -128,6 +142,8 @@ class ShareFetchReader:
                 read_batches.append((key, share_partition, batches))
                 size += batches.size
                 records += batches.batches[-1][4] - batches.offset + 1
+        if self._uncached and not self.rows:
+            return None
         if not last and not self.rows and size < max(min(request.min_bytes, max_bytes), 1):
             return partitions
         if meter is not None and read_batches:
@@ -170,6 +186,11 @@ class ShareFetchReader:
         aborted: list[Range] = []
         while position < end and position - offset < max_records and size < max_bytes:
             wanted_bytes = min(max(max_records * share_partition.record_bytes * 5 // 4, READ_BYTES), max_bytes - size)
+            if slices or self._loads < LOADS_PER_READ:
+                uncached = partition.log.uncached_parts(position, wanted_bytes, end)
+                if uncached:
+                    self._uncached += () if slices else uncached
+                    break
             log_slice = partition.read(position, wanted_bytes, end, minimum_one=first and not slices)
             if not log_slice.data:
                 break

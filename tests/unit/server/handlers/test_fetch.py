@@ -25,6 +25,7 @@ from kcli_protocol.records.batch import frames
 from kcli_protocol.records.control import EndTxn, batch_of
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.log.partition_log import AppendOrigin
+from kcli_server.log.uncached_reads import LOADS_PER_READ
 from kcli_server.metadata.metadata_records import (
     AccessControlEntryRecord,
     RemoveAccessControlEntryRecord,
@@ -114,11 +115,14 @@ async def test_records_on_disk_are_loaded_by_a_thread_while_others_are_served(
     assert bases(row(await fetch(p, want("b")))) == [0]
     assert not from_disk.done()
 
-    (job,) = threads.jobs
-    job.run()
-    if is_evicted_again:
-        p.disk.drop_caches()
-    job.finish()
+    for _ in range(LOADS_PER_READ if is_evicted_again else 1):
+        job = threads.jobs.pop()
+        job.run()
+        if is_evicted_again:
+            p.disk.drop_caches()
+        job.finish()
+        await asyncio.sleep(0.01)
+    assert not threads.jobs
     assert bases(row(await from_disk)) == [1, 2]
 
 

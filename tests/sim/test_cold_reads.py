@@ -1,0 +1,115 @@
+"""The event loop never waits for records or indexes that are not in the page cache: a thread loads them."""
+
+import asyncio
+from random import Random
+
+import pytest
+
+from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+from kcli_protocol.records.batch import header
+from kcli_server.log.partition_log import AppendOrigin
+from kcli_server.net.connection import ConnectionOptions
+from kcli_server.net.connection_limits import ConnectionLimits
+from kcli_server.net.connection_registry import ConnectionRegistry
+from kcli_server.net.listener import listen
+from tests.sim.doors import SimRng
+from tests.sim.network import MemoryNetwork
+from tests.sim.test_dead_letters import ShareNode
+from tests.support.data_plane import DataPlane
+from tests.support.logs import NOW, NoOwner, new_disk, open_log, records
+from tests.unit.server.handlers.test_fetch import fetch, row, want
+from tests.unit.server.handlers.worlds import plane
+
+MAX_TIMESTAMP = -3
+
+
+class ReadingThread(NoOwner):
+    """Runs jobs, and takes the files that they waited for out of the disk's list: the loop waited for the others."""
+
+    def __init__(self, disk):
+        self.disk, self.loaded = disk, []
+
+    def run_in_thread(self, job, queue=""):
+        before = len(self.disk.waited_for)
+        job.run()
+        self.loaded += [path.rpartition(".")[2] for path in self.disk.waited_for[before:]]
+        del self.disk.waited_for[before:]
+        asyncio.get_running_loop().call_later(0.01, job.finish)
+
+
+def restarted_with_three_segments():
+    """A broker that has read nothing since the machine's start. The timestamp of a record is its offset."""
+    before = plane()
+    before.create("a", segment_bytes="1048576")
+    for offset in range(30):
+        batch = before.batch(bytes(100_000), timestamp_ms=offset)
+        before.partition("a").append(batch, all_replicas=False, origin=AppendOrigin.COORDINATOR)
+    before.logs.close()
+    broker = DataPlane(before.disk, before.clock, SimRng(Random(0)), a=1)
+    assert len(broker.partition("a").log.segments) == 3
+    broker.disk.drop_caches()
+    broker.logs.workers = thread = ReadingThread(broker.disk)
+    return broker, thread
+
+
+async def test_a_fetch_from_an_old_segment():
+    broker, thread = restarted_with_three_segments()
+    stored = row(await fetch(broker, want(offset=13, max_bytes=1))).records
+    assert header(stored.read(0, len(stored))).base_offset == 13
+    assert (thread.loaded, broker.disk.waited_for) == (["index", "timeindex", "log"], [])
+
+
+@pytest.mark.parametrize(("timestamp", "offset"), [(13, 13), (MAX_TIMESTAMP, 29), (30, -1)])
+async def test_a_look_up_by_time(timestamp, offset):
+    broker, thread = restarted_with_three_segments()
+    request = ListOffsetsRequest(-1, topics=[ListOffsetsTopic("a", [ListOffsetsPartition(0, -1, timestamp)])])
+    assert (await broker.ask(request, 11)).topics[0].partitions[0].offset == offset
+    assert (thread.loaded.count("log"), broker.disk.waited_for) == (offset >= 0, [])
+
+
+async def test_a_share_group():
+    node = ShareNode()
+    await node.set_up()
+    await node.produce(b"a", b"b")
+    await node.join()
+    await node.fetch(0, 0)
+    logs = node.node.broker.logs
+    logs.workers = thread = ReadingThread(node.disk)
+    node.disk.drop_caches()
+    (acquired,) = await node.fetch(1, 10)
+    assert (acquired.first_offset, acquired.last_offset) == (0, 1)
+    assert (thread.loaded, node.disk.waited_for) == (["log"], [])
+
+
+class PausingReader(asyncio.Protocol):
+    def connection_made(self, transport):
+        self.transport, self.received = transport, b""
+        transport.pause_reading()
+        transport.write(bytes(4))
+
+    def data_received(self, data):
+        self.received += data
+
+
+@pytest.mark.parametrize("is_committed", [True, False], ids=["sent from the file", "sent in portions"])
+async def test_records_that_are_evicted_while_a_reader_pauses(is_committed):
+    disk, network = new_disk(), MemoryNetwork(Random(0))
+    thread = ReadingThread(disk)
+    log = open_log(disk, owner=thread)
+    for _ in range(20):
+        log.append(records(size=100_000), 0, NOW)
+    log.hw = log.leo if is_committed else 0
+    expected = b"head" + log.read(0, 1 << 30, log.leo).data
+
+    def serve(request):
+        return [b"head", log.find_batches(0, 1 << 30, log.leo, at_once=0).data]
+
+    options = ConnectionOptions(ConnectionRegistry(ConnectionLimits()), lambda peer: serve, lambda: None)
+    await listen(network.host("broker"), options, "", 9092)
+    reader = await network.host("reader").dial(PausingReader, "broker", 9092)
+    await asyncio.sleep(1)
+    disk.drop_caches()
+    reader.transport.resume_reading()
+    await asyncio.sleep(1)
+    assert reader.received == expected
+    assert (thread.loaded, disk.waited_for) == (["log"], [])
