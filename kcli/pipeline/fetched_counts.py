@@ -7,7 +7,7 @@ every CRC. Compressed and transactional batches are handled by `FetchedBatch`, a
 
 import struct
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from kcli.pipeline.batch_data_size import data_size
 from kcli.pipeline.decoding import Corrupt, FetchedBatch, record_bounds
@@ -15,6 +15,7 @@ from kcli.pipeline.fetch_request import FetchedPartition
 from kcli.pipeline.visible_batches import VisibleBatches
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
+from kcli_protocol.records import fast_reader
 from kcli_protocol.records.batch import (
     CODEC_MASK,
     CONTROL,
@@ -23,20 +24,17 @@ from kcli_protocol.records.batch import (
     LENGTH_END,
     MAGIC,
     TRANSACTIONAL,
-    Header,
     bound_crc32c,
     header,
 )
-
-if TYPE_CHECKING:
-    from kcli_protocol.records.fast_reader import FastRecord
+from kcli_protocol.records.fast_reader import FastRecord
 
 # Base offset, length, format, CRC, attributes, last delta, count: what decides about an ordinary batch.
 _ordinary = struct.Struct(">qi4xbIhi30xi").unpack_from
 _SPECIAL = CODEC_MASK | CONTROL | TRANSACTIONAL
 
 
-Receive = Callable[[Sequence["FastRecord"]], int]  # gets records, returns the bytes of their keys and values
+Receive = Callable[[Sequence[FastRecord]], int]  # gets records, returns the bytes of their keys and values
 
 
 class FetchedCount(NamedTuple):
@@ -48,7 +46,7 @@ class FetchedCount(NamedTuple):
     encoded_bytes: int
 
 
-def record_bytes(records: "Sequence[FastRecord]") -> int:
+def record_bytes(records: Sequence[FastRecord]) -> int:
     """The bytes of the keys and values of some records; looks at each of them, as an application does."""
     total = 0
     for record in records:
@@ -90,10 +88,10 @@ def count_partition(
             try:
                 if receive is None:
                     data_bytes += data_size(records_data, count, batch_start + HEADER_SIZE, batch_end)
+                elif small := fast_reader.records_of_small_batch(data := records_data[batch_start:batch_end], count):
+                    data_bytes += receive(small)
                 else:
-                    data_bytes += _hand_over(
-                        records_data[batch_start:batch_end], header(records_data, batch_start), receive
-                    )
+                    data_bytes += sum(map(receive, fast_reader.record_lists_of_batch(data, header(data))))
             except (IndexError, Rejected) as error:
                 raise Corrupt(
                     f"{_block(row, batch_start, batch_end, position).description} has a record that cannot be read"
@@ -123,21 +121,12 @@ def _block(data: FetchedPartition, batch_start: int, batch_end: int, position: i
     )
 
 
-def _hand_over(batch: memoryview, head: Header, receive: Receive) -> int:
-    """Create the records of an uncompressed batch and pass them on; returns the bytes of their keys and values."""
-    from kcli_protocol.records import fast_reader  # only for who reads records: it takes 90 ms
-
-    return sum(map(receive, fast_reader.record_lists_of_batch(batch, head)))
-
-
 def _count_batch(batch: FetchedBatch, receive: Receive | None) -> FetchedCount:
     """Read or count the records of a batch from `block.start` on, which may lie inside it."""
     records_data, head = batch.decompressed(), batch.head
     try:
         if receive is None and batch.start <= head.base_offset:
             return FetchedCount(head.count, data_size(records_data, head.count), 1, len(records_data))
-        from kcli_protocol.records import fast_reader  # takes 90 ms
-
         size = count = 0
         for records_part in fast_reader.record_lists(bytes(records_data), head):
             records = [record for record in records_part if record.offset >= batch.start]

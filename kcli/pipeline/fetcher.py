@@ -82,6 +82,7 @@ class Fetcher:
         self._responses: deque[_FetchedData] = deque()
         self._nodes_in_flight: set[int] = set()  # nodes with a request in flight
         self._nodes_with_data: set[int] = set()  # nodes with a response that has not been returned
+        self._knows_offsets = False  # no partition had to look up its offset when they were last gone through
         self._offset_requests = OffsetRequests(network, settings.committed)
         self._failures: deque[Failure] = deque()
         self.skipped_offsets = Counter[Key]()  # by auto.offset.reset, since a position was out of range
@@ -92,6 +93,7 @@ class Fetcher:
         """Read these partitions, too: from an offset, EARLIEST or LATEST."""
         for key, start in starts.items():
             self._partitions[key] = _PartitionState(key, start)
+        self._knows_offsets = False
 
     def drop(self, keys: Iterable[Key]) -> None:
         """Stop reading these partitions."""
@@ -227,8 +229,7 @@ class Fetcher:
         for state, data in response.rows:
             if self._partitions.get(state.key) is state:
                 # Partitions with data come last in the next request, so that each is first at some time: brokers return
-                # a
-                # large batch completely only for the first partition.
+                # a large batch completely only for the first partition.
                 self._partitions[state.key] = self._partitions.pop(state.key)
                 yield state, data
 
@@ -239,9 +240,14 @@ class Fetcher:
     def _send_requests(self) -> None:
         """Send a request to every idle leader with partitions to read."""
         now_ms, topology = self._network.now_ms(), self._network.topology
+        if self._knows_offsets and self._nodes_in_flight.issuperset(topology.nodes) and topology.nodes:
+            return  # a large response takes many polls, and there may be thousands of partitions
+        self._knows_offsets = True
         unknown: dict[Key, int] = {}
         positions_by_node: dict[int, dict[Topic, list[FetchPosition]]] = {}
         for key, state in self._partitions.items():
+            if state.next_fetch < 0:
+                self._knows_offsets = False
             if state.wait_until_ms > now_ms:
                 continue
             leader = topology.leader(*key)
@@ -386,7 +392,7 @@ class Fetcher:
         if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._settings.reset in RESETS:
             message = f"Offset {state.next_fetch} of {topic}-{partition} is out of range"
             self._network.notice(f"{message}; continuing at the {self._settings.reset} one")
-            state.next_fetch = RESETS[self._settings.reset]
+            state.next_fetch, self._knows_offsets = RESETS[self._settings.reset], False
         elif error == ErrorCode.OFFSET_OUT_OF_RANGE:
             self._failures.append(OffsetOutOfRange(state.key, state.next_fetch))
         elif error not in RETRIABLE:

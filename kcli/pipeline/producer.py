@@ -102,7 +102,8 @@ class Producer(Sender):
     def send_values(self, topic: str, values: Sequence[bytes], *, mark: object = None) -> None:
         """Add many records that consist only of values: the fast path."""
         sizes = list(map(len, values))
-        largest = max(sizes, default=0)
+        has_one_size = bool(sizes) and sizes.count(sizes[0]) == len(sizes)
+        largest = sizes[0] if has_one_size else max(sizes, default=0)
         if largest + 128 > self._largest or self._settings.round_robin:
             for index, value in enumerate(values):
                 self.send(topic, None, value, mark=mark, index=index)
@@ -111,8 +112,8 @@ class Producer(Sender):
         codec, level = self._settings.codec, self._settings.level
         # A batch is never older than its delivery time-out, which limits its time differences.
         overhead = encoding.value_overhead(largest, self._settings.delivery_ms)
-        if sizes.count(largest) == len(sizes):
-            ends = list(range(0, (largest + overhead) * len(sizes) + 1, largest + overhead))
+        if has_one_size:
+            ends: Sequence[int] = range(0, (largest + overhead) * len(sizes) + 1, largest + overhead)
         else:
             ends = list(accumulate([size + overhead for size in sizes], initial=0))
         first, available = 0, self._partitions.of(topic)[1]

@@ -55,6 +55,17 @@ def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastR
     )
 
 
+def records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
+    """The `count` records of an uncompressed batch with its header, if they make one list; None: use the others."""
+    if count > LIST_SIZE or len(data) > LIST_BYTES:
+        return None
+    batch, errors = _library()
+    try:
+        return list(batch(data))
+    except errors:
+        return None
+
+
 def _parts(data: Buffer, head: Header) -> Iterable[Sequence[FastRecord]]:
     batch, errors = _library()
     list_size = max(1, min(LIST_SIZE, LIST_BYTES * head.count // len(data)))
