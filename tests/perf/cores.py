@@ -1,7 +1,7 @@
 """One, two and four brokers of ours on the same cores, beside one of Apache Kafka: 10 producers, then 10 consumers.
 
-A broker of ours uses one core. All clients are kcli's, on either system, run at once, and share the cores with the
-brokers; what counts is the sum of their rates.
+A broker of ours uses one core. The clients run at once, and share the cores with the brokers; what counts is the sum of
+their rates. They are kcli's on either system, except in the last row, where each system has its own consumers.
 """
 
 from collections.abc import Callable, Iterator
@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 from tests.perf import tools
 from tests.perf.bench import AT_ONCE, Bench, Row, in_turn
 from tests.perf.throughput import LARGE, RECORD_BYTES, speeds, topic
-from tests.perf.tools import Told
+from tests.perf.tools import Command, Told
 from tests.support.cluster import Cluster
 from tests.support.nodes import Node
 
@@ -33,6 +33,16 @@ def cores(bench: Bench) -> Iterator[Row]:
         for at, what in enumerate((f"{CLIENTS} producers", f"{CLIENTS} consumers")):
             rates = [run[at] for run in ours], [run[at] for run in theirs]
             yield speeds(f"{what}, {brokers} broker(s) of ours beside one", rates)
+    sides = (partial(_read_by, *side, count) for side in ((tools.ours, bench.ours), (tools.theirs, bench.theirs)))
+    runs = in_turn(bench.rounds, *sides, written=count * CLIENTS * RECORD_BYTES)
+    yield speeds(f"{CLIENTS} consumers, each system's own, on one broker", runs)
+
+
+def _read_by(tool: Command, node: Node, count: int) -> Told:
+    """Each client creates all records."""
+    with topic(node, PARTITIONS) as name:
+        tools.produce(tools.ours, node.bootstrap, name, count * CLIENTS, LARGE)
+        return _at_once(lambda: tools.consume(tool, node.bootstrap, name, count * CLIENTS))
 
 
 def _shared(node: Node | Cluster, count: int) -> tuple[Told, Told]:

@@ -34,6 +34,9 @@ def starting(bench: Bench) -> Iterator[Row]:
 def topics(bench: Bench) -> Iterator[Row]:
     node = bench.ours
     create_topic(node.bootstrap, "one")
+    for what, program in ("Python alone", ""), ("Python with click imported", "import click"):
+        command = [sys.executable, "-c", f"import os\n{program}\nos._exit(0)"]
+        yield Row(what, "ms", ([process(command).seconds * 1000 for _ in range(bench.rounds)], []))
     for count in (1, 1000):
         if count > 1:
             _create_many(node, count - 1)

@@ -5,7 +5,7 @@ Answers are not read as messages: that would hold up the one who asks, who is in
 
 import socket
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, contextmanager
 from time import perf_counter
 from typing import Any
 from uuid import uuid4
@@ -122,15 +122,23 @@ def _done(futures: dict[str, Any]) -> None:
 def _asked_at_once(node: Node, requests: Iterable[Any], *, connected: bool = False) -> Asked:
     """Each on a connection of its own; done when all are answered.
 
-    connected: the node has accepted these connections before. Otherwise the asker's own is accepted after all of them.
+    connected: the node has accepted these connections before. The asker's own is always older.
     """
     sent = [_frame(request) for request in requests]
     with ExitStack() as stack:
-        clients = [stack.enter_context(closing(socket.create_connection((HOST, node.port)))) for _ in sent]
+        clients = list[socket.socket]()
+
+        def connect() -> None:
+            clients.extend(stack.enter_context(socket.create_connection((HOST, node.port))) for _ in sent)
+
         if connected:
-            stack.enter_context(Asking(node.bootstrap, wait_s=WAIT_S)).ask(MetadataRequest([]))
-        asker = stack.enter_context(Asker(node))
+            connect()
+        asker = Asker(node)
+        stack.enter_context(Asking(node.bootstrap, wait_s=WAIT_S)).ask(MetadataRequest([]))  # after all are accepted
+        stack.enter_context(asker)
         started = perf_counter()
+        if not connected:
+            connect()
         for client, frame in zip(clients, sent, strict=True):
             client.sendall(frame)
         for client in clients:

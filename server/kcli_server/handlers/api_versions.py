@@ -10,6 +10,7 @@ KIP-1242 (v5: cluster and node).
 """
 
 import re
+from functools import cache
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.api_versions import (
@@ -44,11 +45,7 @@ def handle(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> 
     if broker.controller.kraft_version:  # the quorum keeps the level of this feature
         levels[KRAFT_VERSION] = broker.controller.kraft_version
     return ApiVersionsResponse(
-        api_keys=[
-            ApiVersion(key, low, high)
-            for key, (low, high) in sorted(ctx.advertised.items())
-            if key != (FORMER_GET_REPLICA_LOG_INFO if ctx.client.software_name == NODES else GET_REPLICA_LOG_INFO)
-        ],
+        api_keys=_api_keys(tuple(ctx.advertised.items()), for_node=ctx.client.software_name == NODES),
         supported_features=[
             SupportedFeatureKey(name, low, high)
             for name, (low, high) in sorted(SUPPORTED.items())
@@ -61,6 +58,12 @@ def handle(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> 
             if name in SUPPORTED  # the log may hold levels of features that this server does not have
         ],
     )
+
+
+@cache  # every connection asks, and hundreds may open at once
+def _api_keys(advertised: tuple[tuple[int, tuple[int, int]], ...], *, for_node: bool) -> tuple[ApiVersion, ...]:
+    hidden = FORMER_GET_REPLICA_LOG_INFO if for_node else GET_REPLICA_LOG_INFO
+    return tuple(ApiVersion(key, low, high) for key, (low, high) in sorted(advertised) if key != hidden)
 
 
 def _check_destination(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> None:

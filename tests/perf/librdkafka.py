@@ -1,0 +1,62 @@
+"""Our client beside librdkafka's own performance tool, both on our broker: how much does the interpreter cost?
+
+`rdkafka_performance` is an example in librdkafka's source, and must be on the PATH. Its times include its connection.
+"""
+
+import re
+import shutil
+import sys
+from collections.abc import Iterator, Mapping
+from functools import partial
+
+from tests.perf import tools
+from tests.perf.bench import Bench, Row, in_turn
+from tests.perf.measures import output
+from tests.perf.throughput import LARGE, RECORD_BYTES, speeds, topic
+from tests.perf.tools import Told
+
+PROGRAM, RECORDS = "rdkafka_performance", 2_000_000
+IN_FLIGHT = "max.in.flight.requests.per.connection"  # Kafka's default, and so ours, is 5; librdkafka's is 1,000,000
+SMALL = {"acks": 1, "batch.size": 16_384, "linger.ms": 5}
+SETTINGS: Mapping[str, Mapping[str, object]] = {
+    "16 KB batches": SMALL,
+    "16 KB batches, both 5 in flight": SMALL | {IN_FLIGHT: 5},
+    "16 KB batches, both 100 in flight": SMALL | {IN_FLIGHT: 100},
+    "900 KB batches": LARGE,
+}
+# Both check every CRC. By default librdkafka stops fetching for a second whenever its queue is full.
+READING = {"check.crcs": "true", "fetch.queue.backoff.ms": 1}
+_RATE = re.compile(r"^% (\d+) messages .* in \d+ms: (\d+) msgs/s", re.MULTILINE)
+
+
+def librdkafka(bench: Bench) -> Iterator[Row]:
+    if shutil.which(PROGRAM) is None:
+        sys.stderr.write(f"{PROGRAM} is not on the PATH. Build it in librdkafka's source: ./configure && make\n")
+        return
+    count, bootstrap = bench.records(RECORDS), bench.ours.bootstrap
+
+    def ours(settings: Mapping[str, object]) -> tuple[Told, Told]:
+        with topic(bench.ours) as name:
+            written = tools.produce(tools.ours, bootstrap, name, count, settings)
+            return written, tools.consume(tools.ours, bootstrap, name, count)
+
+    def theirs(settings: Mapping[str, object]) -> tuple[Told, Told]:
+        with topic(bench.ours) as name:
+            place = ("-b", bootstrap, "-t", name, "-p", "0")
+            written = _run(count, settings, "-P", *place, "-s", str(RECORD_BYTES), "-a", str(settings["acks"]))
+            return written, _run(count, READING, "-C", *place, "-o", "beginning")
+
+    for what, settings in SETTINGS.items():
+        sides = partial(ours, settings), partial(theirs, settings)
+        our_runs, their_runs = in_turn(bench.rounds, *sides, written=count * RECORD_BYTES)
+        for at, action in enumerate(("produce",) if IN_FLIGHT in settings else ("produce", "consume")):
+            rates = [run[at] for run in our_runs], [run[at] for run in their_runs]
+            yield speeds(f"beside librdkafka: {action}, {what}", rates)
+
+
+def _run(count: int, settings: Mapping[str, object], *arguments: str) -> Told:
+    properties = [word for name, value in settings.items() for word in ("-X", f"{name}={value}")]
+    text, cpu_s = output([PROGRAM, *arguments, "-c", str(count), *properties])
+    records, per_second = map(int, _RATE.findall(text)[-1])
+    assert records == count, text[-2000:]
+    return Told(per_second * RECORD_BYTES / 2**20, per_second, 0.0, cpu_s)

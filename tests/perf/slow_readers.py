@@ -1,0 +1,43 @@
+"""The memory that a broker needs for consumers that have asked for much and do not read.
+
+In the end they read on, and each response is compared with the segment's file.
+"""
+
+import socket
+from collections.abc import Iterator
+from contextlib import ExitStack
+
+from kcli_protocol import api, frames
+from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
+from tests.perf import tools
+from tests.perf.bench import Bench, Row
+from tests.perf.measures import resident_mb
+from tests.perf.throughput import LARGE, topic
+from tests.support.nodes import HOST, Node
+
+READERS, RECORDS, REQUESTED_BYTES = 200, 60_000, 50 << 20
+FETCH, VERSION = 1, 11  # the last one whose response has a header without tags
+
+
+def slow_readers(bench: Bench) -> Iterator[Row]:
+    yield Row(f"memory for each of {READERS} consumers that do not read", "KB", bench.both(_kb_per_reader))
+
+
+def _kb_per_reader(node: Node) -> float:
+    with topic(node) as name, ExitStack() as stack:
+        tools.produce(tools.ours, node.bootstrap, name, RECORDS, LARGE)
+        wanted = FetchTopic(name, partitions=[FetchPartition(0, fetch_offset=0, partition_max_bytes=REQUESTED_BYTES)])
+        request = api.encode_request(FETCH, VERSION, FetchRequest(max_bytes=REQUESTED_BYTES, topics=[wanted]))
+        before_mb = resident_mb(node.pid)
+        readers = [stack.enter_context(socket.create_connection((HOST, node.port))) for _ in range(READERS)]
+        for reader in readers:
+            reader.sendall(frames.request_frame(frames.RequestHeader(FETCH, VERSION, 1, "bench"), request))
+        sizes = [int.from_bytes(reader.recv(4, socket.MSG_WAITALL), "big") for reader in readers]
+        grown_mb = resident_mb(node.pid) - before_mb
+        stored = (node.data / f"{name}-0" / f"{0:020}.log").read_bytes()
+        for reader, size in zip(readers, sizes, strict=True):
+            response = api.decode_response(FETCH, VERSION, reader.recv(size, socket.MSG_WAITALL), 4)
+            records = response.responses[0].partitions[0].records
+            assert records, "no records"
+            assert stored.startswith(records), "other bytes than the log has"
+        return max(grown_mb, 0) * 1000 / READERS
