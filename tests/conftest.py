@@ -1,6 +1,8 @@
 """What every test may use: `--rewrite` for golden texts, and a broker of our own."""
 
+import gc
 import inspect
+import os
 import signal
 from collections.abc import Iterator
 
@@ -28,6 +30,17 @@ def pytest_configure() -> None:
     for name, usual in ((signal.SIGINT, signal.default_int_handler), (signal.SIGHUP, signal.SIG_DFL)):
         if signal.getsignal(name) is signal.SIG_IGN:
             signal.signal(name, usual)
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_auto_num_workers() -> int:
+    """More workers than cores: a quarter of the tests' time is spent waiting for servers."""
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return cores + 1
+
+
+def pytest_collection_finish() -> None:
+    gc.freeze()  # or else each full collection would examine all modules and thousands of tests
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -35,7 +35,7 @@ kcli monitor --once
 secured=$(kcli cluster up --dir secured --port 0 --secure --output json | address)
 kcli topics --list --bootstrap-server "$secured" --command-config secured/admin.properties
 """
-pytestmark = pytest.mark.timeout(2 * SECONDS + 60)
+pytestmark = pytest.mark.timeout(4 * SECONDS)
 
 
 def run(*line: object, **more: str) -> None:
@@ -75,7 +75,7 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return built
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def environment(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Path:
     """A fresh environment in which pip has installed the wheel beside an application of 2023.
 
@@ -150,24 +150,18 @@ def test_a_wheel_brings_nothing_but_kclis_names(wheel: Path) -> None:
     assert "kcli/monitor/page/uplot/LICENSE" in names
 
 
-def test_pip_installs_the_wheel(environment: Path, tmp_path: Path) -> None:
-    works_beside_a_project(environment / "bin" / "kcli", tmp_path)
-
-
-def test_an_application_keeps_its_versions_beside_kcli(environment: Path, tmp_path: Path) -> None:
-    """Both work with the oldest versions that kcli takes."""
-    python = environment / "bin" / "python"
+def test_pip_installs_it_beside_an_application(environment: Path, tmp_path: Path) -> None:
+    """From a wheel, then from a git URL. One test, since its environment takes half a minute."""
+    python, kcli = environment / "bin" / "python", environment / "bin" / "kcli"
     subprocess.run([python, "-c", "import fastapi; fastapi.FastAPI()"], check=True, timeout=SECONDS)
-    does_the_main_jobs(environment / "bin" / "kcli", tmp_path)
+    works_beside_a_project(kcli, tmp_path / "wheel")
+    does_the_main_jobs(kcli, tmp_path)
 
-
-def test_pip_installs_a_git_url(environment: Path, tmp_path: Path) -> None:
     clone = tmp_path / "clone"
     run(tool("git"), "clone", "--quiet", ROOT, clone)  # whole: git cannot clone a part of a part, as pip wants to
-    pip = environment / "bin" / "python", "-m", "pip"  # which has what kcli needs: only kcli itself is made anew
-    quick = "--quiet", "--no-compile", "--no-deps", "--no-build-isolation", "--force-reinstall"
-    run(*pip, "install", *quick, f"git+{clone.as_uri()}")
-    works_beside_a_project(environment / "bin" / "kcli", tmp_path)
+    only_kcli = "--quiet", "--no-compile", "--no-deps", "--no-build-isolation", "--force-reinstall"
+    run(python, "-m", "pip", "install", *only_kcli, f"git+{clone.as_uri()}")
+    works_beside_a_project(kcli, tmp_path / "git")
 
 
 def test_uv_installs_it_as_a_tool(wheel: Path, tmp_path: Path) -> None:

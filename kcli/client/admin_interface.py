@@ -166,8 +166,7 @@ class Admin(Protocol):
         """All groups of all coordinators, by id.
 
         missing  gets the reasons why groups may be missing: brokers that do not respond (None: that is raised), and
-                 partitions
-                 of the coordinators' topic that have no leader
+                 partitions of the coordinators' topic that have no leader
         """
 
     def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | Refused]:

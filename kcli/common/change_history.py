@@ -7,7 +7,9 @@ restore a reverted one, the user names its entry.
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from kcli.command_line import suggestions
+import click
+
+from kcli.command_line import options, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
 from kcli.files.journal import UNDO, Entry, EntryType, Journal, entry_data
@@ -20,6 +22,22 @@ def unreadable_entries(damaged: Sequence[Failure]) -> tuple[str, ...]:
 
 
 NOTHING_CHANGED = "Nothing was changed.\n"
+
+
+def undo_command(
+    tool: str, dry_run_help: str = "Show what would change, and change nothing."
+) -> Callable[[Callable[..., Report]], click.Command]:
+    """Make a function the command `kcli TOOL undo`. It gets `admin`, `entry`, `dry_run` and `yes`."""
+
+    def decorate(undo: Callable[..., Report]) -> click.Command:
+        function = options.connection(options.output(undo))
+        click.option("--yes", is_flag=True, help="Do not ask; a script is never asked.")(function)
+        click.option("--dry-run", is_flag=True, help=dry_run_help)(function)
+        click.argument("entry", metavar="[ID]", required=False)(function)
+        examples = f"kcli {tool} undo\nkcli {tool} undo 20261222-101500 --dry-run"
+        return click.command(cls=options.Tool, examples=examples)(function)
+
+    return decorate
 
 
 def list_changes(

@@ -93,12 +93,7 @@ def _line(change: Change) -> str:
     return f"{change.id}  {'undo: ' if change.what == UNDO else ''}{'deleted' if change.former else 'created'} {names}"
 
 
-@click.command(cls=options.Tool, examples="kcli topics undo\nkcli topics undo 20261222-101500 --dry-run")
-@click.argument("entry", metavar="[ID]", required=False)
-@click.option("--dry-run", is_flag=True, help="Show what would change, and change nothing.")
-@click.option("--yes", is_flag=True, help="Do not ask; a script is never asked.")
-@options.connection
-@options.output
+@change_history.undo_command("topics")
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Delete a new topic if it is still empty, or create a deleted one again, without its records."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)

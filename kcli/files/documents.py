@@ -57,8 +57,7 @@ def parse(
     empty    Kafka's message for text that is not JSON
     lacking  Kafka's messages for missing fields of the outermost object
     sound    a quick check that a value matches the schema, which may return False for valid ones: validating a large
-             document
-             takes seconds
+             document takes seconds
     """
     try:
         value = _value(text)

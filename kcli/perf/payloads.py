@@ -3,8 +3,7 @@
 New random bytes for each record would cost more than sending it. Random values consist of the letters A to Z, as in
 Kafka's tool. Some thousand values are created before the run and sent in turn, starting at a random one. With
 compression, values are slices at random positions of a large pool: they rarely overlap within a batch, so codecs find
-no more
-repetitions than in Kafka's payloads.
+no more repetitions than in Kafka's payloads.
 
 With a seed, values and random keys are those of Kafka's tool: in the order in which it draws them, a key after its
 value. Letters take long to draw in this way. So they are drawn before the run, for as many records as take a second;

@@ -2,8 +2,7 @@
 
 Whatever resembles an earlier record is recognised instead of parsed: a whole batch by a regular expression that
 contains every byte on which parsing depends, and a single record by the bytes before its value. Both accept exactly
-what the
-parser accepts. A thousand records take 0.05 ms this way; reading them takes 1.8 ms.
+what the parser accepts. A thousand records take 0.05 ms this way; reading them takes 1.8 ms.
 """
 
 import re

@@ -3,8 +3,7 @@
 `FetchedBatch.values` is the fast path for callers that need only values. Records of the same size often follow each
 other. After one has been parsed, a regular expression made from it finds how many similar ones follow, and one
 unpacking returns all their values. The expression contains every byte that parsing depends on, so it accepts exactly
-what the
-parser accepts. A thousand values of 100 bytes take 0.1 ms this way, and 1.8 ms with `body.records`.
+what the parser accepts. A thousand values of 100 bytes take 0.1 ms this way, and 1.8 ms with `body.records`.
 Source: KIP-98.
 """
 

@@ -2,8 +2,7 @@
 
 `first_success` is for addresses: the next one is tried while the last one has not answered, so that one that drops
 packets costs only a moment. `run_all` is for requests to several brokers: it takes as long as the slowest one. If the
-system
-allows no more threads, the existing ones make all calls, or else the caller does.
+system allows no more threads, the existing ones make all calls, or else the caller does.
 """
 
 import math

@@ -59,8 +59,7 @@ requests = logging.getLogger("kcli_server.requests")
 
 START = Struct(">hhi")  # api key, api version, correlation id: the same in every header version
 # Decoded rows take about fifteen times their encoded size. So only requests with few rows or opaque bytes may be as
-# large as a
-# frame: records, data of group members, and forwarded requests.
+# large as a frame: records, data of group members, and forwarded requests.
 MAX_ROWS_BYTES = 16 * 1024 * 1024
 # API key -> the list of rows whose number is limited
 OPAQUE = {PRODUCE: "", JOIN_GROUP: "protocols", SYNC_GROUP: "assignments", ENVELOPE: ""}
@@ -380,9 +379,7 @@ class Call(AfterWrite[Settled]):
             return self._refusal(e)
 
     async def _in_turn(self, response: Awaitable[Any]) -> Any:
-        """Await the handler in turns, because thousands of group members may send requests, and be
-        answered, at once.
-        """
+        """Await the handler in turns: thousands of group members may send requests, and be answered, at once."""
         if self.route.api.key in (PRODUCE, FETCH):
             return await response
         await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
@@ -478,9 +475,8 @@ class MeteredCall(Call):
     def _encode(self, response: Any) -> Bytes:
         worked = self._throttle(response)
         encoded = super()._encode(response)
-        self.meter.record_processing_time(
-            self.work.seconds - worked, self.broker.clock.now_ms()
-        )  # the next request is throttled for this time
+        # The next request is throttled for this time.
+        self.meter.record_processing_time(self.work.seconds - worked, self.broker.clock.now_ms())
         return encoded
 
     def _throttle(self, response: Any) -> float:

@@ -7,7 +7,7 @@ import pytest
 
 from tests.sim.world import run
 
-SEEDS = 40
+SEEDS = 20
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))

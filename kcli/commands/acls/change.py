@@ -106,12 +106,7 @@ def _line(change: Change) -> str:
     return f"{change.id}  {'undo: ' if change.what == UNDO else ''}{acls}"
 
 
-@click.command(cls=options.Tool, examples="kcli acls undo\nkcli acls undo 20261222-101500 --dry-run")
-@click.argument("entry", metavar="[ID]", required=False)
-@click.option("--dry-run", is_flag=True, help="Show which ACLs would be added and removed, and change nothing.")
-@click.option("--yes", is_flag=True, help="Do not ask; a script is never asked.")
-@options.connection
-@options.output
+@change_history.undo_command("acls", "Show which ACLs would be added and removed, and change nothing.")
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Add what a change removed, and remove what it added: by default the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)

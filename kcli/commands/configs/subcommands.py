@@ -33,12 +33,7 @@ def _line(change: Change) -> str:
     return f"{change.id}  {change.what} {entity}: {values or SECRET}"
 
 
-@click.command(cls=options.Tool, examples="kcli configs undo\nkcli configs undo 20261222-101500 --dry-run")
-@click.argument("entry", metavar="[ID]", required=False)
-@click.option("--dry-run", is_flag=True, help="Show what would change, and change nothing.")
-@click.option("--yes", is_flag=True, help="Do not ask; a script is never asked.")
-@options.connection
-@options.output
+@change_history.undo_command("configs")
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Restore the values before a change: by default before the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)

@@ -38,8 +38,7 @@ SHARE_ASSIGNMENT_INTERVAL = "group.share.assignment.interval.ms"
 STREAMS_ASSIGNMENT_INTERVAL = "group.streams.assignment.interval.ms"
 DESCRIPTION_PLUGIN = "group.streams.topology.description.plugin.class"
 # The consumers of an application start at about the same time. If the first one got its assignment at once, the next
-# one
-# would cause another rebalance, of which the first learns only by its next heartbeat. So the first rebalance always
+# one would cause another rebalance, of which the first learns only by its next heartbeat. So the first rebalance always
 # waits.
 MIN_INITIAL_DELAY_MS = 50
 
