@@ -128,7 +128,7 @@ async def test_api_versions_are_those_of_the_table() -> None:
     answered = await versions(p, 3)
     # Java clients that miss the requests for telemetry never ask again, also where somebody subscribes later.
     assert list(answered.api_keys) == [row for row in table if row.api_key != GET_REPLICA_LOG_INFO]
-    assert (await versions(p, 3, NODES)).api_keys == [
+    assert list((await versions(p, 3, NODES)).api_keys) == [
         row for row in table if row.api_key != FORMER_GET_REPLICA_LOG_INFO
     ]
     assert {(row.api_key, row.min_version, row.max_version) for row in answered.api_keys} >= {
