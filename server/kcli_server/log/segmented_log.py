@@ -110,7 +110,7 @@ class SegmentedLog:
 
     def _raise_if_failed(self) -> None:
         if self.failed:
-            raise StorageFailed(f"The log in {self.path} failed and is closed until it is opened again.")
+            raise StorageFailed(f"The log in {self.path} is closed: it was deleted or moved, or its disk failed.")
 
     def _fail(self, error: OSError) -> NoReturn:
         """Fence the log."""
