@@ -170,10 +170,10 @@ def _settings(path: str) -> bytes:
 def _run(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
     """Run the node until it stops. The reason why it could not continue; None if it was told to stop."""
     try:
-        import uvloop
+        from uvloop import run
     except ImportError:  # it runs on asyncio's own loop as well, a little slower
-        return asyncio.run(_serve(config, disk, options))
-    return uvloop.run(_serve(config, disk, options))
+        from asyncio import run  # type: ignore[assignment]
+    return run(_serve(config, disk, options))
 
 
 async def _serve(config: NodeConfig, disk: Disk, options: _Options) -> str | None:

@@ -80,7 +80,8 @@ class SendQueue:
     def resume(self) -> None:
         """The transport's buffer is empty again."""
         self._paused, self._has_waited, self._cached_bytes = False, True, 0
-        self._continue()
+        # Not at once: asyncio calls connection_lost twice for a transport that is closed within resume_writing.
+        asyncio.get_running_loop().call_soon(self._continue)
 
     def clear(self) -> None:
         """Drop what is not sent yet."""

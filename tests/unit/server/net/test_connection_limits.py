@@ -71,6 +71,7 @@ async def test_a_client_that_does_not_read_is_not_served() -> None:
     assert (world.events, wire.reading) == ([], False)
     assert len(wire.unread) >= 100 * 1004 - READ_MIN_BYTES
     wire.protocol.resume_writing()
+    await asyncio.sleep(0)
     assert wire.reading
     wire.send(wire.unread)
     assert wire.sent == (b"X" * 1000 + b";") * 100
@@ -109,6 +110,7 @@ async def test_serving_stops_when_the_client_stops_reading() -> None:
     wire.send(frame(b"big") * 3)
     assert world.events.count("big") == 1
     wire.protocol.resume_writing()
+    await asyncio.sleep(0)
     assert world.events.count("big") == 2
 
 

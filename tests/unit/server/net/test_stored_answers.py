@@ -102,8 +102,12 @@ def received(
         await asyncio.sleep(0)
         return got[4:], before
 
+    errors = []
     with filled(folder, committed=committed) as log, asyncio.Runner(loop_factory=LOOPS[loop]) as runner:
-        return runner.run(main(log))
+        runner.get_loop().set_exception_handler(lambda loop, context: errors.append(context))
+        result = runner.run(main(log))
+    assert not errors
+    return result
 
 
 async def _all(reader: asyncio.StreamReader, size: int) -> bytes:
