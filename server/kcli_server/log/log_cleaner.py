@@ -53,6 +53,7 @@ class LogCleaner:
         self._rounds: dict[PartitionLog, CompactionRound] = {}
         # The dirty logs of the last check of all logs, the dirtiest last; then the logs whose settings changed.
         self._waiting: list[PartitionLog] = []
+        self._reconfigured: list[PartitionLog] = []
         self._next_check_ms = self._stop_workers_at_ms = 0
         self._is_starting = False
         self._retry_at_ms: dict[PartitionLog, float] = {}  # logs whose last round failed or was given up
@@ -69,15 +70,19 @@ class LogCleaner:
         return self._retry_at_ms.get(log) == NEVER
 
     def check_soon(self, log: PartitionLog) -> None:
-        """Check a log whose settings changed without waiting for the next check of all logs."""
-        if self._limits.threads:
-            self._waiting.append(log)
+        """Check a log whose settings changed as soon as its closed segments are synced, not only with all others."""
+        if self._limits.threads and "compact" in log.settings.cleanup_policy:
+            self._reconfigured.append(log)
 
     def tick(self, limits: CleanerLimits) -> None:
         """Start rounds if there are logs that are dirty enough. When a round ends, it starts the next one."""
         self._limits = limits
         for log in [log for log in self._rounds if log.failed]:
             self._rounds.pop(log).stop()
+        reconfigured, self._reconfigured = self._reconfigured, []
+        for log in reconfigured:
+            is_synced = log.failed or log.recovery_point >= log.segments.active.base
+            (self._waiting if is_synced else self._reconfigured).append(log)
         self._begin_rounds()
 
     def _begin_rounds(self) -> None:
@@ -156,3 +161,4 @@ class LogCleaner:
             round_.stop()
         self._rounds.clear()
         self._waiting.clear()
+        self._reconfigured.clear()

@@ -85,6 +85,20 @@ def test_a_log_that_becomes_compacted_is_checked_at_once() -> None:
     assert dirs.dir_of(log).cleaned_to(log) == 2
 
 
+def test_a_log_that_becomes_compacted_before_it_is_synced_is_checked_after_the_sync() -> None:
+    dirs = Node(ONE).started()
+    log = dirs.create_log("t", 0, TOPIC, LogSettings(segment_bytes=90))
+    dirs.sync()
+    for _ in range(3):
+        log.append(bytearray(build.build([Record(0, NOW, b"key", b"value")])), 0, NOW)
+    log.hw = log.leo
+    dirs.reconfigure(log, LogSettings(segment_bytes=90, cleanup_policy=frozenset({"compact"})))
+    dirs.cleaner.tick(dirs.compaction)
+    assert dirs.dir_of(log).cleaned_to(log) == 0
+    dirs.sync()
+    assert dirs.dir_of(log).cleaned_to(log) == 2
+
+
 def test_a_log_that_cannot_be_compacted_is_reported_and_a_new_topic_with_its_name_is_compacted() -> None:
     node = Node(ONE)
     dirs = node.started()
