@@ -316,9 +316,18 @@ class LogManager:
         Call it often: the more a sync has to write, the longer do writers wait.
         """
         for log in [log for directory in self._all_directories for log in directory.ticked if log.unsynced.is_due]:
-            job = log.sync_job()
-            self._run_job(None if job is None else TimedJob(job, self._clock, self._on_synced))
+            self._sync(log)
         self.cleaner.tick(self.compaction)
+
+    def _sync(self, log: PartitionLog) -> None:
+        job, recovery_point = log.sync_job(), log.recovery_point
+
+        def on_synced(duration_ms: int) -> None:
+            self._on_synced(duration_ms)
+            if log.recovery_point == recovery_point:  # a new file of leader epochs takes a second sync
+                self._sync(log)
+
+        self._run_job(None if job is None else TimedJob(job, self._clock, on_synced))
 
     def reconfigure(self, log: PartitionLog, settings: LogSettings) -> None:
         log.settings = settings

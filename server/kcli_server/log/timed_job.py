@@ -7,7 +7,7 @@ from kcli_server.ports import Clock, ThreadJob
 
 class TimedJob:
     def __init__(self, job: ThreadJob, clock: Clock, took: Callable[[int], None]) -> None:
-        """took: receives the milliseconds, on the event loop, before the job's own `finish` is called."""
+        """took: receives the milliseconds, on the event loop, after the job's own `finish`."""
         self._job = job
         self._clock = clock
         self._took = took
@@ -19,5 +19,5 @@ class TimedJob:
         self._ms = self._clock.now_ms() - began_ms
 
     def finish(self) -> None:
-        self._took(self._ms)
         self._job.finish()
+        self._took(self._ms)
