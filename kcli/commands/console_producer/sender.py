@@ -78,6 +78,8 @@ class LineSender:
         finally:
             if self._explain_timer:
                 self._explain_timer.cancel()
+                if self._explain_timer.is_alive():  # Python aborts if it exits while a thread writes to standard error
+                    self._explain_timer.join()
             self._close_editor()
         if self._editor_error:
             raise self._editor_error
