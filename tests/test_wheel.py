@@ -35,7 +35,7 @@ kcli monitor --once
 secured=$(kcli cluster up --dir secured --port 0 --secure --output json | address)
 kcli topics --list --bootstrap-server "$secured" --command-config secured/admin.properties
 """
-pytestmark = pytest.mark.timeout(4 * SECONDS)
+pytestmark = pytest.mark.timeout(2 * SECONDS + 60)
 
 
 def run(*line: object, **more: str) -> None:

@@ -76,7 +76,7 @@ class QueuedBatch:
         self.attempts = 0
         self.in_flight = False
         self.may_be_in_log = False
-        self.size = HEADER_SIZE + len(batch.body)
+        self.size = batch.size  # kept, since it is read several times for each batch
 
     def pieces(self, attributes: int) -> tuple[bytes, bytes]:
         """The header and the records of a batch that is in flight."""

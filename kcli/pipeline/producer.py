@@ -27,7 +27,7 @@ from kcli_protocol.records.batch import HEADER_SIZE
 
 FULL = 7 / 8
 PATIENCE = 1 / 4  # of the delivery time-out: how long records may stay in the buffer while throttled
-BURST_BYTES = 1 << 16  # closed batches are sent when they have this size, or when one window is full of them
+BURST_BYTES = 1 << 16  # closed batches are sent when they have this size, or when there are `_max_burst` of them
 
 
 class Producer(Sender):
@@ -101,9 +101,11 @@ class Producer(Sender):
 
     def send_values(self, topic: str, values: Sequence[bytes], *, mark: object = None) -> None:
         """Add many records that consist only of values: the fast path."""
+        if not values:
+            return  # without waiting for the topic, which a broker might create
         sizes = list(map(len, values))
-        has_one_size = bool(sizes) and sizes.count(sizes[0]) == len(sizes)
-        largest = sizes[0] if has_one_size else max(sizes, default=0)
+        has_one_size = sizes.count(sizes[0]) == len(sizes)
+        largest = sizes[0] if has_one_size else max(sizes)
         if largest + 128 > self._largest or self._settings.round_robin:
             for index, value in enumerate(values):
                 self.send(topic, None, value, mark=mark, index=index)
@@ -143,7 +145,7 @@ class Producer(Sender):
                 now_ms, available = self._network.now_ms(), self._partitions.of(topic)[1]
 
     def _close_batch(self, queue: PartitionQueue, size: int) -> bool:
-        """Close a full batch. Every few batches, send them, and wait while the buffer is full; returns True then."""
+        """Close a full batch. Every few batches, also send them and wait for room. Returns whether it did that."""
         if queue.current:
             queue.close()
         self._burst_batches += 1

@@ -38,7 +38,7 @@ from kcli_server.system_ports import SystemClock, SystemRng
 
 USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD] [--wait-for FD]"
 STARTUP_GC_THRESHOLDS = 10, 1_000  # the garbage collector runs rarely: objects that are made at the start stay
-THREAD_TURN_S = 0.000_5  # how long Python code in a thread holds up the loop, after each system call of the loop
+THREAD_TURN_S = 0.000_5  # the longest that the event loop waits for a thread to release the interpreter lock
 OWN_FILES = MAX_OPEN_FILES + 100  # segments, and 100 for indexes, checkpoints, other nodes and listeners
 ELECTION_S = 5.0  # the controllers may take this long to elect a leader
 MAC_OPEN_FILES = 10_240  # OPEN_MAX: the most that macOS allows, even if its limit says more

@@ -26,8 +26,10 @@ def slow_readers(bench: Bench) -> Iterator[Row]:
 def _kb_per_reader(node: Node) -> float:
     with topic(node) as name, ExitStack() as stack:
         tools.produce(tools.ours, node.bootstrap, name, RECORDS, LARGE)
-        wanted = FetchTopic(name, partitions=[FetchPartition(0, fetch_offset=0, partition_max_bytes=REQUESTED_BYTES)])
-        request = api.encode_request(FETCH, VERSION, FetchRequest(max_bytes=REQUESTED_BYTES, topics=[wanted]))
+        fetch_topic = FetchTopic(
+            name, partitions=[FetchPartition(0, fetch_offset=0, partition_max_bytes=REQUESTED_BYTES)]
+        )
+        request = api.encode_request(FETCH, VERSION, FetchRequest(max_bytes=REQUESTED_BYTES, topics=[fetch_topic]))
         before_mb = resident_mb(node.pid)
         readers = [stack.enter_context(socket.create_connection((HOST, node.port))) for _ in range(READERS)]
         for reader in readers:

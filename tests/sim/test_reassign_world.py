@@ -5,9 +5,9 @@ import pytest
 from tests.sim.reassign_world import run
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", range(300))
 def test_moves_and_crashes_lose_nothing_and_leave_nothing_behind(seed: int) -> None:
-    """Short lives; `make sim WORLD=reassign` plays more, and longer ones."""
+    """Short lives, and many; `make sim` plays longer ones."""
     report = run(seed, seconds=2)
     assert report.records > 5
     assert report.moves > 0

@@ -6,7 +6,6 @@ record, `body` does, or raises the error: it supports header names that are not 
 
 import sys
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from functools import cache
 from importlib.util import find_spec, module_from_spec
 from itertools import chain, islice
@@ -56,7 +55,7 @@ def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastR
 
 
 def records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
-    """The `count` records of an uncompressed batch with its header, if they make one list; None: use the others."""
+    """The `count` records of an uncompressed batch with its header. None: too many for one list, or not decodable."""
     if count > LIST_SIZE or len(data) > LIST_BYTES:
         return None
     batch, errors = _library()
@@ -67,12 +66,10 @@ def records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
 
 
 def _parts(data: Buffer, head: Header) -> Iterable[Sequence[FastRecord]]:
-    batch, errors = _library()
-    list_size = max(1, min(LIST_SIZE, LIST_BYTES * head.count // len(data)))
-    if head.count <= list_size:
-        with suppress(*errors):
-            return [list(batch(data))]
-    return _read(data, head, list_size)
+    small = records_of_small_batch(data, head.count)
+    if small is not None:
+        return [small]
+    return _read(data, head, max(1, min(LIST_SIZE, LIST_BYTES * head.count // len(data))))
 
 
 def _read(data: Buffer, head: Header, list_size: int) -> Iterator[Sequence[FastRecord]]:

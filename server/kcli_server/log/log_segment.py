@@ -194,9 +194,9 @@ class LogSegment:
     def uncached_batches(self, position: int, size: int) -> list[UncachedPart]:
         """These bytes of the file, as far as it has them, unless they are in the page cache. Raises OSError."""
         size = min(size, self.written - position)
-        return (
-            [] if size <= 0 or self.file().is_cached(size, position) else [UncachedPart(self.log_path, position, size)]
-        )
+        if size <= 0 or self.file().is_cached(size, position):
+            return []
+        return [UncachedPart(self.log_path, position, size)]
 
     @property
     def knows_max_timestamp(self) -> bool:

@@ -78,7 +78,7 @@ class ShareFetchReader:
     throttle_ms: int = 0
     _shared: dict[TopicIdPartition, SharePartitionLeader] = field(default_factory=dict)
     _uncached: list[UncachedPart] = field(default_factory=list)  # what the last read has left out
-    _loads: int = 0  # since the last read that had records
+    _loads: int = 0  # how many reads in a row have waited for the thread
 
     async def run(self) -> dict[TopicIdPartition, PartitionData]:
         request, clock = self.request, self.broker.clock
@@ -189,7 +189,8 @@ class ShareFetchReader:
             if slices or self._loads < LOADS_PER_READ:
                 uncached = partition.log.uncached_parts(position, wanted_bytes, end)
                 if uncached:
-                    self._uncached += () if slices else uncached
+                    if not slices:  # otherwise the member gets what has been read so far
+                        self._uncached += uncached
                     break
             log_slice = partition.read(position, wanted_bytes, end, minimum_one=first and not slices)
             if not log_slice.data:

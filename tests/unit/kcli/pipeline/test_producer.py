@@ -75,6 +75,12 @@ def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **setti
     return made
 
 
+def test_sending_no_values_does_not_ask_for_the_topic() -> None:
+    with LogCluster({"t": 1}) as cluster, sender(cluster, max_block_ms="50") as made:
+        made.producer.send_values("missing", [])
+        assert "missing" not in made.network.topology.topics
+
+
 @pytest.mark.parametrize("acks", ["all", "1", "0"])
 def test_values_arrive_in_order(acks: str) -> None:
     with LogCluster({"t": 1}) as cluster:
