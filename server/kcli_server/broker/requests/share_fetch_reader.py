@@ -186,12 +186,11 @@ class ShareFetchReader:
         aborted: list[Range] = []
         while position < end and position - offset < max_records and size < max_bytes:
             wanted_bytes = min(max(max_records * share_partition.record_bytes * 5 // 4, READ_BYTES), max_bytes - size)
-            if slices or self._loads < LOADS_PER_READ:
-                uncached = partition.log.uncached_parts(position, wanted_bytes, end)
-                if uncached:
-                    if not slices:  # otherwise the member gets what has been read so far
-                        self._uncached += uncached
-                    break
+            may_wait_for_disk = not slices and self._loads >= LOADS_PER_READ
+            if not may_wait_for_disk and (uncached := partition.log.uncached_parts(position, wanted_bytes, end)):
+                if not slices:  # otherwise the member gets what has been read so far
+                    self._uncached += uncached
+                break
             log_slice = partition.read(position, wanted_bytes, end, minimum_one=first and not slices)
             if not log_slice.data:
                 break
