@@ -26,8 +26,10 @@ _PROGRAM = "import sys; from kcli_server.background import worker_process; worke
 _PACKAGES = os.pathsep.join(
     dict.fromkeys((str(Path(__file__).parents[2]), str(Path(kcli_protocol.__file__).parents[1])))
 )
-# Compaction reads its table of keys at random: large pages, where glibc has them, save a third of the time.
-_LARGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
+_ENVIRONMENT = {
+    "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1",  # compaction reads its table of keys at random: large pages save time
+    "OPENBLAS_NUM_THREADS": "1",  # NumPy would start a thread for each core, for linear algebra
+}
 
 
 class SystemWorkers:
@@ -147,7 +149,7 @@ class _Process:
                 [sys.executable, "-c", _PROGRAM, str(remote_end.fileno())],
                 stdin=subprocess.DEVNULL,
                 pass_fds=[remote_end.fileno()],
-                env=_LARGE_PAGES | os.environ | {"PYTHONPATH": path},
+                env=_ENVIRONMENT | os.environ | {"PYTHONPATH": path},
                 process_group=0,
             )
 

@@ -11,9 +11,10 @@ yet; `compaction_round` puts them in the place of the old ones.
 Source: KIP-58, KIP-98 (transactions), KIP-534 (delete horizon).
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from operator import attrgetter, mul
+from itertools import chain, groupby, starmap
+from operator import attrgetter
 from typing import NamedTuple
 
 from kcli_protocol.buffers import Buffer
@@ -22,7 +23,7 @@ from kcli_protocol.records.batch import CONTROL, CRC_FROM, DELETE_HORIZON, HEADE
 from kcli_protocol.records.fast_reader import FastRecord
 from kcli_server.log import batch_scan, file_names, txn_index
 from kcli_server.log.cleaned_transaction_metadata import CleanedTransactionMetadata
-from kcli_server.log.latest_records import STAYS, SUPERSEDED, TOMBSTONE, LatestRecords
+from kcli_server.log.latest_records import STAYS, SUPERSEDED, TOMBSTONE, Keys, LatestRecords
 from kcli_server.log.log_segment import LogSegment
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.sync import sync_all
@@ -30,9 +31,10 @@ from kcli_server.log.txn_index import AbortedTxn
 from kcli_server.ports import Disk
 
 WRITE_BYTES = 1 << 20
+MARKED_BYTES = 1 << 20  # of batches, whose keys are looked up together
 _NOT_PLAIN = CONTROL | TRANSACTIONAL | DELETE_HORIZON
 _NO_TOMBSTONES = bytes.maketrans(bytes([TOMBSTONE]), bytes([SUPERSEDED]))
-_key, _value, _offset, _timestamp = map(attrgetter, ("key", "value", "offset", "timestamp"))
+_key, _value = attrgetter("key"), attrgetter("value")
 
 
 class SourceSegment(NamedTuple):
@@ -129,9 +131,9 @@ class _Compactor:
                     txns.on_control_batch_read(head, data)
                 elif txns.on_batch_read(head):
                     latest.skip(head.count)
-                elif head.count:
-                    for part in fast_reader.record_lists_of_batch(data, head):
-                        latest.add(list(map(_key, part)), _marks(part))
+                else:
+                    for keys, marks in _keys_and_marks(head, data):
+                        latest.add(keys, marks)
             if plain:
                 self._plain[source] = range(first, len(latest.marks))
 
@@ -184,7 +186,9 @@ class _Compactor:
             and not any(source.base <= last_offset < source.end for _, last_offset in self._work.producers.values())
         )
 
-    def _filtered(self, head: Header, data: memoryview, txns: CleanedTransactionMetadata) -> Buffer | None:
+    def _filtered(
+        self, head: Header, data: memoryview, marks: bytes, txns: CleanedTransactionMetadata
+    ) -> Buffer | None:
         """What remains of a batch; None: nothing."""
         if head.base_offset >= self._end:
             return data
@@ -200,30 +204,31 @@ class _Compactor:
             if horizon is None:
                 return data
             return filtering.filter_records(head, _body(head, data), b"\1" * head.count, horizon)
-        marks = b"" if self._is_clean(head) else self._next_marks(head.count)
         if txns.on_batch_read(head):
             return self._without_records(head)
         if not head.count:  # an earlier round emptied it
             return data if self._is_needed(head) else None
-        return self._filter_by_marks(head, data, marks or self._marks_of_clean_batch(head, data), expired, horizon)
+        return self._filter_by_marks(head, data, marks, expired, horizon)
+
+    def _marked_batches(self, source: SourceSegment) -> Iterator[tuple[int, Header, memoryview, bytes]]:
+        """The batches of a segment, each with the marks of its records. Markers and batches past the end have none."""
+        for run in _runs(self._batches(source)):
+            clean = [(head, data) for _, head, data in run if self._is_clean(head) and not head.is_control]
+            clean_marks = self._latest.marks_of_earlier(chain.from_iterable(starmap(_keys_and_marks, clean)))
+            first = 0
+            for at, head, data in run:
+                if head.is_control or head.base_offset >= self._end:
+                    yield at, head, data, b""
+                elif self._is_clean(head):
+                    yield at, head, data, clean_marks[first : first + head.count]
+                    first += head.count
+                else:
+                    yield at, head, data, self._next_marks(head.count)
 
     def _next_marks(self, count: int) -> bytes:
         """The marks of the next records of the dirty part."""
         first, self._number = self._number, self._number + count
         return bytes(self._latest.marks[first : self._number])
-
-    def _marks_of_clean_batch(self, head: Header, data: memoryview) -> bytes:
-        """The marks of the records in a clean batch."""
-        marks = bytearray()
-        for part in fast_reader.record_lists_of_batch(data, head):
-            keys = list(map(_key, part))
-            if None in keys:
-                lacks = self._latest.lacks([key or b"" for key in keys])
-                lacking = bytes(new and key is not None for new, key in zip(lacks, keys, strict=True))
-            else:
-                lacking = self._latest.lacks(keys)
-            marks += bytes(map(mul, lacking, _marks(part)))
-        return bytes(marks)
 
     def _filter_by_marks(
         self, head: Header, data: memoryview, marks: bytes, expired: bool, horizon: int | None
@@ -266,8 +271,8 @@ class _Compactor:
                 if output is None and self._is_unchanged(source):
                     self._number = self._plain[source].stop
                     continue
-                for at, head, data in self._batches(source):
-                    remaining = self._filtered(head, data, txns)
+                for at, head, data, marks in self._marked_batches(source):
+                    remaining = self._filtered(head, data, marks, txns)
                     if output is None and remaining is not data:
                         output = _Output(self._work, self._disk, source)
                         for _, earlier_head, earlier_data in self._batches(source._replace(size=at)):
@@ -321,6 +326,18 @@ class _Output:
 
     def close(self) -> None:
         self._segment.close()
+
+
+def _runs(batches: Iterable[tuple[int, Header, memoryview]]) -> Iterator[list[tuple[int, Header, memoryview]]]:
+    """The batches of a segment in lists of about MARKED_BYTES."""
+    return (list(run) for _, run in groupby(batches, lambda positioned: positioned[0] // MARKED_BYTES))
+
+
+def _keys_and_marks(head: Header, data: memoryview) -> Iterator[tuple[Keys, bytes]]:
+    """The keys of a batch in several lists, each with its `_marks`."""
+    if head.count:
+        for part in fast_reader.record_lists_of_batch(data, head):
+            yield list(map(_key, part)), _marks(part)
 
 
 def _marks(part: Sequence[FastRecord]) -> bytes:

@@ -86,7 +86,9 @@ class TlsServer:
                 self._complain(host, f"{HANDSHAKES} TLS handshakes are in progress, and its was the oldest")
         except ssl.SSLError as e:
             self._complain(host, f"no TLS handshake: {handshake_errors.reason(e)}")
-            _send_alerts(duplicate, alerts)  # last, so that the log has the reason when the client learns of the refusal
+            _send_alerts(
+                duplicate, alerts
+            )  # last, so that the log has the reason when the client learns of the refusal
         except TimeoutError:
             self._complain(host, f"no TLS handshake within {HANDSHAKE_SECONDS} s")
         except OSError:

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from kcli_server.log.latest_records import KEPT_BYTES, STAYS, SUPERSEDED, TOMBSTONE, LatestRecords
+from kcli_server.log.latest_records import AT_ONCE, KEPT_BYTES, STAYS, SUPERSEDED, TOMBSTONE, LatestRecords
 
 
 @pytest.mark.parametrize("buffer_bytes", [1 << 20, 3 * KEPT_BYTES], ids=["keys are kept", "hashes are"])
@@ -17,8 +17,25 @@ def test_the_latest_record_of_each_key_is_known(buffer_bytes: int) -> None:
     table.add([b"a", b"c"], bytes([STAYS, TOMBSTONE]))
     table.update_marks()
     assert list(table.marks) == [SUPERSEDED, STAYS, SUPERSEDED, STAYS, SUPERSEDED, 0, 0, STAYS, TOMBSTONE]
-    assert list(table.lacks([b"", b"a", b"b", b"c", b"d"])) == [0, 0, 0, 0, 1]
-    assert list(table.lacks([b"d", b"e"])) == [1, 1]
+    earlier = [([b"", b"a", b"b", b"c", b"d"], bytes([STAYS] * 5)), ([None, b"e"], bytes([STAYS, TOMBSTONE]))]
+    assert list(table.marks_of_earlier(earlier)) == [SUPERSEDED] * 4 + [STAYS, SUPERSEDED, TOMBSTONE]
+
+
+@pytest.mark.parametrize("list_size", [1, 1000])
+def test_earlier_records_get_their_marks_in_order_however_many_they_are(list_size: int) -> None:
+    table, keys = LatestRecords(1 << 20), [b"%d" % number for number in range(3 * AT_ONCE)]
+    table.add(keys[::3], bytes([STAYS]) * AT_ONCE)
+    table.update_marks()
+    lists = [keys[start : start + list_size] for start in range(0, len(keys), list_size)]
+    marks = table.marks_of_earlier((some_keys, bytes([STAYS]) * len(some_keys)) for some_keys in lists)
+    assert marks == bytes([SUPERSEDED, STAYS, STAYS]) * AT_ONCE
+
+
+def test_a_first_batch_may_have_more_keys_than_there_is_room_for() -> None:
+    table = LatestRecords(0)
+    table.add([b"%d" % (number % 1000) for number in range(2000)], bytes([STAYS]) * 2000)
+    table.update_marks()
+    assert list(table.marks) == [SUPERSEDED] * 1000 + [STAYS] * 1000
 
 
 def test_hashes_give_the_same_result_as_keys() -> None:
@@ -46,7 +63,7 @@ def test_batches_are_accepted_while_they_fit_and_the_first_one_always() -> None:
 
 
 def test_a_repeated_key_needs_no_memory() -> None:
-    table = LatestRecords(0)  # 36 keys, 64 records
+    table = LatestRecords(0)  # 38 keys, 64 records
     table.add([b"a"] * 30, bytes([STAYS]) * 30)
     assert table.has_room_for(34)
     assert not table.has_room_for(36)
@@ -63,7 +80,7 @@ def test_skipped_records_are_numbered_too() -> None:
 
 def test_records_that_were_superseded_before_keys_became_hashes_are_marked() -> None:
     table, rng = LatestRecords(1 << 18), Random(1)  # keeps about 1,600 keys
-    keys = [b"%d" % rng.randrange(5_000) for _ in range(8_000)]
+    keys = [b"%d" % rng.randrange(5_000) for _ in range(24_000)]
     for start in range(0, len(keys), 100):
         table.add(keys[start : start + 100], bytes([STAYS]) * 100)
     table.update_marks()

@@ -1,0 +1,56 @@
+"""The hash table of compaction gives the same answers as a dictionary."""
+
+from random import Random
+from zlib import crc32
+
+import pytest
+
+from kcli_server.log.key_table import KeyTable
+
+
+def numbers_in(table: KeyTable, below: int) -> set[int]:
+    return {number for number, value in enumerate(table.only_numbered(bytearray([1]) * below)) if value}
+
+
+def test_each_key_has_its_highest_number() -> None:
+    table = KeyTable(full=0.6)
+    table.put([b"a", b"", b"a", b"b"], range(4))
+    table.put([b"b", b"c", b"c"], [4, 7, 5])
+    assert len(table) == 4
+    assert table.only_numbered(bytearray(b"01234567")) == b"\x0012\x004\x00\x007"
+    assert list(table.lacks([b"c", b"d", b""])) == [0, 1, 0]
+
+
+def test_an_empty_table_lacks_every_key() -> None:
+    table = KeyTable(full=0.6)
+    table.put([], [])
+    assert (len(table), table.lacks([b"", b"a"]), table.lacks([])) == (0, b"\1\1", b"")
+
+
+@pytest.mark.parametrize("full", [0.6, 0.99])
+def test_keys_stay_while_the_table_grows(full: float) -> None:
+    for seed in range(20):
+        rng, table, expected, next_number = Random(seed), KeyTable(full), {}, 0
+        all_keys = [b"%d" % number for number in range(rng.choice([10, 300, 50_000]))]
+        for _ in range(8):
+            keys = rng.choices(all_keys, k=rng.choice([1, 50, 5_000]))
+            numbers = range(next_number, next_number := next_number + len(keys))
+            table.put(keys, numbers)
+            expected.update(zip(keys, numbers, strict=True))
+        assert len(table) == len(expected), seed
+        assert numbers_in(table, next_number) == set(expected.values()), seed
+        assert table.lacks(all_keys) == bytes(key not in expected for key in all_keys), seed
+
+
+class SameHash(bytes):
+    def __hash__(self) -> int:
+        return 0
+
+
+def test_keys_that_share_one_of_their_two_hashes_are_different_keys() -> None:
+    assert crc32(b"plumless") == crc32(b"buckeroo")
+    table = KeyTable(full=0.6)
+    table.put([b"plumless", SameHash(b"a"), SameHash(b"b"), SameHash(b"a")], range(4))
+    assert list(table.lacks([b"buckeroo", SameHash(b"b"), SameHash(b"c")])) == [1, 0, 1]
+    table.put([b"buckeroo", SameHash(b"c")], range(4, 6))
+    assert numbers_in(table, 6) == {0, 2, 3, 4, 5}
