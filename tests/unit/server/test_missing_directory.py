@@ -1,6 +1,7 @@
 """A node without replication lacks one of its log directories: its logs do not start again without a command."""
 
 import asyncio
+import errno
 
 import pytest
 
@@ -85,3 +86,31 @@ async def test_a_cluster_does_not_begin_anew_where_its_topics_are() -> None:
         " empty. Is the disk that had the metadata log mounted? A new cluster begins where no such folders are."
     )
     assert not world.disk.locks
+
+
+async def start_without_and_with_the_second_disk(world: OneNode) -> Node:
+    world.disk.fail(errno.EIO, "read", "/more/*")
+    node = await world.start()
+    await asyncio.sleep(60)
+    assert ends(node) == []
+    await node.stop()
+    world.disk.heal()
+    return await world.start()
+
+
+async def test_a_partition_that_had_no_files_begins_once_every_directory_can_be_searched() -> None:
+    world = await with_two_directories()
+    world.disk.remove_tree("/data/t-0")  # as after a crash between the creation of the topic and that of its log
+    node = await start_without_and_with_the_second_disk(world)
+    assert [partition.leader for partition in partitions(node)] == [0, 0]
+    assert ends(node) == [0, 1]
+    await node.stop()
+
+
+async def test_a_log_in_another_directory_than_the_controller_knows_returns_with_that_directory() -> None:
+    world = await with_two_directories()
+    world.disk.rename("/data/t-0", "/more/t-0")
+    node = await start_without_and_with_the_second_disk(world)
+    assert [partition.leader for partition in partitions(node)] == [0, 0]
+    assert ends(node) == [1, 1]
+    await node.stop()

@@ -60,7 +60,11 @@ class ReplicaDirectories:
             self.moves.claim_confirmed(topic_id, index)
             return
         registered = registration.directory(self._node_id)
-        if partition is None or partition.log.failed:
+        if partition is None and len(registration.replicas) == 1 and not self._has_future_log(topic_id, index):
+            # It may never have had a log. Once reported as lost, it would need an unclean election to get one, and no
+            # other replica can lead in its place.
+            actual = None
+        elif partition is None or partition.log.failed:
             # A move may have been reported that never finished: then the log is in the directory that is offline.
             online = [log_dir.directory_id for log_dir in self._logs.dirs if log_dir.offline is None]
             probably_lost = registered in online and len(online) < len(self._logs.dirs)
@@ -72,6 +76,10 @@ class ReplicaDirectories:
             self.moves.claim_confirmed(topic_id, index)
         else:
             self._assignments.report(topic_id, index, actual)
+
+    def _has_future_log(self, topic_id: UUID, index: int) -> bool:
+        topic = self._image().topic_of(TopicId(topic_id))
+        return topic is not None and self._logs.future_logs.get(topic.name, index) is not None
 
     def _is_known(self, registration: Registration, partition: Partition) -> bool:
         """A quick check, for thousands of partitions at a time: False if a closer look is necessary."""
