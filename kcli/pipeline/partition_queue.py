@@ -85,7 +85,6 @@ class QueuedBatch:
 
 
 class Outcome(Enum):
-    DELIVERED = auto()
     RETRY = auto()
     FAILED = auto()
 
@@ -228,11 +227,11 @@ class PartitionQueue:
             number = batches[-1].number
             self._epoch_is_known = number is not None and number[:2] == (self.producer_id, self._epoch)
 
-    def on_response(self, batch: QueuedBatch, error: int, now_ms: float) -> Outcome:
-        """Handle a broker's result. RETRY: the batch stays in the queue; otherwise it has been removed."""
-        if error in IN_THE_LOG:
-            self.on_delivered((batch,))
-            return Outcome.DELIVERED
+    def on_error(self, batch: QueuedBatch, error: int, now_ms: float) -> Outcome:
+        """Handle a result that is not IN_THE_LOG. RETRY: the batch stays in the queue; otherwise it has been removed.
+
+        error: NETWORK_EXCEPTION if there will be no response
+        """
         batch.in_flight = False
         self._in_flight_count -= 1
         self._recovering = True
@@ -258,10 +257,6 @@ class PartitionQueue:
             return self._give_up(batch)
         return self._give_up(batch) if batch.attempts > self._settings.retries else Outcome.RETRY
 
-    def on_connection_lost(self, batch: QueuedBatch, now_ms: float) -> Outcome:
-        """There will be no response: the connection ended, or the request timed out."""
-        return self.on_response(batch, ErrorCode.NETWORK_EXCEPTION, now_ms)
-
     def remove_expired(self, now_ms: float) -> list[QueuedBatch]:
         """Give up batches that have waited for too long, except for those in flight."""
         oldest_ms = now_ms - self._settings.delivery_ms
@@ -275,7 +270,7 @@ class PartitionQueue:
         return expired
 
     def wake_times(self) -> Iterator[float]:
-        """When `next_batch` or `remove_expired` may have something to do. Past times wait for something else."""
+        """When `next_batches` or `remove_expired` may have something to do. Past times wait for something else."""
         if self.current:
             yield self._opened_ms + self._settings.linger_ms
             yield self._opened_ms + self._settings.delivery_ms

@@ -291,7 +291,7 @@ class Sender:
     def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
         if result.error in STALE_METADATA:
             self._network.refresh_metadata()
-        if queue.on_response(batch, result.error, self._network.now_ms()) is Outcome.FAILED:
+        if queue.on_error(batch, result.error, self._network.now_ms()) is Outcome.FAILED:
             self._give_up(queue, batch, result.message or error_message(result.error), result)
         elif self._network.meter:
             self._network.meter.retried(queue.topic, batch.encoded.count, split=result.error in TOO_LARGE)

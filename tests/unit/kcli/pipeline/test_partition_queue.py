@@ -6,13 +6,14 @@ import pytest
 
 from kcli.pipeline.client_settings import ProducerSettings
 from kcli.pipeline.decoding import own_records
-from kcli.pipeline.partition_queue import MAX_EPOCH, BufferUse, Outcome, PartitionQueue, QueuedBatch
+from kcli.pipeline.partition_queue import IN_THE_LOG, MAX_EPOCH, BufferUse, Outcome, PartitionQueue, QueuedBatch
+from kcli.pipeline.produce_request import NO_RESPONSE
 from kcli_protocol.errors import ErrorCode
 
 INVALID_RECORD = 87
 SETTINGS = ProducerSettings(linger_ms=0, retry_backoff_ms=10, retry_backoff_max_ms=40)
 ID = 7
-AGAIN, DELIVERED, FAILED = Outcome.RETRY, Outcome.DELIVERED, Outcome.FAILED
+AGAIN, FAILED = Outcome.RETRY, Outcome.FAILED
 
 
 def outbox(
@@ -48,16 +49,16 @@ def test_batches_go_out_in_order_up_to_the_window() -> None:
     box = outbox(2, 3, 1, 1, 1, 1)
     first, *rest = taken(box)
     assert numbers([first, *rest]) == [(0, 0), (0, 2), (0, 5), (0, 6), (0, 7)]
-    assert box.on_response(first, 0, 0) is DELIVERED
+    box.on_delivered([first])
     assert numbers(taken(box)) == [(0, 8)]
 
 
 def test_the_first_batch_of_a_producer_goes_alone() -> None:
     box = outbox(1, 1, 1, known=False)
     (first,) = taken(box)
-    assert box.on_response(first, ErrorCode.NOT_LEADER_OR_FOLLOWER, 0) is AGAIN
+    assert box.on_error(first, ErrorCode.NOT_LEADER_OR_FOLLOWER, 0) is AGAIN
     assert taken(box, 1000) == [first]
-    box.on_response(first, 0, 1000)
+    box.on_delivered([first])
     assert numbers(taken(box, 1000)) == [(0, 1), (0, 2)]
 
 
@@ -78,11 +79,11 @@ def test_a_flush_does_not_wait_for_that() -> None:
 def test_a_lost_answer_is_asked_for_again_under_the_same_number() -> None:
     box = outbox(1, 1)
     first, second = taken(box)
-    assert box.on_connection_lost(first, 0) is AGAIN
+    assert box.on_error(first, NO_RESPONSE.error, 0) is AGAIN
     assert taken(box, 1000) == []  # the second is still under way
-    assert box.on_response(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0) is AGAIN
+    assert box.on_error(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0) is AGAIN
     assert taken(box, 1000) == [first]
-    box.on_response(first, 0, 1000)
+    box.on_delivered([first])
     assert taken(box, 1000) == [second]
     assert numbers([first, second]) == [(0, 0), (0, 1)]
 
@@ -90,9 +91,10 @@ def test_a_lost_answer_is_asked_for_again_under_the_same_number() -> None:
 def test_a_duplicate_is_delivered() -> None:
     box = outbox(1)
     (first,) = taken(box)
-    box.on_connection_lost(first, 0)
+    box.on_error(first, NO_RESPONSE.error, 0)
     taken(box, 1000)
-    assert box.on_response(first, ErrorCode.DUPLICATE_SEQUENCE_NUMBER, 0) is DELIVERED
+    assert ErrorCode.DUPLICATE_SEQUENCE_NUMBER in IN_THE_LOG
+    box.on_delivered([first])
     assert box.is_empty
 
 
@@ -101,7 +103,7 @@ def test_a_retry_waits_longer_each_time() -> None:
     now = 0.0
     for wait in (10, 20, 40, 40):
         (parcel,) = taken(box, now)
-        box.on_response(parcel, ErrorCode.NOT_LEADER_OR_FOLLOWER, now)
+        box.on_error(parcel, ErrorCode.NOT_LEADER_OR_FOLLOWER, now)
         assert taken(box, now + wait - 1) == []
         now += wait
 
@@ -111,7 +113,7 @@ def test_a_batch_is_given_up_after_its_retries() -> None:
     outcomes = []
     for now in (0, 1000, 2000):
         (parcel,) = taken(box, now)
-        outcomes.append(box.on_response(parcel, ErrorCode.NOT_LEADER_OR_FOLLOWER, now))
+        outcomes.append(box.on_error(parcel, ErrorCode.NOT_LEADER_OR_FOLLOWER, now))
     assert outcomes == [AGAIN, AGAIN, FAILED]
     assert box.is_empty
 
@@ -120,19 +122,19 @@ def test_waiting_for_a_predecessor_is_no_try() -> None:
     box = outbox(1, 1, settings=SETTINGS._replace(retries=3))
     for now in (0, 1000, 2000, 3000):
         first, second = taken(box, now)
-        assert box.on_response(first, ErrorCode.NOT_LEADER_OR_FOLLOWER, now) is (AGAIN if now < 3000 else FAILED)
-        assert box.on_response(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, now) is AGAIN
+        assert box.on_error(first, ErrorCode.NOT_LEADER_OR_FOLLOWER, now) is (AGAIN if now < 3000 else FAILED)
+        assert box.on_error(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, now) is AGAIN
 
 
 def test_behind_a_refused_batch_numbers_begin_anew() -> None:
     box = outbox(3, 1, 1)
     first, second, third = taken(box)
-    assert box.on_response(first, INVALID_RECORD, 0) is FAILED
-    assert box.on_response(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0) is AGAIN
+    assert box.on_error(first, INVALID_RECORD, 0) is FAILED
+    assert box.on_error(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0) is AGAIN
     assert taken(box) == []
-    assert box.on_response(third, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0) is AGAIN
+    assert box.on_error(third, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0) is AGAIN
     assert taken(box) == [second]
-    box.on_response(second, 0, 0)
+    box.on_delivered([second])
     assert taken(box) == [third]
     assert numbers([second, third]) == [(1, 0), (1, 1)]
 
@@ -141,15 +143,15 @@ def test_what_is_in_doubt_keeps_its_number_even_behind_a_refused_batch() -> None
     """A broker that knows nothing of a producer takes any number, so the second may well be in the log."""
     box = outbox(1, 1, 1)
     first, second, third = taken(box)
-    box.on_response(first, INVALID_RECORD, 0)
-    box.on_connection_lost(second, 0)
-    box.on_connection_lost(third, 0)
+    box.on_error(first, INVALID_RECORD, 0)
+    box.on_error(second, NO_RESPONSE.error, 0)
+    box.on_error(third, NO_RESPONSE.error, 0)
     assert taken(box, 1000) == [second]  # alone
     assert numbers([second]) == [(0, 1)]
-    assert box.on_response(second, 0, 1000) is DELIVERED
+    box.on_delivered([second])
     assert taken(box, 2000) == [third]
     assert (
-        box.on_response(third, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 2000) is AGAIN
+        box.on_error(third, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 2000) is AGAIN
     )  # now it is known not to be in the log
     assert taken(box, 3000) == [third]
     assert numbers([third]) == [(1, 0)]
@@ -160,10 +162,10 @@ def test_nothing_new_is_sent_behind_a_batch_in_doubt() -> None:
     box = outbox(1, 1, 1)
     box._settings = SETTINGS._replace(in_flight=2)
     first, second = taken(box)
-    box.on_response(first, ErrorCode.REQUEST_TIMED_OUT, 0)
-    assert box.on_response(second, 0, 0) is DELIVERED
+    box.on_error(first, ErrorCode.REQUEST_TIMED_OUT, 0)
+    box.on_delivered([second])
     assert taken(box, 1000) == [first]
-    box.on_response(first, 0, 1000)
+    box.on_delivered([first])
     assert numbers(taken(box, 1000)) == [(0, 2)]
 
 
@@ -173,7 +175,7 @@ def test_nothing_new_is_sent_behind_a_batch_in_doubt() -> None:
 def test_these_errors_leave_a_batch_in_doubt(error: int) -> None:
     box = outbox(1)
     (parcel,) = taken(box)
-    box.on_response(parcel, error, 0)
+    box.on_error(parcel, error, 0)
     assert parcel.may_be_in_log
 
 
@@ -181,15 +183,15 @@ def test_these_errors_leave_a_batch_in_doubt(error: int) -> None:
 def test_a_broker_that_forgot_the_producer_gets_a_new_epoch(error: int) -> None:
     box = outbox(1, 1)
     first, second = taken(box)
-    box.on_response(first, 0, 0)
-    assert box.on_response(second, error, 0) is AGAIN
+    box.on_delivered([first])
+    assert box.on_error(second, error, 0) is AGAIN
     assert numbers(taken(box)) == [(1, 0)]
 
 
 def test_a_fenced_producer_asks_for_a_new_id() -> None:
     box = outbox(1)
     (parcel,) = taken(box)
-    assert box.on_response(parcel, ErrorCode.INVALID_PRODUCER_EPOCH, 0) is AGAIN
+    assert box.on_error(parcel, ErrorCode.INVALID_PRODUCER_EPOCH, 0) is AGAIN
     assert taken(box, 0) == []
     assert box.needs_producer_id
     box.set_producer(8, 0)
@@ -201,9 +203,9 @@ def test_a_fenced_batch_in_doubt_is_given_up() -> None:
     """With another producer id the batch might be written twice."""
     box = outbox(1)
     (parcel,) = taken(box)
-    box.on_connection_lost(parcel, 0)
+    box.on_error(parcel, NO_RESPONSE.error, 0)
     taken(box, 1000)
-    assert box.on_response(parcel, ErrorCode.INVALID_PRODUCER_EPOCH, 1000) is FAILED
+    assert box.on_error(parcel, ErrorCode.INVALID_PRODUCER_EPOCH, 1000) is FAILED
 
 
 def test_epochs_run_out() -> None:
@@ -211,8 +213,8 @@ def test_epochs_run_out() -> None:
     box.set_producer(ID, MAX_EPOCH)
     box._epoch_is_known = True
     first, second = taken(box)
-    box.on_response(first, INVALID_RECORD, 0)
-    box.on_response(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0)
+    box.on_error(first, INVALID_RECORD, 0)
+    box.on_error(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0)
     assert taken(box, 0) == []
     assert box.needs_producer_id
 
@@ -220,8 +222,8 @@ def test_epochs_run_out() -> None:
 def test_a_batch_that_is_too_large_is_halved_and_keeps_its_numbers() -> None:
     box = outbox(5, 1)
     first, second = taken(box)
-    assert box.on_response(first, ErrorCode.MESSAGE_TOO_LARGE, 0) is AGAIN
-    box.on_response(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0)
+    assert box.on_error(first, ErrorCode.MESSAGE_TOO_LARGE, 0) is AGAIN
+    box.on_error(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 0)
     parts = taken(box)
     assert numbers(parts) == [(0, 0), (0, 2), (0, 5)]
     assert [[record.value for record in own_records(part.encoded)] for part in parts] == [
@@ -234,7 +236,7 @@ def test_a_batch_that_is_too_large_is_halved_and_keeps_its_numbers() -> None:
 def test_a_single_record_that_is_too_large_is_given_up() -> None:
     box = outbox(1)
     (parcel,) = taken(box)
-    assert box.on_response(parcel, ErrorCode.MESSAGE_TOO_LARGE, 0) is FAILED
+    assert box.on_error(parcel, ErrorCode.MESSAGE_TOO_LARGE, 0) is FAILED
 
 
 def test_sequence_numbers_wrap() -> None:
@@ -249,7 +251,7 @@ def test_batches_expire_unless_they_are_under_way() -> None:
     assert box.remove_expired(99) == []
     (expired,) = box.remove_expired(100)
     assert expired is not first
-    box.on_connection_lost(first, 100)
+    box.on_error(first, NO_RESPONSE.error, 100)
     assert box.remove_expired(100) == [first]
     assert box.is_empty
 
@@ -265,7 +267,7 @@ def test_what_is_held_is_counted() -> None:
     box = outbox(3, 2, stock=stock)
     first, second = taken(box)
     assert stock.held_bytes == first.encoded.size + second.encoded.size
-    box.on_response(first, 0, 0)
+    box.on_delivered([first])
     assert stock.held_bytes == second.encoded.size
 
 

@@ -6,10 +6,11 @@ from collections import Counter
 import pytest
 
 from kcli.pipeline.decoding import own_records
-from kcli.pipeline.partition_queue import Outcome, QueuedBatch
+from kcli.pipeline.partition_queue import IN_THE_LOG, QueuedBatch
+from kcli.pipeline.produce_request import NO_RESPONSE
 from kcli_protocol.errors import ErrorCode
 from tests.support.partition_log import PartitionLog
-from tests.unit.kcli.pipeline.test_partition_queue import DELIVERED, FAILED, ID, INVALID_RECORD, SETTINGS, add, outbox
+from tests.unit.kcli.pipeline.test_partition_queue import FAILED, ID, INVALID_RECORD, SETTINGS, add, outbox
 
 
 class World:
@@ -94,18 +95,18 @@ class World:
         lost = [parcel for parcel, _ in self.connection] + [parcel for parcel, _ in self.under_way]
         self.connection, self.under_way = [], []
         for parcel in lost:
-            self.settle(parcel, self.box.on_connection_lost(parcel, self.now))
+            self.settle(parcel, NO_RESPONSE.error)
 
     def answer(self) -> None:
         if self.connection:
-            parcel, error = self.connection.pop(0)
-            self.settle(parcel, self.box.on_response(parcel, error, self.now))
+            self.settle(*self.connection.pop(0))
 
-    def settle(self, parcel: QueuedBatch, outcome: Outcome) -> None:
+    def settle(self, parcel: QueuedBatch, error: int) -> None:
         values = [record.value or b"" for record in own_records(parcel.encoded)]
-        if outcome is DELIVERED:
+        if error in IN_THE_LOG:
+            self.box.on_delivered([parcel])
             self.acknowledged += values
-        elif outcome is FAILED:
+        elif self.box.on_error(parcel, error, self.now) is FAILED:
             self.failed += values
 
 
