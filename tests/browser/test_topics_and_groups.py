@@ -91,6 +91,18 @@ def test_a_deleted_group_gets_its_offsets_back(editor, admin, topic: str) -> Non
     assert admin.list_group_offsets(["retired"])["retired"][topic, 1].offset == 0
 
 
+def test_a_dialog_does_not_lead_away_from_a_view_that_was_opened_meanwhile(editor, admin, topic: str) -> None:
+    admin.alter_group_offsets("left", {(topic, 1): CommittedOffset(0)})
+    editor.go("group", name="left")
+    editor.shows(topic)
+    editor.preview("Delete group")
+    editor.confirm(close=False)
+    # The browser reports the end of a dialog later than it hides it.
+    editor.dialog.evaluate("dialog => { dialog.close(); location.hash = '#/changes'; }")
+    expect(editor.page.locator("dialog")).to_have_count(0)
+    assert editor.page.evaluate("location.hash") == "#/changes"
+
+
 def test_a_refresh_keeps_the_focus_and_a_link_keeps_the_page_and_the_time_range(editor, topic: str) -> None:
     editor.go("topic", name=topic)
     editor.press("Week")

@@ -1,5 +1,6 @@
 // The dialog of every change. Its form stands for a kcli command, which is shown while the user types. The monitor runs
 // the command's preview, and the change only after the user has answered its question.
+import { currentView } from "./address.js";
 import { el, newId, show } from "./dom.js";
 import { formFields } from "./form.js";
 import { failureText, postJson, session } from "./requests.js";
@@ -38,6 +39,7 @@ export const openCommand = (id) => new ChangeDialog({ title: "Command", confirm:
 class ChangeDialog {
   constructor(change) {
     this.change = change;
+    this.view = currentView(); // in which it was opened
     this.status = null; // of the command, once it was started
     const inputs = (change.inputs ?? []).filter(({ kind }) => kind !== "password" || !session.readOnly);
     this.form = formFields(inputs, () => this.showLine());
@@ -161,7 +163,8 @@ class ChangeDialog {
 
   closed() {
     this.dialog.remove();
-    if (this.status?.state === "done" && this.startedValues && this.change.next) location.hash = this.change.next(this.startedValues);
+    const isInSameView = currentView() === this.view;
+    if (this.status?.state === "done" && this.startedValues && this.change.next && isInSameView) location.hash = this.change.next(this.startedValues);
     if (this.status?.state === "asking") this.declineIfOwn();
   }
 }
