@@ -27,8 +27,8 @@ then exec "$p" -c 'import sys; exec(sys.stdin.buffer.read({length}))'; fi; done;
 # Each module comes after those that it imports.
 MODULES = (
     "messages",
-    "processes",
     "files",
+    "processes",
     "cluster_home",
     "ports",
     "service",

@@ -37,13 +37,14 @@ def test_the_description_must_name_directories_with_data(cluster: Network) -> No
         "h2: /var/lib/kafka/data holds 6 partitions of node 2, and the description does not name it" in refused.stderr
     )
     admin.sh("kcli hosts stop h2; kcli hosts run --host h2 'mkdir /disk2; mv /var/lib/kafka/data /disk2/kafka'")
-    assert " format /" not in admin.sh("mv moved.yaml cluster.yaml; kcli hosts up --yes")
+    assert " format /" not in admin.sh("cp cluster.yaml first.yaml; mv moved.yaml cluster.yaml; kcli hosts up --yes")
     assert count(admin, "h1:9092", "kept") == RECORDS
 
     admin.sh("kcli hosts stop --yes")
     admin.sh("sed 's/^directory: [^ ]*/directory: \\/srv\\/kafka/' cluster.yaml > elsewhere.yaml")
     assert "would lose them" in admin.run("kcli hosts up --file elsewhere.yaml --yes").stderr
-    admin.sh("kcli hosts up --yes")
+    cluster["h2"].sh("mv /disk2/kafka /var/lib/kafka/data")  # where the other tests expect it
+    admin.sh("mv first.yaml cluster.yaml; kcli hosts up --yes")
 
 
 def test_start_reports_an_occupied_port(cluster: Network) -> None:
@@ -88,7 +89,7 @@ def test_an_older_kcli_does_not_downgrade_the_hosts(cluster: Network) -> None:
     admin.sh(
         f"mkdir /newer; cp -rL {ROOT}/kcli {ROOT}/server/kcli_server /newer; "
         "sed -i 's/^__version__ = .*/__version__ = \"9.9.0\"/' /newer/kcli/__init__.py; "
-        "sed -i 's/^\\(LATEST_METADATA_VERSION\\) = .*/\\1 = LEVELS[\"4.4-IV0\"]/' /newer/kcli_server/model/features.py"
+        "sed -i 's/^\\(LATEST_METADATA_VERSION\\) = .*/\\1 = LEVELS[\"4.5-IV0\"]/' /newer/kcli_server/model/features.py"
     )
     admin.sh("PYTHONPATH=/newer kcli hosts upgrade --rolling --to 9.9.0 --finalize --yes")
     refused = admin.run("kcli hosts up --yes")

@@ -72,9 +72,9 @@ def connection_problems(
     for name, response in opened.items():
         has_servers = bool(states[name].servers)
         problems[name] += checks.occupied_ports(response["taken"], has_servers=has_servers)
+        listening -= {(name, port) for port in response["closed"]}
         if not has_servers:
-            starting = checks.ports(next(host for host in hosts if host.name == name)) if response["starting"] else []
-            listening -= {(name, port) for port in (*starting, *(port for port, _ in response["taken"]))}
+            listening -= {(name, port) for port, _ in response["taken"]}
     connected, connect_failures = parallel.split_failures(
         sessions.each(hosts, connect_to_others, "Testing connections between hosts")
     )

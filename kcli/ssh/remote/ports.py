@@ -20,14 +20,17 @@ class OpenPorts:
         self._sockets: list[socket.socket] = []
 
     def open(self, request: Request) -> Answer:
-        """Listen at `ports`. Returns those that are not free, and whether that is for lack of permission.
+        """Listen at `ports`, unless a node is starting: it would end if its port were in use.
 
         greeting  what clients get
-        serves    whether a node ran here before. If one has started since then, its ports stay free
+        serves    whether a node ran here before. One that has begun since then counts as starting
+        Returns `taken`, the ports that are not free, each with whether that is for lack of permission; and `closed`,
+        those that were left free.
         """
         home = request["home"]
-        if not request["serves"] and (processes.keeper(home) is not None or processes.servers(home)):
-            return {"starting": True, "taken": []}
+        has_begun = not request["serves"] and (processes.keeper(home) is not None or processes.servers(home))
+        if has_begun or processes.has_starting_server(home):
+            return {"taken": [], "closed": [port for port in request["ports"] if not processes.listening_sockets(port)]}
         taken = []
         for port in request["ports"]:
             try:
@@ -39,7 +42,7 @@ class OpenPorts:
                 continue
             self._sockets.append(listener)
             threading.Thread(target=_greet, args=(listener, request["greeting"].encode()), daemon=True).start()
-        return {"starting": False, "taken": taken}
+        return {"taken": taken, "closed": []}
 
     def close(self, request: Request) -> Answer:
         """Close the ports, since nodes need them."""

@@ -4,10 +4,13 @@ Source: proc(5).
 """
 
 import contextlib
+import json
 import os
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
+
+from kcli.ssh.remote.files import read_text
 
 START_DIGEST = "KCLI_HOSTS"  # a variable of servers, as kcli.commands.hosts.plan.host_files sets it
 SERVERS = (b"kcli_server", b"kafka.Kafka")  # a word in their command lines
@@ -40,8 +43,16 @@ def servers(home: str) -> dict[str, dict[str, Any]]:
 
 def keeper(home: str) -> int | None:
     """The pid of the keeper; None: it does not run."""
-    nodes_file = os.path.join(home, "nodes.json").encode()
-    return next((pid for pid, words in _command_lines() if nodes_file in words), None)
+    arguments = {os.path.join(home, name).encode() for name in ("keeper.py", "nodes.json")}
+    return next((pid for pid, words in _command_lines() if arguments.issubset(words)), None)
+
+
+def has_starting_server(home: str) -> bool:
+    """Whether a server runs that does not listen at its port yet."""
+    running = servers(home)
+    nodes = json.loads(read_text(os.path.join(home, "nodes.json")) or "[]") if running else []
+    ports = {node["command"][-1]: node["port"] for node in nodes}
+    return any(config in ports and not listens(server["pid"], ports[config]) for config, server in running.items())
 
 
 def _command_lines() -> Iterator[tuple[int, list[bytes]]]:
@@ -83,8 +94,8 @@ def wait_for(condition: Callable[[], bool], seconds: float) -> bool:
     return True
 
 
-def listens(pid: int, port: int) -> bool:
-    """Whether this process, and not another one, listens at a port."""
+def listening_sockets(port: int) -> set[str]:
+    """The sockets that listen at a port, as /proc/PID/fd names them."""
     sockets = set()
     for table in ("/proc/net/tcp", "/proc/net/tcp6"):
         with contextlib.suppress(FileNotFoundError), open(table, encoding="ascii") as file:
@@ -92,6 +103,12 @@ def listens(pid: int, port: int) -> bool:
                 fields = row.split()
                 if fields[3] == LISTENING and int(fields[1].rpartition(":")[2], 16) == port:
                     sockets.add(f"socket:[{fields[9]}]")
+    return sockets
+
+
+def listens(pid: int, port: int) -> bool:
+    """Whether this process, and not another one, listens at a port."""
+    sockets = listening_sockets(port)
     if not sockets:
         return False
     for descriptor in _listed(f"/proc/{pid}/fd"):

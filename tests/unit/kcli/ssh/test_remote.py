@@ -1,6 +1,7 @@
 """The program that kcli runs on other hosts, run here: processes, ports, files."""
 
 import io
+import json
 import os
 import socket
 import subprocess
@@ -11,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from kcli.ssh import keeper, session
-from kcli.ssh.remote import files, operator_lock, processes
+from kcli.ssh.remote import files, operator_lock, ports, processes
 from kcli.ssh.remote.messages import MARK, Refusal
-from tests.support.waiting import until
+from tests.support.waiting import free_port, until
 
 FULL = "/dev/full"  # each write to it fails as on a full disk
 
@@ -33,6 +34,35 @@ def test_listens_tells_which_process_has_a_port() -> None:
         assert processes.listens(os.getpid(), port)
         assert not processes.listens(other.pid, port)
         assert not processes.listens(os.getpid(), 1)
+
+
+def waiting_program(*words: object) -> "subprocess.Popen[bytes]":
+    """A process with these arguments. It ends with its standard input."""
+    process = subprocess.Popen([sys.executable, *map(str, words)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    assert process.stdout
+    process.stdout.readline()
+    return process
+
+
+def test_the_ports_of_a_node_that_is_starting_are_left_to_it(tmp_path: Path) -> None:
+    config, port = tmp_path / "server.properties", free_port()
+    (tmp_path / "nodes.json").write_text(json.dumps([{"command": ["kcli_server", str(config)], "port": port}]))
+    with (
+        waiting_program("-uc", "print(); open(0).read()", "kcli_server", config),
+        socket.create_server(("127.0.0.1", 0)) as controller,
+    ):
+        request = {"home": str(tmp_path), "ports": [port, controller.getsockname()[1]], "greeting": "", "serves": True}
+        assert ports.OpenPorts().open(request) == {"taken": [], "closed": [port]}
+        assert not processes.listening_sockets(port)
+
+
+def test_a_program_that_shows_the_list_of_nodes_is_not_the_keeper(tmp_path: Path) -> None:
+    for name in ("keeper.py", "viewer.py"):
+        (tmp_path / name).write_text("print(flush=True); open(0).read()")
+    with waiting_program(tmp_path / "viewer.py", tmp_path / "nodes.json"):
+        assert processes.keeper(str(tmp_path)) is None
+        with waiting_program(tmp_path / "keeper.py", tmp_path / "nodes.json") as real:
+            assert processes.keeper(str(tmp_path)) == real.pid
 
 
 def test_the_remote_program_needs_only_the_standard_library() -> None:
