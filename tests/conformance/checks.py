@@ -4,9 +4,9 @@ Each takes a Bench, which starts brokers and makes folders when they are first a
 the table. AssertionError is a difference.
 """
 
+import re
 import shutil
 import subprocess
-import tarfile
 import tempfile
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -110,10 +110,16 @@ def _replay(name: str, kind: type[Node], runner: Callable[[Path], records.Run], 
     return f"{len(steps)} calls"
 
 
+def _with_sorted_offsets(out: str) -> str:
+    """Kafka's share consumer prints acknowledged offsets from a `Set.copyOf`, whose order differs with each process."""
+    offsets = r'("offsets_acknowledged".*?"offsets":\[)([\d,]+)'
+    return re.sub(offsets, lambda match: match[1] + ",".join(sorted(match[2].split(","), key=int)), out)
+
+
 def _compare(step: records.Step, got: records.Printed) -> list[str]:
     assert step.kafka
     pairs = {
-        "standard output": (step.kafka.out, got.out),
+        "standard output": (_with_sorted_offsets(step.kafka.out), _with_sorted_offsets(got.out)),
         "messages": (records.message_lines(step.kafka), records.message_lines(got)),
         "exit code": (step.kafka.exit, got.exit),
     }
@@ -220,9 +226,14 @@ def unpacked(bench: Bench) -> Path:
     if bench.disk.is_dir():
         return bench.disk
     target = bench.folder / "disk"
-    with tarfile.open(bench.disk) as archive:
-        archive.extractall(target, filter="data")
+    extract(bench.disk, target)
     return next(path.parent for path in sorted(target.rglob("meta.properties")))
+
+
+def extract(archive: Path, folder: Path) -> None:
+    """By tar, which keeps files inside the folder: Python's module cannot do that before 3.11.4."""
+    folder.mkdir(exist_ok=True)
+    subprocess.run(["tar", "-xf", archive, "-C", folder], check=True)
 
 
 def _tail(done: Done) -> str:

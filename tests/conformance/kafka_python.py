@@ -8,13 +8,12 @@ which release they speak. Below 4.0 they want a ZooKeeper, too, of which they us
 import os
 import subprocess
 import sys
-import tarfile
 from collections.abc import Callable
 from importlib.metadata import version
 from pathlib import Path
 from xml.etree import ElementTree
 
-from tests.conformance.checks import Bench
+from tests.conformance.checks import Bench, extract
 from tests.support import kafka
 from tests.support.nodes import Node
 
@@ -57,8 +56,7 @@ def _fetched() -> Path:
     if not (folder / "test" / "service.py").exists():
         options = ["--no-binary", "kafka-python", "--no-deps", f"kafka-python=={release}", "-d", str(home)]
         _pip("download", *options)
-        with tarfile.open(f"{folder}.tar.gz") as archive:
-            archive.extractall(home, filter="data")
+        extract(Path(f"{folder}.tar.gz"), home)
         _pip("install", "--target", str(home / "codecs"), "lz4", "python-snappy", "zstandard")
         (folder / "test" / "__init__.py").touch()  # else Python's own package of that name is found
         (folder / "test" / "service.py").write_text(SERVICE)
