@@ -44,19 +44,19 @@ class KeyTable:
         while len(cells):
             is_found = self._are_in(cells, hashes, checks)
             lacking[indexes] = ~is_found
-            go_on = np.flatnonzero(~is_found & (self._words[cells] != 0))
-            indexes, hashes, checks = indexes[go_on], hashes[go_on], checks[go_on]
-            cells = self._next_cells(cells[go_on], checks)
+            searching = np.flatnonzero(~is_found & (self._words[cells] != 0))
+            indexes, hashes, checks = indexes[searching], hashes[searching], checks[searching]
+            cells = self._next_cells(cells[searching], checks)
         return lacking.tobytes()
 
     def only_numbered(self, values: bytearray) -> bytearray:
         """A copy of `values` with zeros, except at the indexes that are in the table as numbers."""
-        kept = bytearray(len(values))
-        source, target = np.frombuffer(values, np.uint8), np.frombuffer(kept, np.uint8)
+        numbered_values = bytearray(len(values))
+        source, target = np.frombuffer(values, np.uint8), np.frombuffer(numbered_values, np.uint8)
         for _, entries in _contents(self._words):
             numbers = entries >> _CHECK_BITS
             target[numbers] = source[numbers]
-        return kept
+        return numbered_values
 
     def _make_room(self, keys: int) -> None:
         former, size = self._words, len(self._words)
@@ -78,10 +78,10 @@ class KeyTable:
             words[cells[owners]] = hashes[owners]
             new_keys += len(owners)
             is_found = self._are_in(cells, hashes, entries)
-            found, go_on = np.flatnonzero(is_found), np.flatnonzero(~is_found)
-            np.maximum.at(words, cells[found] + 1, entries[found])
-            hashes, entries = hashes[go_on], entries[go_on]
-            cells = self._next_cells(cells[go_on], entries)
+            in_place, searching = np.flatnonzero(is_found), np.flatnonzero(~is_found)
+            np.maximum.at(words, cells[in_place] + 1, entries[in_place])
+            hashes, entries = hashes[searching], entries[searching]
+            cells = self._next_cells(cells[searching], entries)
         return new_keys
 
     def _are_in(self, cells: Words, hashes: Words, entries: Words) -> NDArray[np.bool_]:

@@ -120,10 +120,10 @@ class _KeyDictionary:
         return bytes(map(is_, map(self._numbers.get, keys), repeat(None)))
 
     def only_numbered(self, values: bytearray) -> bytearray:
-        kept = bytearray(len(values))
+        numbered_values = bytearray(len(values))
         for number in self._numbers.values():
-            kept[number] = values[number]
-        return kept
+            numbered_values[number] = values[number]
+        return numbered_values
 
     def as_key_table(self) -> "KeyTable":
         from kcli_server.log.key_table import KeyTable
