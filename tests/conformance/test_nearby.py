@@ -53,6 +53,11 @@ class Reader:
     def received_bytes(self, broker: int) -> int:
         return sum(each["rxbytes"] for each in self._told["brokers"].values() if each["nodeid"] == broker)
 
+    def has_counted(self, size: int) -> bool:
+        """Whether its statistics, which may be older than the records it has returned, have so many bytes."""
+        self._consumer.poll(0.05)
+        return bool(self._told.get("rx_bytes", 0) >= size)
+
     def close(self) -> None:
         self._consumer.close()
 
@@ -74,6 +79,7 @@ def test_a_consumer_reads_from_the_replica_in_its_rack_and_from_another_when_tha
     try:
         until(lambda: reader.has_read(FIRST), 20, "what was written")
         until(lambda: reader.fetches_from(NEAR, LEADER), 20, "the consumer to fetch nearby")
+        until(lambda: reader.has_counted(sum(map(len, FIRST))), 20, "statistics that include the records")
         assert reader.received_bytes(NEAR) > reader.received_bytes(LEADER)
         assert produce(cluster.bootstrap, TOPIC, MORE, config={"acks": "all"}).errors == {}
         until(lambda: reader.has_read(FIRST + MORE), 20, "what was written then")
