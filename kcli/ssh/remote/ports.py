@@ -23,7 +23,7 @@ class OpenPorts:
         """Listen at `ports`, unless a node is starting: it would end if its port were in use.
 
         greeting  what clients get
-        serves    whether a node ran here before. One that has begun since then counts as starting
+        serves    whether a node was running when this host was queried. If not, any node counts as starting
         Returns `taken`, the ports that are not free, each with whether that is for lack of permission; and `closed`,
         those that were left free.
         """

@@ -4,8 +4,8 @@ The records of the dirty part are numbered as they are read. A table has the num
 and the other records are marked by their numbers, so that their batches need not be searched a second time. A mark
 takes one byte, and there is room for as many as an eighth of the table's bytes.
 
-While there are few keys, the table is a dictionary. Then it becomes a `KeyTable`, which needs a tenth of the memory and
-is faster for many keys, but whose import takes 0.1 s and 20 MB.
+While there are few keys, the table is a dictionary. Then it becomes a `KeyTable`, which needs much less memory and
+is faster for many keys, but whose import takes 0.1 s.
 
 Millions of records are processed here, so whole lists are passed from one built-in function to the next.
 """

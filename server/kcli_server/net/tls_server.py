@@ -85,10 +85,9 @@ class TlsServer:
             if not self._closed:
                 self._complain(host, f"{HANDSHAKES} TLS handshakes are in progress, and its was the oldest")
         except ssl.SSLError as e:
+            # Log first: the reason must be in the log when the client learns that it was refused.
             self._complain(host, f"no TLS handshake: {handshake_errors.reason(e)}")
-            _send_alerts(
-                duplicate, alerts
-            )  # last, so that the log has the reason when the client learns of the refusal
+            _send_alerts(duplicate, alerts)
         except TimeoutError:
             self._complain(host, f"no TLS handshake within {HANDSHAKE_SECONDS} s")
         except OSError:
