@@ -80,7 +80,7 @@ class Network:
         self._renew_at: dict[BrokerConnection, float] = {}
         self._idle_connections = IdleConnections(self.settings.idle_ms, self.now_ms())
         self.changes = 0  # of connections and of the metadata
-        self._opening: set[int] = set()
+        self._opening: dict[int, Address] = {}
         self._retry_at: dict[Place, float] = {}
         self._failures: dict[Place, int] = {}
         self._reached_nodes: set[int] = set()  # nodes that have been connected at any time
@@ -159,7 +159,8 @@ class Network:
         connection = self._connections.get(node)
         if connection is None:
             address = self.topology.nodes.get(_node_id(node))
-            if address:
+            # A connection to a bootstrap server at this address becomes that of the node (see _identify_seed).
+            if address and (node <= COORDINATOR or self._opening.get(SEED) != address):
                 self._start_opening(node, address)
         return connection
 
@@ -352,7 +353,7 @@ class Network:
         """Start to open a connection, unless that is in progress or has to wait; returns whether it has started."""
         if node in self._opening or self.now_ms() < self._retry_at.get((node, address), 0):
             return False
-        self._opening.add(node)
+        self._opening[node] = address
         threading.Thread(target=self._open_in_thread, args=(node, address), daemon=True).start()
         return True
 
@@ -381,7 +382,7 @@ class Network:
     def _accept_opened(self) -> None:
         while self._opened_connections:
             node, address, result = self._opened_connections.popleft()
-            self._opening.discard(node)
+            self._opening.pop(node, None)
             key, existing = (node, address), self._connections.get(node)
             if isinstance(result, BrokerConnection):
                 self._failures.pop(key, None)

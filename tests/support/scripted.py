@@ -14,7 +14,6 @@ import struct
 import threading
 import time
 from collections.abc import Mapping
-from contextlib import suppress
 from types import TracebackType
 from typing import Any, Self
 
@@ -67,13 +66,6 @@ class ScriptedBroker:
         self.hang_up()
         for thread in self._threads[1:]:
             thread.join()
-
-    def cut(self) -> None:
-        """Close all connections, as brokers do with idle ones."""
-        for connection in self._open:
-            with suppress(OSError):
-                connection.shutdown(socket.SHUT_RDWR)
-        self._open.clear()
 
     def _accept(self) -> None:
         while True:

@@ -66,10 +66,27 @@ def test_what_was_closed_while_nobody_polled_is_seen_before_anything_goes_there(
                 sender.producer.send("t", None, value)
                 sender.producer.flush()
                 until(lambda value=value: value in cluster.values(), 10, "the record")  # type: ignore[misc]
-                cluster.nodes[0].cut()
+                cluster.nodes[0].hang_up()
                 later[0] += 10
         assert cluster.values() == VALUES[:3]
     assert (sender.delivered, sender.told) == (3, [])
+
+
+def test_a_broker_that_is_also_the_bootstrap_server_gets_one_new_connection_at_a_time() -> None:
+    with LogCluster({"t": 1}) as cluster:
+        broker = cluster.nodes[0]
+        with Network(Connection((broker.address,), QUICK | {"reconnect.backoff.ms": "0"})) as client:
+            client.start()
+            while not client.topology.nodes:
+                client.poll(100)
+            for _ in range(4):
+                broker.hang_up()
+                while client.connection_count:
+                    client.poll(100)
+                client.any_connection()  # tries the node and the bootstrap server in turn
+                while client.connection_to(0) is None:
+                    client.poll(100)
+            assert (broker.connections, client.connection_count) == (5, 1)
 
 
 def test_a_balancer_that_forgot_an_idle_connection_is_no_news() -> None:
