@@ -54,8 +54,9 @@ class LatestRecords:
 
     def skip(self, records: int) -> None:
         """Number records that are dropped, whatever their keys."""
-        self._put_waiting()
-        self.marks += bytes(records)
+        for start in range(0, records, AT_ONCE):
+            count = min(records - start, AT_ONCE)
+            self.add([None] * count, bytes(count))
 
     def add(self, keys: Keys, marks: bytes) -> None:
         """Add the next records: their keys, and STAYS or TOMBSTONE for each. Records without a key are dropped."""
