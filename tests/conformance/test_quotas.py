@@ -74,12 +74,12 @@ def test_a_producer_may_send_ten_seconds_worth_at_once_and_waits_for_more(broker
     with Asking(broker.bootstrap, client_id) as client:
         began = monotonic()
         assert produce(client, topic, 90_000).throttle_time_ms == 0
+        sent = monotonic()  # the broker's time runs from its answer, which a busy client reads later
         told_ms = produce(client, topic, 15_000).throttle_time_ms  # 105 KB where 100 KB are due
-        answered = monotonic()
-        elapsed_ms = (answered - began) * 1000
+        elapsed_ms = (monotonic() - began) * 1000
         assert 500 - elapsed_ms <= told_ms <= 550  # what surrounds the records counts, too
         assert client.ask(ListGroupsRequest()).throttle_time_ms == 0
-        assert monotonic() - answered >= told_ms / 1000 - ROUNDING_S
+        assert monotonic() - sent >= told_ms / 1000 - ROUNDING_S
 
 
 def test_all_connections_of_a_client_share_its_quota(broker, admin, client_id):
