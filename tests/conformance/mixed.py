@@ -263,17 +263,28 @@ class Mixed:
         return name
 
     def enthrone(self, kind: str) -> Member:
-        """Bounce active controllers until one of `kind` leads the quorum. Raises TimeoutError."""
+        """Bounce active controllers until one of `kind` leads the quorum. Raises TimeoutError.
+
+        A controller that resigns prefers the longest log, and then the lowest id. So the node with the highest id
+        wins only if the other follower is behind.
+        """
         for _ in range(MAX_BOUNCES):
             active = self.wait_controller()
             if active.kind == kind:
                 return active
-            self.dethrone(active)
+            self.dethrone(active, [node for node in self.running if node is not active and node.kind != kind])
         raise TimeoutError(f"no controller of {kind} after {MAX_BOUNCES} elections")
 
-    def dethrone(self, active: Member) -> Member:
-        """Stop the active controller, let the others elect, and start it again. Returns the new one."""
-        active.stop()
+    def dethrone(self, active: Member, paused: Sequence[Member] = ()) -> Member:
+        """Stop the active controller, let the others elect, and start it again. Returns the new one.
+
+        paused  followers that miss the records which the controller writes while it stops
+        """
+        with ExitStack() as stack:
+            for node in paused:
+                node.pause()
+                stack.callback(node.resume)
+            active.stop()
         elected = self.wait_controller()
         for voter in self.running:  # with one of three stopped, the winner has the other's vote
             if voter is not elected:

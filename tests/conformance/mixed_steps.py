@@ -53,8 +53,9 @@ def voters_change(cluster: Mixed) -> str:
 
 def votes_cross(cluster: Mixed) -> str:
     pairs = {(OURS, THEIRS), (THEIRS, OURS)}
-    several = max((OURS, THEIRS), key=cluster.arrangement.kinds.count)
+    single, several = sorted((OURS, THEIRS), key=cluster.arrangement.kinds.count)
     for _ in range(MAX_BOUNCES):
+        cluster.enthrone(single)
         cluster.dethrone(cluster.enthrone(several))
         if pairs <= cluster.votes:
             return "ours elected by Apache Kafka's vote, Apache Kafka's by ours"
