@@ -121,25 +121,21 @@ class Producer(Sender):
         first, available = 0, self._partitions.of(topic)[1]
         while first < len(values):
             queue = self._queue_of(topic, sticky.partition(available))
-            start_size, used_bytes = ends[first], queue.current.size if queue.current else HEADER_SIZE
-            stop = bisect_right(ends, start_size + queue.target_size - used_bytes, first) - 1
-            if stop <= first and not queue.current:
-                stop = first + 1  # larger than a batch: it gets its own
-            size, full_size = 0, queue.target_size * FULL
-            if stop > first:
-                size = ends[stop] - start_size
-                marks = () if mark is None else (MarkedRecords(mark, first, stop - first),)
-                batch_values, batch_sizes, first = values[first:stop], sizes[first:stop], stop
-                if queue.current is None and used_bytes + size - len(batch_sizes) * encoding.SPARE > full_size:
-                    full_batch = encoding.encode_values(batch_values, batch_sizes, time_ms, codec, level, marks)
-                    queue.append(full_batch, now_ms)
-                else:
-                    batch = queue.open_batch(now_ms, time_ms)
-                    batch.add_values(batch_values, batch_sizes, time_ms)
-                    batch.marks += marks
-                    if batch.size <= full_size:  # beyond that, few more records would cost another round and a copy
-                        sticky.added(size)
-                        continue
+            used_bytes = queue.current.size if queue.current else HEADER_SIZE
+            least_stop = first if queue.current else first + 1  # a value larger than a batch gets its own
+            stop = bisect_right(ends, ends[first] + queue.target_size - used_bytes, least_stop + 1) - 1
+            size, full_size = ends[stop] - ends[first], queue.target_size * FULL
+            marks = () if mark is None else (MarkedRecords(mark, first, stop - first),)
+            batch_values, batch_sizes, first = values[first:stop], sizes[first:stop], stop
+            if queue.current is None and used_bytes + size - len(batch_sizes) * encoding.SPARE > full_size:
+                queue.append(encoding.encode_values(batch_values, batch_sizes, time_ms, codec, level, marks), now_ms)
+            elif batch_values:
+                batch = queue.open_batch(now_ms, time_ms)
+                batch.add_values(batch_values, batch_sizes, time_ms)
+                batch.marks += marks
+                if batch.size <= full_size:  # beyond that, few more records would cost another round and a copy
+                    sticky.added(size)
+                    continue
             sticky.change_partition()
             if self._close_batch(queue, used_bytes + size):
                 now_ms, available = self._network.now_ms(), self._partitions.of(topic)[1]
