@@ -12,6 +12,7 @@ from tempfile import TemporaryDirectory
 
 from tests.perf import tools
 from tests.perf.bench import AT_ONCE, Bench, Row, in_turn
+from tests.perf.measures import cpu_s
 from tests.perf.throughput import LARGE, RECORD_BYTES, speeds, topic
 from tests.perf.tools import Command, Told
 from tests.support.cluster import Cluster
@@ -19,6 +20,7 @@ from tests.support.nodes import Node
 
 CLIENTS, PARTITIONS, RECORDS = 10, 12, 2_000_000
 BROKERS = (1, 2, 4)
+PATIENT = ("--timeout", "120000")  # ten JVMs on two cores may need more than the default of 10 s to join
 
 
 def cores(bench: Bench) -> Iterator[Row]:
@@ -42,20 +44,22 @@ def _read_by(tool: Command, node: Node, count: int) -> Told:
     """Each client creates all records."""
     with topic(node, PARTITIONS) as name:
         tools.produce(tools.ours, node.bootstrap, name, count * CLIENTS, LARGE)
-        return _at_once(lambda: tools.consume(tool, node.bootstrap, name, count * CLIENTS))
+        return _at_once(node, lambda: tools.consume(tool, node.bootstrap, name, count * CLIENTS, PATIENT))
 
 
 def _shared(node: Node | Cluster, count: int) -> tuple[Told, Told]:
     """All clients write `count` records each, then each reads all records."""
     with topic(node, PARTITIONS) as name:
-        written = _at_once(lambda: tools.produce(tools.ours, node.bootstrap, name, count, LARGE))
+        written = _at_once(node, lambda: tools.produce(tools.ours, node.bootstrap, name, count, LARGE))
         return written, _at_once(
-            lambda: tools.consume(tools.ours, node.bootstrap, name, count * CLIENTS, tools.COUNT_ONLY)
+            node, lambda: tools.consume(tools.ours, node.bootstrap, name, count * CLIENTS, tools.COUNT_ONLY)
         )
 
 
-def _at_once(run: Callable[[], Told]) -> Told:
-    """Their sum."""
+def _at_once(system: Node | Cluster, run: Callable[[], Told]) -> Told:
+    """The sum of all clients, and the processor time of the brokers meanwhile."""
+    pids = [node.pid for node in system.nodes] if isinstance(system, Cluster) else [system.pid]
+    start_s = sum(map(cpu_s, pids))
     with ThreadPoolExecutor(CLIENTS) as clients:
         results = [each.result() for each in [clients.submit(run) for _ in range(CLIENTS)]]
     return Told(
@@ -63,4 +67,5 @@ def _at_once(run: Callable[[], Told]) -> Told:
         sum(result.records_per_s for result in results),
         max(result.p99_ms for result in results),
         sum(result.cpu_s for result in results),
+        sum(map(cpu_s, pids)) - start_s,
     )
