@@ -9,6 +9,7 @@ SIGTERM and SIGINT stop the node cleanly. If it cannot start or continue, it pri
 """
 
 import asyncio
+import fcntl
 import gc
 import logging
 import os
@@ -25,7 +26,7 @@ from kcli_protocol.errors import Rejected
 from kcli_protocol.properties import MAX_BYTES
 from kcli_server.background.workers import SystemWorkers
 from kcli_server.config import ConfigError, NodeConfig, load
-from kcli_server.garbage_collection import YOUNG_OBJECTS, GarbageCollection
+from kcli_server.garbage_collection import GarbageCollection
 from kcli_server.log.meta_properties import UnusableDirectory
 from kcli_server.log.open_files import MAX_OPEN_FILES
 from kcli_server.log.os_disk import OsDisk
@@ -37,9 +38,10 @@ from kcli_server.ports import Disk, Network
 from kcli_server.system_ports import SystemClock, SystemRng
 
 USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD] [--wait-for FD]"
-STARTUP_GC_THRESHOLDS = 10, 1_000  # the garbage collector runs rarely: objects that are made at the start stay
+STARTUP_GC_THRESHOLDS = 10_000, 10, 1_000  # the garbage collector runs rarely: objects that are made at the start stay
 THREAD_TURN_S = 0.000_5  # the longest that the event loop waits for a thread to release the interpreter lock
 OWN_FILES = MAX_OPEN_FILES + 100  # segments, and 100 for indexes, checkpoints, other nodes and listeners
+EXPECTED_DESCRIPTORS = 16_384  # the kernel needs 8 bytes for each
 ELECTION_S = 5.0  # the controllers may take this long to elect a leader
 MAC_OPEN_FILES = 10_240  # OPEN_MAX: the most that macOS allows, even if its limit says more
 
@@ -70,6 +72,7 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
     for line in config.notices:
         logger.warning("%s", line)
     _allow_open_files()
+    _grow_descriptor_table()
     try:
         reason = _run(config, disk or OsDisk(), options)
     except (CannotStart, ConfigError, UnusableDirectory, Rejected, OSError) as e:
@@ -90,6 +93,14 @@ def _allow_open_files() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
     except (OSError, ValueError) as e:
         logger.warning("The limit of open files stays at %d: %s", resource.getrlimit(resource.RLIMIT_NOFILE)[0], e)
+
+
+def _grow_descriptor_table() -> None:
+    """Do this before threads start: afterwards Linux stops the process for some 10 ms each time the table doubles."""
+    limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    size = EXPECTED_DESCRIPTORS if limit == resource.RLIM_INFINITY else min(limit, EXPECTED_DESCRIPTORS)
+    with suppress(OSError), open(os.devnull, "rb") as file:  # the table grows later if it cannot now
+        os.close(fcntl.fcntl(file, fcntl.F_DUPFD, size - 1))
 
 
 def _divide_open_files() -> tuple[int, int]:
@@ -215,7 +226,7 @@ async def _serve_over(network: Network, config: NodeConfig, disk: Disk, ready: i
 
 
 async def _run_node(node: Node, config: NodeConfig, ready: int | None) -> str | None:
-    gc.set_threshold(YOUNG_OBJECTS, *STARTUP_GC_THRESHOLDS)
+    gc.set_threshold(*STARTUP_GC_THRESHOLDS)
     sys.setswitchinterval(THREAD_TURN_S)
     stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
 from importlib import import_module
+from inspect import iscoroutinefunction
 from typing import Any
 
 from kcli_protocol import api as wire
@@ -192,6 +193,7 @@ class Route:
     name: str  # of the handler
     rights: AuthorizationRule
     forwarded: bool = False
+    takes_turns: bool = False  # its requests cost a task each, so only some of them begin in one turn of the loop
 
     def encode(self, correlation_id: int, response: Any) -> Bytes:
         key, version, header_version = self.api.key, self.version, self.response_header_version
@@ -213,4 +215,5 @@ def route(plane: int, key: int, version: int) -> Route | None:
     handler = import_module(f"kcli_server.handlers.{name}")
     header_version = wire.header_versions(key, version)[1]
     forwarded = api.forwarded and plane == BROKER and not api.shared
-    return Route(api, version, handler.handle, header_version, name, rights, forwarded)
+    takes_turns = iscoroutinefunction(handler.handle) and key != FETCH
+    return Route(api, version, handler.handle, header_version, name, rights, forwarded, takes_turns)

@@ -110,6 +110,10 @@ class LogIn:
             return None
         return self._session.serve_repeated(received, start, end)
 
+    def reserve_turn(self, frame: memoryview) -> asyncio.Future[None] | None:
+        is_served = self._logged_in_as is not None and self._current is None
+        return self._session.reserve_turn(frame) if is_served else None
+
     def __call__(self, frame: memoryview) -> Answer:
         """Raises Disconnect."""
         if self._logged_in_as is not None and self._current is None and not self._starts_again(frame):

@@ -11,7 +11,7 @@ Source: KIP-511 (client names, version fallback), KIP-482 (flexible versions).
 """
 
 import logging
-from asyncio import ensure_future, get_running_loop
+from asyncio import Future, ensure_future, get_running_loop
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial
@@ -118,6 +118,17 @@ class ClientSession:
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
         """Let the fast paths answer requests; None: they have done nothing."""
         return None if self._fast_paths is None else self._fast_paths.answer(received, start, end)
+
+    def reserve_turn(self, frame: memoryview) -> Future[None] | None:
+        """The turn of the loop that a request has to wait for: thousands of group members may send theirs at once.
+
+        Records are written and read without waiting, and so is whatever a handler answers at once.
+        """
+        if len(frame) < START.size:
+            return None
+        key, version, _ = START.unpack_from(frame)
+        taken = route(self._plane, key, version)
+        return self._broker.request_turns.reserve(SHORT_REQUEST_ROWS) if taken and taken.takes_turns else None
 
     def __call__(self, frame: memoryview) -> Answer:
         """Answer one frame. Raises Disconnect."""
@@ -379,12 +390,10 @@ class Call(AfterWrite[Settled]):
             return self._refusal(e)
 
     async def _in_turn(self, response: Awaitable[Any]) -> Any:
-        """Await the handler in turns: thousands of group members may send requests, and be answered, at once."""
-        if self.route.api.key in (PRODUCE, FETCH):
-            return await response
-        await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
+        """Await the handler, then a turn of the loop: thousands of group members may be answered at once."""
         answered = await response
-        await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
+        if self.route.api.key not in (PRODUCE, FETCH):
+            await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
         return answered
 
     async def _forward_to_new_controller(self) -> Bytes:

@@ -2,14 +2,15 @@
 
 The collector finds unused reference cycles by examining all objects. With ten thousand partitions that takes 0.15 s,
 during which no client is served. So objects that were examined once are excluded from further collections, until the
-process uses twice as much memory; then all are examined again.
+process uses twice as much memory; then all are examined again. Therefore objects that come and go in large numbers,
+such as connections, must not leave reference cycles behind.
 """
 
 import gc
 import sys
 from typing import Any
 
-YOUNG_OBJECTS = 10_000  # new objects that start a collection
+YOUNG_OBJECTS = 2_500  # new objects that start a collection; the longest one examines seven times as many
 ROUNDS = 1  # collections of the youngest generation before one of the next, and so on
 MANY_BLOCKS = 10_000_000  # of memory, some 700 MB; below that, unused cycles are left alone
 

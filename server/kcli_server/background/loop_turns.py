@@ -32,15 +32,21 @@ class LoopTurns:
 
     async def next_turn(self, rows: int = ROWS_PER_TURN) -> None:
         """Wait for a turn of the loop with room for this many rows. An unused turn has room for any number."""
+        turn = self.reserve(rows)
+        if turn is not None:
+            await turn
+
+    def reserve(self, rows: int) -> asyncio.Future[None] | None:
+        """As `next_turn`, for callers that are not coroutines: the turn to wait for; None if this one has room."""
         if not self._renewing:
             self._renewing = True
             asyncio.get_running_loop().call_soon(self._renew)
         if self._room > 0 and not self._waiting:
             self._room -= rows
-        else:
-            future = asyncio.get_running_loop().create_future()
-            self._waiting.append((rows, future))
-            await future
+            return None
+        turn = asyncio.get_running_loop().create_future()
+        self._waiting.append((rows, turn))
+        return turn
 
     async def one_per_turn(self, pieces: Iterator[T]) -> AsyncIterator[T]:
         """The pieces, each made in a turn of its own."""
@@ -69,7 +75,7 @@ class LoopTurns:
         self._room = ROWS_PER_TURN
         while self._waiting and self._room > 0:
             rows, future = self._waiting.popleft()
-            if not future.done():  # it is done if the waiting task was cancelled
+            if not future.done():  # it is done if the waiting was cancelled
                 self._room -= rows
                 future.set_result(None)
         self._renewing = self._room < ROWS_PER_TURN

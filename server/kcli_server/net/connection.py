@@ -17,7 +17,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from struct import Struct
-from typing import cast
+from typing import Any, cast
 
 from kcli_protocol.errors import Rejected
 from kcli_server.net.connection_limits import (
@@ -63,6 +63,8 @@ class Connection(asyncio.BufferedProtocol):
         self._max_frame_size = options.registry.limits.socket_request_max_bytes
         self._service: Service
         self._serve_repeated: Callable[[memoryview, int, int], ServedFrames | None] | None = None
+        self._reserve_turn: Callable[[memoryview], asyncio.Future[None] | None] | None = None
+        self._has_turn = False  # whether the next frame has waited for the turn that the service has reserved
         self._peer: ConnectionPeer | None = None
         self._transport: asyncio.Transport | None = None
         self._view = memoryview(bytearray(READ_MIN_BYTES))
@@ -73,8 +75,8 @@ class Connection(asyncio.BufferedProtocol):
         self._send_queue: SendQueue
         self._paused = False  # whether reading has stopped
         self._task: asyncio.Task[None] | None = None
-        # No frame is served before this: the next turn of the loop, the end of a delay, or admission by the registry.
-        self._waiting_for: asyncio.Handle | asyncio.Future[bool] | None = None
+        # No frame is served before this: a later turn of the loop, the end of a delay, or admission by the registry.
+        self._waiting_for: asyncio.Handle | asyncio.Future[Any] | None = None
         self._waiting_answers: deque[Bytes | asyncio.Future[Bytes]] = deque()  # in order; the first is a Future
         self._waiting_bytes = 0  # of the answers that only wait for earlier ones
         self._too_many_waiting = False
@@ -121,12 +123,13 @@ class Connection(asyncio.BufferedProtocol):
         port = _address(transport)[1]
         self._peer = ConnectionPeer(self.host, port, [], certificate, self.close, self._limit_frames, self._mute)
         self._service = self._make_service(self._peer)
+        self._reserve_turn = getattr(self._service, "reserve_turn", None)
         # With a smaller limit, the buffer could hold a complete frame that is too large, which only _serve_next checks.
         if self._registry.limits.socket_request_max_bytes >= READ_MAX_BYTES:
             self._serve_repeated = getattr(self._service, "serve_repeated", None)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self._transport = None
+        self._transport, self._closing = None, True
         if self._task is not None:
             # Later, as a task that is cancelled before it has started never runs its cleanup.
             self._loop.call_soon(self._task.cancel)
@@ -139,8 +142,14 @@ class Connection(asyncio.BufferedProtocol):
         self._registry.remove(self)
         self._registry.release_memory(self._reserved)
         self._reserved = 0
-        for on_lost in () if self._peer is None else self._peer.on_lost:
-            on_lost()
+        if self._peer is not None:
+            for on_lost in self._peer.on_lost:
+                on_lost()
+            self._peer.on_lost.clear()
+            del self._service
+        # All these refer back to this connection, which must not stay in a cycle (see `garbage_collection`).
+        del self._send_queue
+        self._peer = self._serve_repeated = self._reserve_turn = self._task = None
 
     def get_buffer(self, sizehint: int) -> memoryview:
         return self._view[self._end :]
@@ -271,6 +280,7 @@ class Connection(asyncio.BufferedProtocol):
             self.close(reason or None)
         return (
             more
+            and not self._closing
             and self._task is None
             and self._waiting_for is None
             and not self._send_queue.is_full
@@ -278,7 +288,10 @@ class Connection(asyncio.BufferedProtocol):
         )
 
     def _serve_next(self, start: int, end: int) -> ServedFrames | None:
-        """Serve the frame at `start`, or several repeated requests. None: it is incomplete. Raises Disconnect."""
+        """Serve the frame at `start`, or several repeated requests. None: it is incomplete, or has to wait.
+
+        Raises Disconnect.
+        """
         served = self._serve_repeated(self._view, start, end) if self._serve_repeated is not None else None
         if served is not None:
             return served
@@ -286,7 +299,21 @@ class Connection(asyncio.BufferedProtocol):
         if not 0 <= size <= self._max_frame_size:
             raise Disconnect(f"a frame of {size} bytes, but the largest allowed has {self._max_frame_size}")
         stop = start + SIZE_BYTES + size
-        return None if stop > end else (self._service(self._view[start + SIZE_BYTES : stop]), stop)
+        if stop > end:
+            return None
+        frame = self._view[start + SIZE_BYTES : stop]
+        turn = None if self._has_turn or self._reserve_turn is None else self._reserve_turn(frame)
+        if turn is not None:
+            self._waiting_for = turn
+            turn.add_done_callback(self._on_turn)
+            return None
+        self._has_turn = False
+        return self._service(frame), stop
+
+    def _on_turn(self, turn: asyncio.Future[None]) -> None:
+        if turn is self._waiting_for:  # otherwise the connection was muted meanwhile
+            self._has_turn = True
+            self._continue()
 
     def _answer_frames(self, answers: list[Answer]) -> None:
         out: Bytes = []

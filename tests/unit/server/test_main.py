@@ -1,11 +1,18 @@
 """How a node's process reads what it is given."""
 
 import resource
+import sys
 from pathlib import Path
 
 import pytest
 
-from kcli_server.__main__ import _allow_open_files, _config, _divide_open_files
+from kcli_server.__main__ import (
+    EXPECTED_DESCRIPTORS,
+    _allow_open_files,
+    _config,
+    _divide_open_files,
+    _grow_descriptor_table,
+)
 from kcli_server.config import ConfigError
 from tests.support.data_plane import PROPERTIES
 
@@ -42,6 +49,13 @@ def test_the_limit_of_open_files_is_raised() -> None:
         assert resource.getrlimit(resource.RLIMIT_NOFILE)[0] > 256
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (usual, most))
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows the size of the table")
+def test_the_table_of_descriptors_has_its_size_from_the_start() -> None:
+    _grow_descriptor_table()
+    size = int(Path("/proc/self/status").read_text().partition("FDSize:")[2].split()[0])
+    assert size >= min(EXPECTED_DESCRIPTORS, resource.getrlimit(resource.RLIMIT_NOFILE)[0])
 
 
 @pytest.mark.parametrize("limit", [64, 256, 1024])

@@ -4,7 +4,10 @@ in function calls: MOST calls take a few milliseconds.
 
 import asyncio
 from collections.abc import Awaitable, Sequence
+from functools import partial
 from typing import Any
+
+import pytest
 
 from kcli_protocol import api, frames
 from kcli_protocol.frames import RequestHeader
@@ -28,12 +31,17 @@ from kcli_protocol.messages.offset_commit import (
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
-from kcli_server import dispatch
-from kcli_server.apis import BROKER
+from kcli_server import authentication, dispatch
+from kcli_server.apis import BROKER, JOIN_GROUP
+from kcli_server.net.connection import Connection, ConnectionOptions
+from kcli_server.net.connection_limits import ConnectionLimits
+from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.request_context import ClientConnection
 from tests.support.asking import KEYS
 from tests.support.one_node import OneNode
 from tests.support.turns import busiest_turn
+from tests.unit.server.net.wires import Wire
+from tests.unit.server.net.wires import frame as framed
 
 MOST = 60_000  # calls
 TOPICS, LARGE, CLIENTS, GROUPS = 2_000, 3_000, 100, 2_000
@@ -60,7 +68,10 @@ async def served(world: OneNode, frame: memoryview) -> bytes:
 
 async def ask(world: OneNode, request: Any, version: int | None = None) -> Any:
     key, version, frame = sent(request, version)
-    data = await served(world, frame)
+    return answer_to(key, version, await served(world, frame))
+
+
+def answer_to(key: int, version: int, data: bytes) -> Any:
     _, at = frames.decode_response_header(data, api.header_versions(key, version)[1], 4)
     return api.decode_response(key, version, data, at)
 
@@ -126,6 +137,26 @@ async def test_a_turn_of_the_loop_has_a_part_of_what_is_asked_about_thousands_of
         await ask(world, offsets(name, 1), NAMES_TOPICS)
     found["describing"] = await longest(world, [DescribeGroupsRequest(names)])
     found["deleting"] = await longest(world, [DeleteGroupsRequest(names)])
-    joining = JoinGroupRequest("busy", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
-    found["joining"] = await longest(world, [joining] * 400, 3)
     assert not [what for what, calls in found.items() if calls > MOST], found
+
+
+@pytest.mark.parametrize("members", [400, 800])
+async def test_a_turn_of_the_loop_has_a_part_of_the_members_that_join_at_once(members: int) -> None:
+    world = OneNode(properties="offsets.topic.num.partitions=4\noffsets.topic.replication.factor=1\n")
+    broker = (await world.start()).broker
+    await ask(world, FindCoordinatorRequest(coordinator_keys=["busy"]))
+    await asyncio.sleep(60)  # the coordinators are there now
+    serve = partial(authentication.service, broker, listener="PLAINTEXT", plane=BROKER)
+    options = ConnectionOptions(ConnectionRegistry(ConnectionLimits()), serve, broker.staged_writes.flush)
+    *wires, other = (Wire(Connection(options)) for _ in range(members + 1))
+    joining = JoinGroupRequest("busy", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
+    join_frame, metadata_frame = (framed(bytes(sent(*each)[2])) for each in ((joining, 3), (MetadataRequest([]),)))
+    with busiest_turn() as turns:
+        for wire in wires:
+            wire.send(join_frame)
+        other.send(metadata_frame)
+        assert other.sent, "it does not wait for the members"
+        await asyncio.sleep(9)
+    assert {answer_to(JOIN_GROUP, 3, wire.sent).generation_id for wire in wires} == {1}
+    assert turns.total > 2 * MOST, "this is no heavy work"
+    assert turns.longest <= MOST

@@ -48,6 +48,7 @@ Append = Callable[..., Appended]  # Partition.append, or Partition.stage
 FREE_PART = 64  # a new segment is begun when less than 1/64 of the present one is free
 RETRY_MS = 500  # for timers whose records could not be appended
 LOAD_TIMEOUT_MS = 5_000  # how long a request waits for the log to be loaded
+ANSWERS_PER_TURN = 50  # of the event loop, to requests that have waited for others
 MAX_PARKED = 100_000  # waiting requests of one shard
 # Errors of an append, and those that clients of a coordinator get instead.
 CLIENT_ERRORS = {
@@ -312,18 +313,27 @@ class CoordinatorShard(Generic[C]):
             self._call_when_committed(lambda error: self._deliver(after_commit, error))
 
     def _deliver(self, effects: Sequence[Any], refused: Rejected | None) -> None:
+        answers = []
         for effect in effects:
-            if not isinstance(effect, Answer):
-                if refused is None:
-                    self._perform_own(self, effect)
-                continue
-            future = self._parked.get(effect.token)
+            if isinstance(effect, Answer):
+                answers.append(effect)
+            elif refused is None:
+                self._perform_own(self, effect)
+        self._answer_parked(answers, 0, refused)
+
+    def _answer_parked(self, answers: Sequence[Answer], start: int, refused: Rejected | None) -> None:
+        """Give the answers from `start` on, some in each turn of the loop: a rebalance answers all members at once."""
+        stop = start + ANSWERS_PER_TURN
+        for answer in answers[start:stop]:
+            future = self._parked.get(answer.token)
             if future is None or future.done():
-                continue  # its client has disconnected
+                continue  # its client has disconnected, or this shard is closed
             if refused is None:
-                future.set_result(effect.response)
+                future.set_result(answer.response)
             else:
                 future.set_exception(Rejected(refused.code, refused.message))
+        if stop < len(answers):
+            asyncio.get_running_loop().call_soon(self._answer_parked, answers, stop, refused)
 
     def _on_timer(self, key: Hashable) -> None:
         try:

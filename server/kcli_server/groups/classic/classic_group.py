@@ -62,7 +62,10 @@ class ClassicGroupMember:
         return {name for name, _ in self.protocols}
 
     def metadata(self, protocol: str | None) -> bytes:
-        return next((metadata for name, metadata in self.protocols if name == protocol), b"")
+        for name, metadata in self.protocols:
+            if name == protocol:
+                return metadata
+        return b""
 
 
 class ClassicGroup:
@@ -239,8 +242,9 @@ class ClassicGroup:
         """The topics of all members. None: they are not consumers, or a subscription cannot be read."""
         if self.protocol_type != CONSUMER_PROTOCOL or (self.members and self.protocol is None):
             return None
+        distinct_metadata = {member.metadata(self.protocol) for member in self.members.values()}
         try:
-            subscriptions = [read_subscription(member.metadata(self.protocol)) for member in self.members.values()]
+            subscriptions = [read_subscription(metadata) for metadata in distinct_metadata]
         except Malformed:
             return None
         return frozenset(topic for subscription in subscriptions for topic in subscription.topics)

@@ -1,0 +1,111 @@
+"""A closed connection is freed without the garbage collector, which examines long-lived objects only rarely."""
+
+import asyncio
+import gc
+import ssl
+import weakref
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+import uvloop
+
+from kcli.cluster import certificate_authority
+from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
+from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
+from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
+from kcli_security import tls
+from kcli_server.apis import FETCH, JOIN_GROUP
+from kcli_server.net.connection import Connection, ConnectionOptions
+from kcli_server.net.tcp_network import TcpNetwork
+from kcli_server.ports import Tls
+from kcli_server.request_context import ClientConnection
+from tests.sim.client import CREATE_TOPICS, Broken
+from tests.support.nodes import HOST
+from tests.unit.server.net.wires import World, frame, turn
+from tests.unit.server.test_authentication import World as NodeWithLogIns
+
+FIND_COORDINATOR = 10
+
+
+@pytest.fixture(autouse=True)
+def without_collector() -> Iterator[None]:
+    gc.disable()
+    yield
+    gc.enable()
+
+
+def tls_contexts(folder: Path) -> tuple[Tls, ssl.SSLContext]:
+    """For a server and its client."""
+    authority = certificate_authority.create("ours")
+    (folder / "node.pem").write_text(certificate_authority.issue(authority, "node", [HOST]))
+    context = tls.server_context({"ssl.keystore.location": str(folder / "node.pem")})
+    return Tls(lambda: context, pytest.fail), ssl.create_default_context(cadata=authority.certificate)
+
+
+@pytest.mark.parametrize("make_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
+@pytest.mark.parametrize("encrypted", [False, True])
+def test_a_connection_is_freed_although_a_request_was_waiting(make_loop, encrypted: bool, tmp_path: Path) -> None:
+    server_tls, client_tls = tls_contexts(tmp_path) if encrypted else (None, None)
+
+    async def main() -> None:
+        world, lost, connections = World(), asyncio.Event(), weakref.WeakSet[Connection]()
+        world.answers["w"] = world.wait("w")
+
+        def serve(peer):
+            peer.on_lost.append(lost.set)
+            return world.serve
+
+        def accept() -> Connection:
+            connection = Connection(ConnectionOptions(world.registry, serve, world.flush))
+            connections.add(connection)
+            return connection
+
+        listening = await TcpNetwork().listen(accept, HOST, 0, server_tls)
+        reader, writer = await asyncio.open_connection(HOST, listening.port, ssl=client_tls)
+        writer.write(frame(b"a") + frame(b"w"))
+        assert await reader.readexactly(2) == b"A;"
+        assert len(connections) == 1
+        writer.close()
+        await writer.wait_closed()
+        await lost.wait()
+        await turn(10)
+        listening.close()
+        assert not connections
+
+    with asyncio.Runner(loop_factory=make_loop) as runner:
+        runner.run(main())
+
+
+async def test_nothing_stays_of_clients_that_have_logged_in_read_and_joined() -> None:
+    def clients() -> list[ClientConnection]:
+        return [each for each in gc.get_objects() if type(each) is ClientConnection and each.listener == listener]
+
+    world, listener = NodeWithLogIns(), "SASL_PLAINTEXT"
+    world.properties += "offsets.topic.replication.factor=1\n"
+    await world.start()
+    await world.ask(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("first", 1, 1)]))
+    await world.ask(FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
+    await asyncio.sleep(10)  # the coordinators are there now
+    asyncio.get_running_loop().set_task_factory(None)  # the simulator's keeps finished tasks
+    gc.collect()
+    consumer, member = await world.connect(), await world.connect()
+    for connection in (consumer, member):
+        await world.log_in("ann", "secret", connection=connection)
+    topics = [FetchTopic("first", partitions=[FetchPartition(0, partition_max_bytes=1_000)])]
+    fetch = FetchRequest(max_wait_ms=500, min_bytes=1, topics=topics)
+    for _ in range(3):  # so that a fast path answers
+        await consumer.send(FETCH, 12, fetch)
+    join = JoinGroupRequest("g", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
+    unanswered = [consumer.send(FETCH, 12, fetch), member.send(JOIN_GROUP, 3, join)]
+    await asyncio.sleep(0.1)
+    assert len(clients()) == 2
+    consumer.close()
+    member.close()
+    for request in unanswered:
+        with pytest.raises(Broken):
+            await request
+    await asyncio.sleep(1)
+    assert not clients()
+    await world.node.stop()
