@@ -188,9 +188,11 @@ class Network:
         Raises Failure for errors that a retry cannot solve: a rejected password, a response that is not Kafka's.
         """
         if timeout_ms > 0:  # do what is due before waiting
+            changes = self.changes
             self._request_metadata()
             self.flush()
-            timeout_ms = self._select_timeout(timeout_ms)
+            # If that has lost a connection, the caller has to repeat its requests instead of waiting for responses.
+            timeout_ms = self._select_timeout(timeout_ms) if self.changes == changes else 0
         ready = set()
         start_ms = self.now_ms() if self.meter else 0.0
         ready_events = self._selector.select(timeout_ms / 1000)

@@ -71,6 +71,7 @@ class Sender:
         self._senders_made_for = 0, 0  # the state that the senders were created for
         self._flushing, self._wants_offsets = False, offsets
         self._expire_ms = 0.0
+        self._has_new_results = False  # a batch was delivered or given up since `poll` was called
         self._producer_ids = identity or ProducerIdSource(network, settings)
         self._max_burst = min(settings.in_flight, MOST_AT_ONCE)
         self.hold: DeferredStop | None = None  # checked during every wait
@@ -106,6 +107,7 @@ class Sender:
             self.hold.check()
         if timeout_ms > 0:
             now_ms = self._network.now_ms()  # a batch that becomes due from now on must end the wait
+            self._has_new_results = False
             while self._send_ready() and not self._settings.acks:
                 self._network.flush()  # data accepted by the sockets makes room for more, and no response reports it
             if self._flushing and not self._active:
@@ -117,7 +119,8 @@ class Sender:
             wake_times = [time_ms for queue in self._active for time_ms in queue.wake_times()]
             wake_times.append(self._producer_ids.next_ms)
             next_ms = [time_ms - now_ms for time_ms in wake_times if time_ms > now_ms]
-            timeout_ms = min([timeout_ms, *next_ms])
+            # The caller may be waiting for just these results, and nothing else would end the wait.
+            timeout_ms = 0 if self._has_new_results else min([timeout_ms, *next_ms])
         ready = self._network.poll(timeout_ms)
         if self._network.now_ms() >= self._expire_ms:  # not in each of thousands of polls a second
             self._expire()
@@ -279,6 +282,7 @@ class Sender:
         """Handle the broker's result for batches, or that there is none."""
         if result.error in IN_THE_LOG:
             queue.on_delivered(batches)
+            self._has_new_results = True
             for batch in batches:
                 encoded = batch.encoded._replace(offset=result.base_offset) if self._wants_offsets else batch.encoded
                 self._delivered(queue.topic, queue.partition, encoded)
@@ -297,6 +301,7 @@ class Sender:
             self._network.meter.retried(queue.topic, batch.encoded.count, split=result.error in TOO_LARGE)
 
     def _give_up(self, queue: PartitionQueue, batch: QueuedBatch, reason: str, result: ProduceResult = EXPIRED) -> None:
+        self._has_new_results = True
         reasons = {index: message or reason for index, message in result.record_errors}
         default_reason = PARTLY_INVALID if reasons else reason
         failed_records = [

@@ -1,6 +1,7 @@
 """The producer with failing brokers: every acknowledged record is in the log once, in order."""
 
 import random
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -24,7 +25,9 @@ from tests.support.waiting import free_port, until
 
 QUICK = {"retry.backoff.ms": "1", "retry.backoff.max.ms": "5", "reconnect.backoff.ms": "1", "batch.size": "200"}
 VALUES = [b"%d" % number for number in range(400)]
-INVALID_RECORD = 87
+INVALID_RECORD, NOT_ENOUGH_REPLICAS = 87, 19
+# With these, a wait that nothing ends lasts longer than a test may.
+NO_TIMERS = {"connections.max.idle.ms": "-1", "metadata.max.age.ms": "3600000"}
 
 
 class Sender:
@@ -363,12 +366,30 @@ def test_what_waits_for_a_leader_that_is_gone_expires() -> None:
     assert (made.delivered, len(made.reasons)) == (0, len(VALUES))
 
 
+def test_nobody_waits_for_a_batch_that_expires_just_before_the_wait() -> None:
+    skipped_s = 0.0
+    with LogCluster({"t": 1}) as cluster:
+        settings = NO_TIMERS | {"linger.ms": "0", "retry.backoff.ms": "600000", "retry.backoff.max.ms": "600000"}
+        made = Sender(cluster, settings, partial(Network, clock=lambda: time.monotonic() + skipped_s))
+        with made.network:
+            made.producer.send("t", None, b"first")
+            made.producer.flush()
+            cluster.troubles.append(NOT_ENOUGH_REPLICAS)
+            made.producer.send("t", None, b"second")
+            while cluster.troubles or made.network.in_flight:
+                made.producer.poll(FOREVER_MS)
+            skipped_s = 121  # the batch waits for its next attempt, and delivery.timeout.ms has passed
+            made.producer.flush()
+    assert [reason.partition(":")[0] for reason in made.reasons] == ["Expiring 1 record(s) for t-0"]
+
+
 @pytest.mark.parametrize("linger_ms", range(25, 125, 10))
 def test_what_falls_due_just_before_a_wait_is_not_slept_through(linger_ms: int) -> None:
     """The clock moves by 10 ms at every reading, sometimes between sending and waiting."""
     jumps = count()
     with LogCluster({"t": 1}) as cluster:
-        sender = Sender(cluster, {"linger.ms": str(linger_ms)}, partial(Network, clock=lambda: next(jumps) / 100))
+        settings = NO_TIMERS | {"linger.ms": str(linger_ms)}
+        sender = Sender(cluster, settings, partial(Network, clock=lambda: next(jumps) / 100))
         with sender.network:
             sender.producer.send("t", None, b"v")
             while sender.producer.has_pending:
