@@ -1,7 +1,12 @@
-"""A client that sends small requests and measures the longest response time while others cause heavy work."""
+"""A client that sends small requests and measures the longest response time while others cause heavy work.
 
+It is a process of its own, as a thread would also measure how long the benchmark holds the interpreter lock.
+"""
+
+import select
 import socket
-from threading import Event, Thread
+import subprocess
+import sys
 from time import perf_counter
 from typing import NamedTuple, Self
 
@@ -17,33 +22,55 @@ class Asked(NamedTuple):
 
 
 class Asker:
-    """Sends one request after the other in a thread."""
+    """Connects when it is created, and sends one request after the other inside its `with` block."""
 
     def __init__(self, node: Node) -> None:
-        self._socket = socket.create_connection((HOST, node.port))
-        self._stop, self.longest_s = Event(), 0.0
-        self._thread = Thread(target=self._ask)
+        command = [sys.executable, "-m", __name__, str(node.port)]
+        self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        self._read_seconds()
 
-    def _ask(self) -> None:
-        with self._socket:
-            while not self._stop.wait(PAUSE_S):
-                sent_at = perf_counter()
-                self._socket.sendall(ASK)
-                self._read(int.from_bytes(self._read(4), "big"))
-                self.longest_s = max(self.longest_s, perf_counter() - sent_at)
+    @property
+    def longest_s(self) -> float:
+        """So far, including the request that is waiting now."""
+        self._process.stdin.write(b"?")
+        return self._read_seconds()
 
-    def _read(self, size: int) -> bytes:
-        data = b""
-        while len(data) < size:
-            part = self._socket.recv(size - len(data))
-            assert part, "the connection was closed"
-            data += part
-        return data
+    def _read_seconds(self) -> float:
+        line = self._process.stdout.readline()
+        assert line, "the asker has ended"
+        return float(line)
 
     def __enter__(self) -> Self:
-        self._thread.start()
+        self._process.stdin.write(b"!")
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._stop.set()
-        self._thread.join()
+        self._process.communicate()
+
+
+def _ask_until_input_ends(port: int) -> None:
+    """Start at the first byte of standard input; print the longest time at the start and for each further byte."""
+    commands, longest_s = sys.stdin.buffer.raw, 0.0
+    with socket.create_connection((HOST, port)) as connection:
+        _response_seconds(connection)
+        print(longest_s, flush=True)
+        commands.read(1)
+        while True:
+            if not select.select([commands], [], [], PAUSE_S)[0]:
+                longest_s = max(longest_s, _response_seconds(connection))
+            elif commands.read(1):
+                print(longest_s, flush=True)
+            else:
+                return
+
+
+def _response_seconds(connection: socket.socket) -> float:
+    sent_at = perf_counter()
+    connection.sendall(ASK)
+    size = int.from_bytes(connection.recv(4, socket.MSG_WAITALL), "big")
+    assert 0 < size == len(connection.recv(size, socket.MSG_WAITALL)), "the connection was closed"
+    return perf_counter() - sent_at
+
+
+if __name__ == "__main__":
+    _ask_until_input_ends(int(sys.argv[1]))

@@ -52,15 +52,17 @@ LOOKED_UP = 60  # partitions
 METADATA, SCRAM_SHA_256 = 3, 1
 NAMES_TOPICS = 8  # the last version of OffsetCommit and OffsetFetch that does so by name, for several groups
 WAIT_S = 240
+WARNINGS = 4  # librdkafka's log level
 
 
 def stalls(bench: Bench) -> Iterator[Row]:
     nodes = [bench.stack.enter_context(kind(bench.folder / kind.__name__, QUICK)) for kind in KINDS]
     uncached = bench.records(500_000)
+    compacted = 1_000_000  # at any scale: compressed, fewer records would hardly fill a segment
     for what, measure in (
-        ("compaction of 100 MB, 100 keys", partial(_compaction, bench.records(1_000_000), 100, "none")),
-        ("compaction of 100 MB, 500,000 keys", partial(_compaction, bench.records(1_000_000), 0, "none")),
-        ("compaction of 100 MB, 500,000 keys, zstd", partial(_compaction, bench.records(1_000_000), 0, "zstd")),
+        ("compaction of 100 MB, 100 keys", partial(_compaction, compacted, 100, "none")),
+        ("compaction of 100 MB, 500,000 keys", partial(_compaction, compacted, 0, "none")),
+        ("compaction of 100 MB, 500,000 keys, zstd", partial(_compaction, compacted, 0, "zstd")),
         (f"{uncached // 1000} MB read that are not in the page cache", partial(_uncached, uncached)),
         ("retention of 300 segments", partial(_retention, 300)),
         ("look-up by time in 60 partitions of small records", partial(_times, bench.records(900_000))),
@@ -91,17 +93,17 @@ def _rows(what: str, runs: tuple[list[Asked], list[Asked]]) -> Iterator[Row]:
 
 def _compaction(count: int, keys: int, codec: str, node: Node) -> Asked:
     """keys: 0 for half as many as there are records"""
-    topic = create_topic(node.bootstrap, segment_bytes=str(SEGMENT if codec == "none" else SEGMENT // 8))
+    topic = create_topic(node.bootstrap, segment_bytes=str(SEGMENT if codec == "none" else SEGMENT // 16))
     size = write(node, topic, _small(count, keys or count // 2), **{"compression.type": codec})
     begun = sizes(node, topic)
     # What is in the last segment stays, and supersedes nothing yet.
     expected = begun[max(begun)] + sum(begun.values()) * (0.02 if keys else 0.52)
+    assert expected < sum(begun.values()), "too few records: they fill no segment that could be compacted"
     with Asker(node) as asker:
         started = perf_counter()
         alter(node, topic, cleanup_policy="compact", min_cleanable_dirty_ratio="0.01")
         until_done(lambda: sum(sizes(node, topic).values()) <= expected)
-        seconds = perf_counter() - started
-    return Asked(seconds / size * 100e6, asker.longest_s * 1000)
+        return Asked((perf_counter() - started) / size * 100e6, asker.longest_s * 1000)
 
 
 def _uncached(count: int, node: Node) -> Asked:
@@ -135,15 +137,16 @@ def _times(count: int, node: Node) -> Asked:
         records = _small(count // LOOKED_UP, count)
         write(node, topic, records, partition, **{"compression.type": "zstd", "batch.size": 1 << 20})
     middle = time_ns() // 1_000_000 - 1
-    with closing(confluent_kafka.Consumer({"bootstrap.servers": node.bootstrap, "group.id": topic})) as consumer:
+    settings = {"bootstrap.servers": node.bootstrap, "group.id": topic, "log_level": WARNINGS}
+    with closing(confluent_kafka.Consumer(settings)) as consumer:
         consumer.list_topics(topic, timeout=WAIT_S)
         partitions = [confluent_kafka.TopicPartition(topic, each, middle - 60_000) for each in range(LOOKED_UP)]
         with Asker(node) as asker:
             started = perf_counter()
             offsets = consumer.offsets_for_times(partitions, timeout=WAIT_S)
-            seconds = perf_counter() - started
+            asked = Asked(perf_counter() - started, asker.longest_s * 1000)
     assert len(offsets) == LOOKED_UP
-    return Asked(seconds, asker.longest_s * 1000)
+    return asked
 
 
 def _tiny(count: int, node: Node) -> Asked:
@@ -260,6 +263,7 @@ def write(
         {
             "bootstrap.servers": node.bootstrap,
             "linger.ms": 50,
+            "log_level": WARNINGS,
             "queue.buffering.max.messages": 2_000_000,
             "delivery.report.only.error": True,
         }
