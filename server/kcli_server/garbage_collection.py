@@ -10,8 +10,8 @@ import gc
 import sys
 from typing import Any
 
-YOUNG_OBJECTS = 2_500  # new objects that start a collection; the longest one examines seven times as many
-ROUNDS = 1  # collections of the youngest generation before one of the next, and so on
+YOUNG_OBJECTS = 2_500  # new objects that start a collection
+ROUNDS = 0  # the three generations are collected in turn, so one collection examines at most 3 * YOUNG_OBJECTS
 MANY_BLOCKS = 10_000_000  # of memory, some 700 MB; below that, unused cycles are left alone
 
 

@@ -3,6 +3,7 @@
 It is a process of its own, as a thread would also measure how long the benchmark holds the interpreter lock.
 """
 
+import os
 import select
 import socket
 import subprocess
@@ -53,13 +54,13 @@ def _ask_until_input_ends(port: int) -> None:
     commands, longest_s = sys.stdin.buffer.raw, 0.0
     with socket.create_connection((HOST, port)) as connection:
         _response_seconds(connection)
-        print(longest_s, flush=True)
+        os.write(1, b"0\n")
         commands.read(1)
         while True:
             if not select.select([commands], [], [], PAUSE_S)[0]:
                 longest_s = max(longest_s, _response_seconds(connection))
             elif commands.read(1):
-                print(longest_s, flush=True)
+                os.write(1, b"%f\n" % longest_s)
             else:
                 return
 
