@@ -39,4 +39,5 @@ def _find(broker: Broker, topic: str, requested: OffsetForLeaderPartition) -> Ep
         partition.require_leader(requested.current_leader_epoch)
     except Rejected as e:
         return EpochEndOffset(e.code, requested.partition)
-    return EpochEndOffset(0, requested.partition, *partition.log.epochs.end_offset_for(requested.leader_epoch))
+    log = partition.log
+    return EpochEndOffset(0, requested.partition, *log.epochs.end_offset_for(requested.leader_epoch, log.leo))

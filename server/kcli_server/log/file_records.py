@@ -23,6 +23,8 @@ from kcli_server.ports import File
 class LogOfRecords(Protocol):
     """What batches need of their log while they are sent."""
 
+    hw: int  # only batches below the high watermark are sent without a copy
+
     def fence_on_error(self) -> AbstractContextManager[None]: ...
 
     def load_into_cache(self, part: UncachedPart, on_loaded: Callable[[], None]) -> None: ...

@@ -6,7 +6,7 @@ Source: KIP-101, KIP-279.
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 
 UNDEFINED = (-1, -1)
 
@@ -14,19 +14,14 @@ UNDEFINED = (-1, -1)
 class LeaderEpochCache:
     """Epochs and their first offsets, both strictly growing."""
 
-    __slots__ = ("_epochs", "_leo", "_starts", "dirty")
+    __slots__ = ("_epochs", "_starts", "dirty")
 
-    def __init__(self, leo: Callable[[], int], entries: Iterable[tuple[int, int]] = ()) -> None:
-        self._leo = leo
+    def __init__(self, entries: Iterable[tuple[int, int]] = ()) -> None:
         self._epochs: list[int] = []
         self._starts: list[int] = []
         for epoch, start in entries:
             self.assign(epoch, start)
         self.dirty = False  # whether the file is out of date
-
-    def use_end_offset(self, leo: Callable[[], int]) -> None:
-        """Use `leo` for the log's end from now on."""
-        self._leo = leo
 
     def replace(self, entries: list[tuple[int, int]]) -> None:
         """Replace all entries."""
@@ -54,16 +49,16 @@ class LeaderEpochCache:
         self._starts.append(start)
         self.dirty = True
 
-    def end_offset_for(self, epoch: int) -> tuple[int, int]:
+    def end_offset_for(self, epoch: int, leo: int) -> tuple[int, int]:
         """Where the largest known epoch <= `epoch` ends: (that epoch, exclusive end offset).
 
-        The latest epoch ends at the LEO. Before the first known epoch: (epoch, its start). UNDEFINED for an epoch that
+        The latest epoch ends at `leo`. Before the first known epoch: (epoch, its start). UNDEFINED for an epoch that
         this log has not reached, and for -1.
         """
         if epoch < 0 or not self._epochs or epoch > self._epochs[-1]:
             return UNDEFINED
         if epoch == self._epochs[-1]:
-            return epoch, self._leo()
+            return epoch, leo
         at = bisect_right(self._epochs, epoch)
         return self._epochs[at - 1] if at else epoch, self._starts[at]
 

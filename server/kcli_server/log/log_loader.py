@@ -73,7 +73,7 @@ class _Loader:
         self.segments: list[LogSegment] = []
         self.snapshots: list[int] = []
         self.leo = 0
-        self.epochs = LeaderEpochCache(lambda: self.leo)
+        self.epochs = LeaderEpochCache()
         self.producers = ProducerStateManager()
         self.unsynced: list[str] = []
         self.swapped: int | None = None  # the first segment whose replacement was finished just now
@@ -160,7 +160,7 @@ class _Loader:
         except ValueError as error:
             log.warning("Ignoring %s: %s", path, error)
             return
-        self.epochs = LeaderEpochCache(lambda: self.leo, entries)
+        self.epochs = LeaderEpochCache(entries)
 
     def drop_segments(self, segments: list[LogSegment]) -> None:
         """Remove segments, the last one first."""
@@ -286,7 +286,7 @@ def _is_indexed(segment: LogSegment, existing: set[str]) -> bool:
 def blank(files: OpenFiles, folder: str, settings: LogSettings, log_start: int, timestamp_ms: int) -> LoadedLog:
     """An empty log that has no folder yet."""
     first = LogSegment(files, folder, log_start, 0, interval=settings.index_interval_bytes, created_ms=timestamp_ms)
-    epochs = LeaderEpochCache(lambda: log_start)
+    epochs = LeaderEpochCache()
     return LoadedLog(LogSegments([first]), log_start, log_start, log_start, epochs, ProducerStateManager(), [])
 
 

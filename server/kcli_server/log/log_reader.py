@@ -45,31 +45,33 @@ class FoundOffset(NamedTuple):
 
 
 class LogReader:
-    def __init__(self, segments: LogSegments, log: LogOfRecords) -> None:
-        self._segments, self._log = segments, log
+    def __init__(self, segments: LogSegments) -> None:
+        self._segments = segments
         self._ends: dict[int, tuple[LogSegment, int]] = {}
 
     def forget(self) -> None:
         """Drop the remembered positions, because batches were dropped or moved."""
         self._ends.clear()
 
-    def find(self, offset: int, max_bytes: int, end: int, minimum_one: bool, at_once: int, hw: int) -> LogSlice[Piece]:
+    def find(
+        self, log: LogOfRecords, offset: int, max_bytes: int, end: int, minimum_one: bool, at_once: int
+    ) -> LogSlice[Piece]:
         """Find the batches from the one that holds `offset` on, all of whose offsets are below `end`.
 
+        log       whose segments these are; it is not kept, as a deleted log must not stay in a reference cycle
         at_once   read up to this many bytes now; where there are more, they are read when they are sent
-        hw        the high watermark: only committed batches are sent without a copy
         """
         remembered = self._ends.get(offset)  # all followers and consumers that keep up are served here
         if remembered is not None:
             segment, position = remembered
             if position < segment.written:
-                return self._read_from(segment, position, offset, max_bytes, end, minimum_one, at_once, hw)
+                return self._read_from(log, segment, position, offset, max_bytes, end, minimum_one, at_once)
         segments = self._segments
         for at in range(segments.floor(offset), len(segments)):
             segment = segments[at]
             start = segment.locate(offset) if segment.written else None
             if start is not None:
-                return self._read_from(segment, start[0], offset, max_bytes, end, minimum_one, at_once, hw)
+                return self._read_from(log, segment, start[0], offset, max_bytes, end, minimum_one, at_once)
         return LogSlice(b"", offset, segments.active.base, segments.active.written)
 
     def uncached_parts(self, offset: int, max_bytes: int) -> list[UncachedPart]:
@@ -82,6 +84,7 @@ class LogReader:
 
     def _read_from(
         self,
+        log: LogOfRecords,
         segment: LogSegment,
         position: int,
         offset: int,
@@ -89,7 +92,6 @@ class LogReader:
         end: int,
         minimum_one: bool,
         at_once: int,
-        hw: int,
     ) -> LogSlice[Piece]:
         file, room = segment.file(), min(max(max_bytes, HEADER_SIZE), segment.written - position)
         data = file.pread(room, position) if room <= at_once else b""
@@ -110,7 +112,7 @@ class LogReader:
         if size <= len(data):
             piece: Piece = data if size == len(data) else memoryview(data)[:size]
         else:
-            piece = FileRecords(self._log, segment, position, size, committed=next_offset <= hw)
+            piece = FileRecords(log, segment, position, size, committed=next_offset <= log.hw)
             if size <= max(at_once, READ_AT_ONCE_BYTES):
                 piece = piece.read(0, size)
         return LogSlice(piece, next_offset, segment.base, position)

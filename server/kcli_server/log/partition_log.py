@@ -121,7 +121,7 @@ class PartitionLog(AppendableLog):
         if offset >= end:
             return LogSlice(b"", offset, self._active.base, self._active.written)
         try:
-            return self._reader.find(offset, max_bytes, end, minimum_one, at_once, self.hw)
+            return self._reader.find(self, offset, max_bytes, end, minimum_one, at_once)
         except OSError as error:
             self._fail(error)
 

@@ -65,7 +65,7 @@ class CheckSegment:
     producers: ProducerStateManager
 
     def steps(self, disk: Disk) -> Iterator[int | CheckedSegment]:
-        segment, epochs = self.location.open(disk), LeaderEpochCache(lambda: 0, self.epochs)
+        segment, epochs = self.location.open(disk), LeaderEpochCache(self.epochs)
         try:
             end, leo = yield from check_in_steps(segment, epochs, self.producers)
         finally:

@@ -50,7 +50,6 @@ class SegmentedLog:
         self.topic, self.partition = file_names.partition_of(path)
         self.topic_id, self.has_folder = topic_id, has_folder
         self.epochs, self.producers = loaded.epochs, loaded.producers
-        self.epochs.use_end_offset(lambda: self.leo)
         self.log_start_offset, self.leo = loaded.log_start, loaded.leo
         self.recovery_point = loaded.recovery_point
         self.hw = loaded.log_start  # as last reported; LogManager keeps it in a checkpoint
@@ -58,7 +57,7 @@ class SegmentedLog:
         self.files, self.segments = context.files, loaded.segments
         self._disk, self._jitter = self.files.disk, context.jitter
         self.epochs_file = LeaderEpochCheckpoint(self._disk, path, loaded.epochs)
-        self._reader = LogReader(self.segments, self)
+        self._reader = LogReader(self.segments)
         self._active = self.segments.active
         self._pending: list[Buffer] = []
         self._written = loaded.leo  # what is below can be read

@@ -36,7 +36,7 @@ class Epochs(Protocol):
     @property
     def entries(self) -> list[tuple[int, int]]: ...
 
-    def end_offset_for(self, epoch: int) -> tuple[int, int]: ...
+    def end_offset_for(self, epoch: int, leo: int) -> tuple[int, int]: ...
 
 
 class ReplicaLog(Protocol):
@@ -156,7 +156,7 @@ class PartitionFollower:
 
     def _diverged(self, epoch: int, end: int) -> tuple[Effect, ...]:
         """The leader's records up to `epoch` end at `end`; it has none of our last epoch, or fewer."""
-        ours, our_end = self._log.epochs.end_offset_for(epoch)
+        ours, our_end = self._log.epochs.end_offset_for(epoch, self._log.leo)
         target = end if ours < 0 else min(end, our_end)
         # A response that truncates nothing would be repeated forever.
         return (Truncate(target),) if target < self._log.leo else (BackOff(),)

@@ -60,7 +60,7 @@ class FutureReplica:
         response = PartitionData(self.partition.index, aborted_transactions=None, records=b"")
         response.high_watermark, response.log_start_offset = self.partition.hw, log.log_start_offset
         if position.last_fetched_epoch >= 0:
-            epoch, end = log.epochs.end_offset_for(position.last_fetched_epoch)
+            epoch, end = log.epochs.end_offset_for(position.last_fetched_epoch, log.leo)
             if epoch < 0:
                 response.error_code = ErrorCode.OFFSET_OUT_OF_RANGE
                 return response

@@ -265,7 +265,7 @@ def read_partition(
         raise Rejected(ErrorCode.UNKNOWN_LEADER_EPOCH if names_epoch else ErrorCode.NOT_LEADER_OR_FOLLOWER)
     row = _empty_row(partition, tracked)
     if want.last_fetched_epoch >= 0:
-        epoch, end = partition.log.epochs.end_offset_for(want.last_fetched_epoch)
+        epoch, end = partition.log.epochs.end_offset_for(want.last_fetched_epoch, partition.log.leo)
         if epoch < 0:
             raise Rejected(ErrorCode.OFFSET_OUT_OF_RANGE)
         if epoch < want.last_fetched_epoch or end < want.fetch_offset:

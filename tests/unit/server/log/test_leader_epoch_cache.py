@@ -3,29 +3,31 @@ from hypothesis import strategies as st
 
 from kcli_server.log.leader_epoch_cache import UNDEFINED, LeaderEpochCache
 
+LEO = 100
 
-def cache(*entries: tuple[int, int], leo: int = 100) -> LeaderEpochCache:
-    return LeaderEpochCache(lambda: leo, entries)
+
+def cache(*entries: tuple[int, int]) -> LeaderEpochCache:
+    return LeaderEpochCache(entries)
 
 
 def test_an_epoch_ends_where_the_next_one_begins_and_the_latest_at_the_leo() -> None:
     epochs = cache((2, 10), (5, 40), (6, 60))
-    assert epochs.end_offset_for(2) == (2, 40)
-    assert epochs.end_offset_for(5) == (5, 60)
-    assert epochs.end_offset_for(6) == (6, 100)
+    assert epochs.end_offset_for(2, LEO) == (2, 40)
+    assert epochs.end_offset_for(5, LEO) == (5, 60)
+    assert epochs.end_offset_for(6, LEO) == (6, 100)
 
 
 def test_an_unknown_epoch_gives_the_largest_one_below_it() -> None:
     """KIP-279: the follower then sends another request with that epoch."""
-    assert cache((2, 10), (5, 40)).end_offset_for(4) == (2, 40)
+    assert cache((2, 10), (5, 40)).end_offset_for(4, LEO) == (2, 40)
 
 
 def test_epochs_before_the_first_and_after_the_last_one() -> None:
     epochs = cache((2, 10), (5, 40))
-    assert epochs.end_offset_for(1) == (1, 10)
-    assert epochs.end_offset_for(6) == UNDEFINED
-    assert epochs.end_offset_for(-1) == UNDEFINED
-    assert cache().end_offset_for(0) == UNDEFINED
+    assert epochs.end_offset_for(1, LEO) == (1, 10)
+    assert epochs.end_offset_for(6, LEO) == UNDEFINED
+    assert epochs.end_offset_for(-1, LEO) == UNDEFINED
+    assert cache().end_offset_for(0, LEO) == UNDEFINED
 
 
 def test_a_known_epoch_keeps_its_start() -> None:
@@ -62,7 +64,7 @@ def test_a_new_log_start_moves_the_start_of_the_oldest_epoch() -> None:
 def test_epochs_increase_and_agree_with_a_linear_search(
     given_entries: list[tuple[int, int]], offset: int, epoch: int
 ) -> None:
-    epochs = cache(*given_entries, leo=31)
+    epochs = cache(*given_entries)
     entries = epochs.entries
     assert entries == sorted(set(entries))
     assert len({start for _, start in entries}) == len({e for e, _ in entries}) == len(entries)
@@ -70,4 +72,4 @@ def test_epochs_increase_and_agree_with_a_linear_search(
     assert epochs.epoch_of(offset) == (by_offset[offset] if offset < 31 else epochs.latest)
     if epoch in dict(entries):
         end = max(at for at in range(31) if by_offset[at] == epoch) + 1
-        assert epochs.end_offset_for(epoch) == (epoch, end)
+        assert epochs.end_offset_for(epoch, 31) == (epoch, end)

@@ -22,7 +22,7 @@ class Log:
 
     def __init__(self, leo: int = 0, *epochs: tuple[int, int], start: int = 0) -> None:
         self.leo, self.log_start_offset = leo, start
-        self.epochs = LeaderEpochCache(lambda: self.leo, epochs)
+        self.epochs = LeaderEpochCache(epochs)
 
 
 def follower(log: Log, hw: int = 0, epoch: int = 7) -> PartitionFollower:
