@@ -2,8 +2,8 @@
 
 The collector finds unused reference cycles by examining all objects. With ten thousand partitions that takes 0.15 s,
 during which no client is served. So objects that were examined once are excluded from further collections, until the
-process uses twice as much memory; then all are examined again. Therefore objects that come and go in large numbers,
-such as connections, must not leave reference cycles behind.
+process uses twice as much memory; then all are examined again. Therefore long-lived objects that come and go must
+not leave reference cycles behind: connections, partitions, shards of coordinators, fetchers.
 """
 
 import gc

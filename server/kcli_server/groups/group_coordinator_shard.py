@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
+from functools import partial
 from typing import Any, Protocol, TypeVar
 from uuid import UUID
 
@@ -148,7 +149,9 @@ class GroupCoordinatorShard:
         """
         self.settings = settings
         self.topics = topics
-        self.consumer_settings_of = consumer_settings_of or (lambda group_id: settings.consumer)
+        self._consumer_group_settings = partial(
+            _with_consumer_settings, settings, consumer_settings_of or (lambda group_id: settings.consumer)
+        )
         self.settings_by_type: dict[str, Callable[[str], Any]] = {
             ClassicGroup.group_type: lambda group_id: settings,
             ConsumerGroup.group_type: self._consumer_group_settings,
@@ -225,11 +228,6 @@ class GroupCoordinatorShard:
 
     def _settings_of(self, group: Group) -> Any:
         return self.settings_by_type[group.group_type](group.group_id)
-
-    def _consumer_group_settings(self, group_id: str) -> GroupSettings:
-        """The broker's settings, with those of a consumer group in them."""
-        own = self.consumer_settings_of(group_id)
-        return self.settings if own is self.settings.consumer else replace(self.settings, consumer=own)
 
     def _find(self, group_class: type[G], group_id: str) -> G | None:
         """The group of this id, if it is of this type."""
@@ -583,6 +581,14 @@ class GroupCoordinatorShard:
             decision.records += group.tombstones()
             results.append(DeletableGroupResult(group_id))
         return decision.build(results)
+
+
+def _with_consumer_settings(
+    settings: GroupSettings, consumer_settings_of: Callable[[str], ConsumerSettings], group_id: str
+) -> GroupSettings:
+    """The broker's settings, with those of a consumer group in them."""
+    own = consumer_settings_of(group_id)
+    return settings if own is settings.consumer else replace(settings, consumer=own)
 
 
 def _check_type(group_class: type[G], group_id: str, group: Group | None) -> G:

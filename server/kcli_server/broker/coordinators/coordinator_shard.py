@@ -430,6 +430,7 @@ class CoordinatorShard(Generic[C]):
         self.state = ShardState.CLOSED
         if self.loading is not None:
             self.loading.cancel()
+            self.loading = None  # a cancelled task keeps its frames, and so this shard
         self._timers.close()
         error = Rejected(ErrorCode.NOT_COORDINATOR)
         waiting, self._waiting = self._waiting, deque()

@@ -57,6 +57,7 @@ class ShardTimers:
         self._due.pop(key, None)
 
     def close(self) -> None:
+        self._on_timer = lambda key: None  # it refers to the shard, which must not stay in a reference cycle
         self._due.clear()
         self._heap.clear()
         self._queued.clear()

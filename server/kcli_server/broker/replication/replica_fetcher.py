@@ -181,7 +181,7 @@ class ReplicaFetcher:
         self._closed = False
         self._failed_requests = 0  # in a row
         self._last_answer_ms: int | None = None  # None: the leader has not answered yet
-        self._task = asyncio.get_running_loop().create_task(self._run())
+        self._task: asyncio.Task[None] | None = asyncio.get_running_loop().create_task(self._run())
 
     @property
     def address(self) -> Address:
@@ -216,7 +216,9 @@ class ReplicaFetcher:
         for timer in self._timers.values():
             timer.cancel()
         self._connection.close()
-        self._task.cancel()
+        if self._task is not None:
+            self._task.cancel()
+            self._task = None  # a cancelled task keeps its frames, and so this fetcher with its buffers
 
     async def _run(self) -> None:
         while not self._closed:

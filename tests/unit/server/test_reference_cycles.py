@@ -1,4 +1,4 @@
-"""A closed connection is freed without the garbage collector, which examines long-lived objects only rarely."""
+"""What comes and goes is freed without the garbage collector, which examines long-lived objects only rarely."""
 
 import asyncio
 import gc
@@ -12,6 +12,7 @@ import uvloop
 
 from kcli.cluster import certificate_authority
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
@@ -21,8 +22,9 @@ from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Tls
 from kcli_server.request_context import ClientConnection
-from tests.sim.client import CREATE_TOPICS, Broken
+from tests.sim.client import CREATE_TOPICS, DELETE_TOPICS, Broken
 from tests.support.nodes import HOST
+from tests.support.one_node import OneNode
 from tests.unit.server.net.wires import World, frame, turn
 from tests.unit.server.test_authentication import World as NodeWithLogIns
 
@@ -109,3 +111,20 @@ async def test_nothing_stays_of_clients_that_have_logged_in_read_and_joined() ->
     await asyncio.sleep(1)
     assert not clients()
     await world.node.stop()
+
+
+async def test_nothing_stays_of_deleted_partitions_and_their_coordinators() -> None:
+    world = OneNode(properties="offsets.topic.num.partitions=2\noffsets.topic.replication.factor=1\n")
+    node = await world.start()
+    asyncio.get_running_loop().set_task_factory(None)
+    await world.ask(FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
+    await asyncio.sleep(10)
+    join = JoinGroupRequest("g", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
+    assert not (await world.ask(JOIN_GROUP, join, 3)).error_code
+    shard = node.broker.group_coordinator.shard_for("g")
+    parts = [weakref.ref(part) for part in (shard, shard.core, shard.partition.log)]
+    del shard
+    await world.ask(DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("__consumer_offsets")]))
+    await asyncio.sleep(600)  # the folders are deleted after a delay
+    assert [part() for part in parts] == [None, None, None]
+    await node.stop()
