@@ -6,11 +6,12 @@ In the end they read on, and each response is compared with the segment's file.
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack
+from functools import partial
 
 from kcli_protocol import api, frames
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from tests.perf import tools
-from tests.perf.bench import Bench, Row
+from tests.perf.bench import Bench, Row, in_turn
 from tests.perf.measures import resident_mb
 from tests.perf.throughput import LARGE, topic
 from tests.support.nodes import HOST, Node
@@ -20,7 +21,9 @@ FETCH, VERSION = 1, 11  # the last one whose response has a header without tags
 
 
 def slow_readers(bench: Bench) -> Iterator[Row]:
-    yield Row(f"memory for each of {READERS} consumers that do not read", "KB", bench.both(_kb_per_reader))
+    # Only one round: later ones would reuse the memory that the first has freed, and measure nothing.
+    runs = in_turn(1, partial(_kb_per_reader, bench.ours), partial(_kb_per_reader, bench.theirs))
+    yield Row(f"memory for each of {READERS} consumers that do not read", "KB", runs)
 
 
 def _kb_per_reader(node: Node) -> float:
