@@ -127,39 +127,39 @@ class ClientSession:
         if len(frame) < START.size:
             return None
         key, version, _ = START.unpack_from(frame)
-        taken = route(self._plane, key, version)
-        return self._broker.request_turns.reserve(SHORT_REQUEST_ROWS) if taken and taken.takes_turns else None
+        api_route = route(self._plane, key, version)
+        return self._broker.request_turns.reserve(SHORT_REQUEST_ROWS) if api_route and api_route.takes_turns else None
 
     def __call__(self, frame: memoryview) -> Answer:
         """Answer one frame. Raises Disconnect."""
         if len(frame) < START.size:
             raise Disconnect(f"a request of {len(frame)} bytes")
         key, version, correlation_id = START.unpack_from(frame)
-        taken = route(self._plane, key, version)
-        if taken is None:
+        api_route = route(self._plane, key, version)
+        if api_route is None:
             if key != API_VERSIONS:
                 raise Disconnect(f"api key {key} version {version} is not served")
             return self._fall_back(correlation_id)
-        if not taken.api.stages:
+        if not api_route.api.stages:
             self._broker.staged_writes.flush()  # its handler reads what was staged
         if key not in OPAQUE and len(frame) > MAX_ROWS_BYTES:
-            raise Disconnect(f"a {taken.api.handler} request of {len(frame)} bytes")
+            raise Disconnect(f"a {api_route.api.handler} request of {len(frame)} bytes")
         if len(frame) > LONG_REQUEST_BYTES and key not in (PRODUCE, FETCH):
-            return self._serve_long(taken, bytes(frame), correlation_id)
+            return self._serve_long(api_route, bytes(frame), correlation_id)
         try:
             header, at = decode_request_header(frame, 0)
             request = wire.decode_request(key, version, frame, at)
         except Malformed as e:
-            raise Disconnect(f"{taken.api.handler} version {version}: {e.message}") from e
+            raise Disconnect(f"{api_route.api.handler} version {version}: {e.message}") from e
         context = self._context_of(version, header.client_id)
         if self._fast_paths is not None and key in (PRODUCE, FETCH):
-            passes, metered = partial(self._is_authorized, taken, request), context.meter is not None
+            passes, metered = partial(self._is_authorized, api_route, request), context.meter is not None
             self._fast_paths.learn(version, frame, at, request, passes, metered=metered)
-        return self._answer(taken, context, correlation_id, request, len(frame))
+        return self._answer(api_route, context, correlation_id, request, len(frame))
 
-    async def _serve_long(self, taken: Route, frame: bytes, correlation_id: int) -> Bytes | None:
+    async def _serve_long(self, api_route: Route, frame: bytes, correlation_id: int) -> Bytes | None:
         """Answer a request that takes long to decode, and serve others meanwhile. Raises Disconnect."""
-        key, version = taken.api.key, taken.version
+        key, version = api_route.api.key, api_route.version
         try:
             header, at = decode_request_header(frame, 0)
             reading = wire.read_request(key, version, frame, at)
@@ -169,25 +169,31 @@ class ClientSession:
         except StopIteration as end:
             request = end.value
         except Malformed as e:
-            raise Disconnect(f"{taken.api.handler} version {version}: {e.message}") from e
+            raise Disconnect(f"{api_route.api.handler} version {version}: {e.message}") from e
         if len(frame) > MAX_ROWS_BYTES and len(getattr(request, OPAQUE[key], ())) > MAX_OPAQUE_ROWS:
-            raise Disconnect(f"a {taken.api.handler} request of {len(frame)} bytes in more than {MAX_OPAQUE_ROWS} rows")
-        answer = self._answer(taken, self._context_of(version, header.client_id), correlation_id, request, len(frame))
+            raise Disconnect(
+                f"a {api_route.api.handler} request of {len(frame)} bytes in more than {MAX_OPAQUE_ROWS} rows"
+            )
+        answer = self._answer(
+            api_route, self._context_of(version, header.client_id), correlation_id, request, len(frame)
+        )
         if isinstance(answer, AfterWrite):
             self._broker.staged_writes.flush()
             answer = answer.settle()
         return await answer if isinstance(answer, Awaitable) else answer
 
-    def _answer(self, taken: Route, context: RequestContext, correlation_id: int, request: Any, size: int) -> Answer:
+    def _answer(
+        self, api_route: Route, context: RequestContext, correlation_id: int, request: Any, size: int
+    ) -> Answer:
         """size: of the whole request"""
         if requests.isEnabledFor(logging.DEBUG):
             who = f"{self.client.host}:{self.client.port}, client id {context.client_id}, {self.client.principal}"
-            requests.debug("%s version %d from %s", taken.api.handler, taken.version, who)
-        if context.meter is None or _is_from_node(taken.api, request):
-            return Call(self._broker, taken, context, correlation_id, request).run()
-        return MeteredCall(self._broker, taken, context, correlation_id, request, context.meter, size).run()
+            requests.debug("%s version %d from %s", api_route.api.handler, api_route.version, who)
+        if context.meter is None or _is_from_node(api_route.api, request):
+            return Call(self._broker, api_route, context, correlation_id, request).run()
+        return MeteredCall(self._broker, api_route, context, correlation_id, request, context.meter, size).run()
 
-    def _is_authorized(self, taken: Route, request: Any) -> bool:
+    def _is_authorized(self, api_route: Route, request: Any) -> bool:
         """Whether the client is authorized for the whole request."""
         return True
 
@@ -223,11 +229,17 @@ class AuthorizedClientSession(ClientSession):
             self.forget()
         return super().serve_repeated(received, start, end)
 
-    def _is_authorized(self, taken: Route, request: Any) -> bool:
+    def _is_authorized(self, api_route: Route, request: Any) -> bool:
         guard, client = self._broker.authorizer, self.client
         assert guard is not None
         return guard.passes_unchanged(
-            taken.rights, client.principal, client.host, taken.api.key, taken.version, taken.name, request
+            api_route.rights,
+            client.principal,
+            client.host,
+            api_route.api.key,
+            api_route.version,
+            api_route.name,
+            request,
         )
 
 
@@ -341,13 +353,13 @@ class Call(AfterWrite[Settled]):
                 long = self._in_parts(shown)
                 return self._encode(shown) if long is None else await self._written(long)
             response = await self._visible(response, self.finish, self.portion)
-        taken, pieces = self.route, Bytes()
-        chunks = wire.write_response(taken.api.key, taken.version, response)
+        api_route, pieces = self.route, Bytes()
+        chunks = wire.write_response(api_route.api.key, api_route.version, response)
         async for piece in self.broker.loop_turns.one_per_turn(chunks):
             pieces.append(piece)
         self._count(response.message)
         size = sum(map(len, pieces))
-        return [response_head(self.correlation_id, taken.response_header_version, size), *pieces]
+        return [response_head(self.correlation_id, api_route.response_header_version, size), *pieces]
 
     async def _visible(self, long: Portions, finish: Callable[[Any], Any], portion: Callable[[Any], Any]) -> Portions:
         """The parts of a long response that the client may see. Their number has to be encoded first."""

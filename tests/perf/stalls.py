@@ -144,9 +144,9 @@ def _times(count: int, node: Node) -> Asked:
         with Asker(node) as asker:
             started = perf_counter()
             offsets = consumer.offsets_for_times(partitions, timeout=WAIT_S)
-            asked = Asked(perf_counter() - started, asker.longest_s * 1000)
+            measured = Asked(perf_counter() - started, asker.longest_s * 1000)
     assert len(offsets) == LOOKED_UP
-    return asked
+    return measured
 
 
 def _tiny(count: int, node: Node) -> Asked:
