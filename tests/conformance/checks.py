@@ -116,17 +116,11 @@ def _with_sorted_offsets(out: str) -> str:
     return re.sub(offsets, lambda match: match[1] + ",".join(sorted(match[2].split(","), key=int)), out)
 
 
-def _messages(printed: records.Printed) -> list[str]:
-    """kafka-topics names these two options in an order that differs from run to run."""
-    orders = '"[[config], [bootstrap-server]]"', '"[[bootstrap-server], [config]]"'
-    return [line.replace(*orders) for line in records.message_lines(printed)]
-
-
 def _compare(step: records.Step, got: records.Printed) -> list[str]:
     assert step.kafka
     pairs = {
         "standard output": (_with_sorted_offsets(step.kafka.out), _with_sorted_offsets(got.out)),
-        "messages": (_messages(step.kafka), _messages(got)),
+        "messages": (records.message_lines(step.kafka), records.message_lines(got)),
         "exit code": (step.kafka.exit, got.exit),
     }
     return [f"{what} was {was!r}" for what, (was, now) in pairs.items() if was != now]
