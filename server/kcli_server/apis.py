@@ -193,7 +193,7 @@ class Route:
     name: str  # of the handler
     rights: AuthorizationRule
     forwarded: bool = False
-    takes_turns: bool = False  # its requests cost a task each, so only some of them begin in one turn of the loop
+    takes_turns: bool = False  # each request needs a task, so only some begin in one turn of the loop
 
     def encode(self, correlation_id: int, response: Any) -> Bytes:
         key, version, header_version = self.api.key, self.version, self.response_header_version

@@ -122,7 +122,7 @@ class ClientSession:
     def reserve_turn(self, frame: memoryview) -> Future[None] | None:
         """The turn of the loop that a request has to wait for: thousands of group members may send theirs at once.
 
-        Records are written and read without waiting, and so is whatever a handler answers at once.
+        None: the request may begin now. Produce, Fetch and requests whose handler is not a coroutine never wait.
         """
         if len(frame) < START.size:
             return None

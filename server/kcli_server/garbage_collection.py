@@ -11,7 +11,7 @@ import sys
 from typing import Any
 
 YOUNG_OBJECTS = 2_500  # new objects that start a collection
-ROUNDS = 0  # the three generations are collected in turn, so one collection examines at most 3 * YOUNG_OBJECTS
+ROUNDS = 0  # the three generations are collected in turn, so one collection examines about 3 * YOUNG_OBJECTS
 MANY_BLOCKS = 10_000_000  # of memory, some 700 MB; below that, unused cycles are left alone
 
 

@@ -75,7 +75,7 @@ class LoopTurns:
         self._room = ROWS_PER_TURN
         while self._waiting and self._room > 0:
             rows, future = self._waiting.popleft()
-            if not future.done():  # it is done if the waiting was cancelled
+            if not future.done():  # it is done if it was cancelled
                 self._room -= rows
                 future.set_result(None)
         self._renewing = self._room < ROWS_PER_TURN

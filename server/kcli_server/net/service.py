@@ -8,8 +8,9 @@ A service is called with one frame, without the size before it. What it returns 
                       Future of them; meanwhile further frames are served, and answers keep their order
     an awaitable      of pieces or None: when it is done. No further frame of this connection is served before that
 
-A service may have two more methods, which the connection calls first: see RepeatingService and TurnTakingService. If a
-service raises Disconnect, its connection is closed, with one line in the log.
+A service may have two more methods, which the connection calls first. For `serve_repeated` see RepeatingService.
+`reserve_turn(frame)` returns None, or a Future: then the frame stays in the connection's buffer until that is done.
+If a service raises Disconnect, its connection is closed, with one line in the log.
 """
 
 from asyncio import Future
@@ -59,16 +60,6 @@ class RepeatingService(Protocol):
 
         None: nothing was done, and the connection calls the service for the frame at `start`, if it is complete.
         """
-        ...
-
-
-class TurnTakingService(Protocol):
-    """A service that begins only some requests in each turn of the loop, however many connections have one."""
-
-    def __call__(self, frame: memoryview) -> Answer: ...
-
-    def reserve_turn(self, frame: memoryview) -> Future[None] | None:
-        """When to call the service for this frame, which stays in the connection's buffer until then. None: now."""
         ...
 
 
