@@ -98,6 +98,10 @@ class Surrounding:
             self.folder.chmod(0o777)
             (self.folder / "home").chmod(0o777)
             self._prefix += ["setpriv", "--reuid", str(NOBODY), "--regid", str(NOBODY), "--clear-groups"]
+            # A checkout or a Python below root's home folder, or one made with umask 077, is closed to others.
+            probe = 'test -r "$1" && "$2" -c "import click"'
+            if not _may(*self._prefix, "sh", "-c", probe, "sh", __file__, sys.executable):
+                pytest.skip("another user may not read this checkout or its Python")
         return self
 
     def few_processes(self, most: int) -> Self:
