@@ -44,7 +44,7 @@ from kcli.command_line.jopt_simple import (
     long_name,
 )
 from kcli.command_line.printing import print_safely
-from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.errors import FAILED, SUCCESS, Failure, Setup
 from kcli.report import Report
 
 if TYPE_CHECKING:
@@ -63,6 +63,7 @@ __all__ = [
     "ToolGroup",
     "ToolWithSubcommands",
     "admin_factory",
+    "check_timestamp",
     "connect_to",
     "connection",
     "deprecation_notice",
@@ -72,7 +73,6 @@ __all__ = [
     "open_admin",
     "output",
     "print_notice",
-    "print_timestamp_notes",
     "setting_names",
     "together",
     "topic_names",
@@ -150,12 +150,25 @@ def now_ms() -> int:
     return time.time_ns() // 1_000_000
 
 
-def print_timestamp_notes(text: str, moment: "TypedTimestamp") -> None:
-    """Warn where a timestamp was read in UTC and the local zone is another one, and where it is in the future."""
-    from kcli.render import timestamps  # few commands have one
+def check_timestamp(
+    text: str, moment: "TypedTimestamp", *, changes: bool = False, offset_option: str | None = None
+) -> None:
+    """Warn of a typed time that may not be meant: a number in 1970, UTC in another time zone, a time in the future.
 
+    changes        the time decides what is changed: then such a number is refused with Setup
+    offset_option  the option of the command that takes an offset instead
+    """
+    # Few commands have a timestamp.
+    from kcli.plan.timestamps import doubtful_text
+    from kcli.render.timestamps import timestamp_notes
+
+    if doubt := doubtful_text(text, offset_option):
+        if changes:
+            raise Setup(doubt.message, doubt.advice)
+        click.echo(f"Warning: {doubt.message} {doubt.advice}", err=True)
+        return
     utc_offset_min = 0 if moment.has_zone else time.localtime(moment.ms / 1000).tm_gmtoff // 60
-    for line in timestamps.timestamp_notes(text, moment, now_ms(), utc_offset_min):
+    for line in timestamp_notes(text, moment, now_ms(), utc_offset_min):
         click.echo(line, err=True)
 
 

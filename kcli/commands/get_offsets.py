@@ -87,7 +87,7 @@ def _get_offsets(
         is_requested = plan.rule_filter(topic_partitions, exclude_internal=exclude_internal_topics)
     else:
         is_requested = plan.partition_filter(topic, partitions, exclude_internal=exclude_internal_topics)
-    options.print_timestamp_notes(time, position)
+    options.check_timestamp(time, position)
     topics = admin.describe_topics()
     keys = [(described.name, partition.id) for described in topics for partition in described.partitions]
     keys = [key for key in keys if is_requested(*key)]

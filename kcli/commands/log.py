@@ -75,7 +75,7 @@ def _parse_position(text: str) -> tuple[int, int | None]:
         timestamp = timestamps.parse_timestamp(text[1:], options.now_ms())
         if timestamp is None:
             raise Usage(f"'{text[1:]}' is not a time", f"Write it as @{timestamps.EXAMPLES}.")
-        options.print_timestamp_notes(text[1:], timestamp)
+        options.check_timestamp(text[1:], timestamp)
         return 0, timestamp.ms
     if not re.fullmatch(r"[0-9]{1,19}", text):
         raise Usage(

@@ -8,3 +8,10 @@ class TypedTimestamp(NamedTuple):
 
     ms: int
     has_zone: bool = True
+
+
+class DoubtfulNumber(NamedTuple):
+    """A number that is hardly meant as ms since 1970: which time it would be, and what was probably meant."""
+
+    message: str
+    advice: str

@@ -21,7 +21,7 @@ def new_offsets(admin: Admin, group: str, partitions: Collection[TopicPartition]
         return list_offsets(admin, partitions, LATEST)
     if given["to_datetime"] is not None:
         timestamp = resets.parse_datetime(given["to_datetime"], options.now_ms())
-        options.print_timestamp_notes(given["to_datetime"], timestamp)
+        options.check_timestamp(given["to_datetime"], timestamp, changes=True, offset_option="--to-offset")
         return _at_time(admin, partitions, timestamp.ms)
     if given["by_duration"] is not None:
         return _at_time(admin, partitions, options.now_ms() - resets.parse_duration(given["by_duration"]))

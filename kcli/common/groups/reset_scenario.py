@@ -28,7 +28,7 @@ class ResetScenario:
         self._time_ms: int | None = None
         if given["to_datetime"] is not None:
             timestamp = plan.parse_datetime(given["to_datetime"], options.now_ms())
-            options.print_timestamp_notes(given["to_datetime"], timestamp)
+            options.check_timestamp(given["to_datetime"], timestamp, changes=True, offset_option="--to-offset")
             self._time_ms = max(0, timestamp.ms)
         elif given["by_duration"] is not None:
             self._time_ms = max(0, options.now_ms() - plan.parse_duration(given["by_duration"]))

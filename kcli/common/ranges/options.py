@@ -32,11 +32,13 @@ filters = options.together(
 limit_rate = click.option("--limit-rate", metavar="RATE", help="Read at most so many bytes a second: 20MB.")
 
 
-def parse_bounds(since: str | None = None, until: str | None = None, last: int | None = None) -> Bounds:
-    """The bounds that the options describe. Raises Setup."""
+def parse_bounds(
+    since: str | None = None, until: str | None = None, last: int | None = None, *, changes: bool = False
+) -> Bounds:
+    """The bounds that the options describe. Raises Setup. `changes` is that of `parse_time`."""
     since_word = "earliest" if since is None else since.strip().lower()
-    since_ms = SINCE_WORDS[since_word] if since_word in SINCE_WORDS else parse_time(since or "")
-    until_ms = None if until is None or until.strip().lower() == "latest" else parse_time(until)
+    since_ms = SINCE_WORDS[since_word] if since_word in SINCE_WORDS else parse_time(since or "", changes=changes)
+    until_ms = None if until is None or until.strip().lower() == "latest" else parse_time(until, changes=changes)
     if since_ms is not None and until_ms is not None and since_ms >= until_ms:
         raise Setup(f"--since {since} is not before --until {until}", "No record can be between them.")
     if last is not None and last < 0:
@@ -44,12 +46,16 @@ def parse_bounds(since: str | None = None, until: str | None = None, last: int |
     return Bounds(since_ms, until_ms, last)
 
 
-def parse_time(text: str) -> int:
-    """Parse a time, and print notes about it. Raises Setup."""
+def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None) -> int:
+    """Parse a time, and print notes about it. Raises Setup.
+
+    changes        the time decides what is written or deleted: a number that means 1970 is refused, not warned of
+    offset_option  the option of the command that takes an offset instead
+    """
     moment = timestamps.parse_timestamp(text, options.now_ms())
     if moment is None:
         raise Setup(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}.")
-    options.print_timestamp_notes(text, moment)
+    options.check_timestamp(text, moment, changes=changes, offset_option=offset_option)
     return moment.ms
 
 

@@ -26,11 +26,10 @@ from tests.support.waiting import until
         ("--partition 0 --offset earliest --until latest", range(20)),
         ("--offset -3 --until latest", [17, 18, 19]),
         ("--offset -300 --until latest", range(20)),
-        ("--offset @1012 --until latest", [12, 13, 14, 15, 16, 17, 18, 19]),
+        ("--offset @1970-01-01T00:00:01.012Z --until latest", [12, 13, 14, 15, 16, 17, 18, 19]),
         ("--offset @1970-01-01T00:00:01.019+00:00 --until latest", [19]),
-        ("--offset @2000 --until latest", []),
-        ("--since 1012 --until latest", range(12, 20)),
-        ("--since 1012 --until 1015", range(12, 15)),
+        ("--offset @1970-01-01T00:00:02Z --until latest", []),
+        ("--since 1970-01-01T00:00:01.012Z --until latest", range(12, 20)),
         ("--from-beginning --until now", range(20)),
         ("--since latest --until latest", []),
         ("--from-beginning --timeout-ms 300", range(20)),
@@ -42,6 +41,15 @@ def test_start_and_end_of_reading(kcli: Kcli, options: str, expected: list[int])
     out, err, code = kcli.consume(options)
     assert [int(line) for line in out.splitlines()] == list(expected)
     assert (err, code) == (f"Processed a total of {len(expected)} messages\n", 0)
+
+
+def test_a_number_is_read_as_milliseconds_with_a_warning_if_that_is_in_1970(kcli: Kcli) -> None:
+    fill(kcli.cluster, *numbers(20))
+    out, err, code = kcli.consume("--since 1012 --until 1015")
+    assert (out.split(), code) == (["12", "13", "14"], 0)
+    until_warning, since_warning, _ = err.splitlines()
+    assert since_warning.startswith("Warning: 1012 means 1970-01-01T00:00:01.012Z: ")
+    assert until_warning.startswith("Warning: 1015 means 1970-01-01T00:00:01.015Z: ")
 
 
 @pytest.mark.parametrize("options", ["", "--output json"])
@@ -70,7 +78,7 @@ def test_records_behind_an_open_transaction_are_reported(kcli: Kcli) -> None:
     [
         ("--from-beginning --until latest", range(20)),
         ("--offset -5", range(15, 20)),
-        ("--offset @1012", range(12, 20)),
+        ("--offset @1970-01-01T00:00:01.012Z", range(12, 20)),
         ("--from-beginning", range(20)),
     ],
 )

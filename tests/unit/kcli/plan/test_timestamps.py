@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli.model.timestamps import TypedTimestamp
-from kcli.plan.timestamps import parse_timestamp
+from kcli.plan.timestamps import doubtful_number, doubtful_text, parse_timestamp
 from kcli.render.timestamps import format_utc
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -87,3 +87,28 @@ def test_timestamps_of_records_may_be_in_any_year(ms: int, text: str) -> None:
     """A record has any 64-bit number as its timestamp; Python's dates end with the year 9999."""
     assert format_utc(ms) == text
     assert format_utc(ms, "seconds") == f"{text[:-5]}Z"
+
+
+@given(st.integers(1, 365 * 86_400_000 - 1))
+def test_every_number_that_means_1970_is_in_doubt(number: int) -> None:
+    doubt = doubtful_text(str(number), "--to-offset")
+    assert doubt.message.startswith(f"{number} means 1970-")
+    assert doubt.advice.endswith(f" For an offset, use --to-offset {number}.")
+
+
+@given(st.integers(-(2**63), 0) | st.integers(10**12, 10**13))
+def test_special_values_and_times_of_our_days_are_not_in_doubt(number: int) -> None:
+    assert doubtful_number(number) is None
+
+
+@given(st.integers(946_684_800, 4_102_444_799))
+def test_the_advice_for_seconds_and_dates_is_the_time_that_was_meant(seconds: int) -> None:
+    time = datetime.fromtimestamp(seconds, UTC)
+    assert doubtful_number(seconds).advice == f"If it is in seconds, write {seconds}000, which is {time:%FT%T}Z."
+    for typed, meant in (("%Y%m%d", "%F"), ("%Y%m%d%H%M", "%FT%R"), ("%Y%m%d%H%M%S", "%FT%T")):
+        assert doubtful_text(f"{time:{typed}}").advice == f"If it is a date, write {time:{meant}}."
+
+
+@pytest.mark.parametrize("text", ["1970-01-02", "1970-01-01T00:00:01Z", "now", "-5m", "-2", "0", "latest"])
+def test_only_a_bare_number_is_in_doubt(text: str) -> None:
+    assert doubtful_text(text) is None
