@@ -46,7 +46,7 @@ def test_start_and_end_of_reading(kcli: Kcli, options: str, expected: list[int])
 def test_a_number_is_read_as_milliseconds_with_a_warning_if_that_is_in_1970(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(20))
     out, err, code = kcli.consume("--since 1012 --until 1015")
-    assert (out.split(), code) == (["12", "13", "14"], 0)
+    assert (out.split(), code) == ([b"12", b"13", b"14"], 0)
     until_warning, since_warning, _ = err.splitlines()
     assert since_warning.startswith("Warning: 1012 means 1970-01-01T00:00:01.012Z: ")
     assert until_warning.startswith("Warning: 1015 means 1970-01-01T00:00:01.015Z: ")
