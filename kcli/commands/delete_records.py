@@ -18,10 +18,9 @@ from kcli.model import ConfigResource
 from kcli.model.moves import TopicPartition
 from kcli.model.offsets import EARLIEST, LATEST, LogPosition, RecordDeletion
 from kcli.names.spelling import did_you_mean
+from kcli.plan import internal_topics, timestamps
 from kcli.plan import offsets as plan
-from kcli.plan import timestamps, topics
 from kcli.render import offsets as render
-from kcli.render import topics as words
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -62,16 +61,20 @@ def check_options(given: Given) -> None:
 def command(admin: Admin, offset_json_file: str, topic: str | None, before: str, dry_run: bool, yes: bool) -> Report:
     """Delete the records of partitions before an offset."""
     offsets = _offsets_in_file(offset_json_file) if topic is None else _offsets_at(admin, topic, before)
+    losses = internal_topics.warnings(name for name, _ in offsets)
     if dry_run:
         deletions, failed = _preview(admin, offsets)
         data = render.deleted_data(failed, deletions, dry_run=True)
         text = "\n".join(render.deletion_preview(deletions, failed))
-        return Report(f"{text}; nothing was changed.\n", data, _advice(admin, failed), bool(failed))
-    internal = sorted({topic for topic, _ in offsets} & topics.LOSSES.keys())
-    if internal:
-        confirmation.require_confirmation(
-            [words.internal(name, topics.consequence(name)) for name in internal], "Delete the records?", yes=yes
+        return Report(
+            f"{text}; nothing was changed.\n",
+            data,
+            _advice(admin, failed),
+            bool(failed),
+            advice="\n".join(losses) or None,
         )
+    if losses:
+        confirmation.require_confirmation(losses, "Delete the records?", yes=yes)
     elif not yes and confirmation.is_interactive():
         deletions, failed = _preview(admin, offsets)
         if any(deletion.until > deletion.start for deletion in deletions) or (topic and failed):

@@ -15,6 +15,7 @@ from kcli.common import confirmation
 from kcli.errors import Failure, Refused, Setup, Unreachable, Usage
 from kcli.model import ZERO_ID, ConfigResource, NewTopic, Reassignment, Setting, Topic, TopicDescription
 from kcli.names import spelling
+from kcli.plan import internal_topics
 from kcli.plan import topics as plan
 from kcli.render import topics as render
 from kcli.render.java import hash_order, set_order
@@ -232,10 +233,9 @@ def alter(
 ) -> Report:
     replicas = plan.parse_assignment(replica_assignment) if replica_assignment else ()
     topics, by_expression = _topics_to_change(admin, **given)
-    if not dry_run:
-        _confirm_internal("Give more partitions to", topics, yes=yes)
-        if by_expression and not yes:
-            _confirm_matches(topics, "Give more partitions to", "changed")
+    _confirm_internal("Give more partitions to", topics, yes=yes, dry_run=dry_run)
+    if by_expression and not (yes or dry_run):
+        _confirm_matches(topics, "Give more partitions to", "changed")
     counts = {topic.name: partitions for topic in topics}
     # The option describes all partitions; the brokers want those of the added ones only.
     assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
@@ -254,10 +254,10 @@ def alter(
 def delete(admin: Admin, *, topic: str, yes: bool, dry_run: bool, **given: Any) -> Report:
     topics, by_expression = _topics_to_change(admin, topic=topic, **given)
     names = [deleted.name for deleted in topics]
+    _confirm_internal("Delete", topics, yes=yes, dry_run=dry_run)
     if topics and not dry_run:
         from kcli.common import topic_journal
 
-        _confirm_internal("Delete", topics, yes=yes)
         if by_expression and not yes:
             _confirm_matches(topics, "Delete", "deleted")
         _raise_first_refusal(topic_journal.delete_topics(admin, topics))
@@ -295,10 +295,13 @@ def _unknown_topic(admin: Admin, topic: str) -> Failure:
     return Failure(f"Topic '{topic}' does not exist as expected", suggestion)
 
 
-def _confirm_internal(action: str, topics: Sequence[Topic], *, yes: bool) -> None:
-    """Ask before a change of internal topics, if there are some among these."""
-    losses = [render.internal(topic.name, plan.consequence(topic.name)) for topic in topics if plan.is_internal(topic)]
-    if losses:
+def _confirm_internal(action: str, topics: Sequence[Topic], *, yes: bool, dry_run: bool) -> None:
+    """Ask before a change of internal topics, if there are some among these. A dry run only warns."""
+    names = [topic.name for topic in topics if internal_topics.is_internal(topic.name, flagged=topic.internal)]
+    losses = [*map(internal_topics.warning, names)]
+    if losses and dry_run:
+        print_safely("\n".join(losses), err=True)
+    elif losses:
         question = f"{action} {'it' if len(losses) == 1 else 'them'}?"
         confirmation.require_confirmation(losses, question, yes=yes)
 

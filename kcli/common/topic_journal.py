@@ -142,7 +142,7 @@ def _creation_line(row: RecordedTopic) -> str:
 
 def _delete_again(admin: Admin, change: Change, *, dry_run: bool, yes: bool) -> Report:
     ids = {row["topic"]: row["id"] for row in change.new}
-    topics = [topic for topic in admin.describe_topics([*ids]) if topic.id == ids[topic.name]]
+    topics = _topics_with_ids(admin, ids)
     names = [topic.name for topic in topics]
     data = {"deleted": names, "dryRun": dry_run}
     if not topics:
@@ -152,9 +152,17 @@ def _delete_again(admin: Admin, change: Change, *, dry_run: bool, yes: bool) -> 
     if dry_run:
         return Report(_outlook(lines), data)
     confirmation.confirm_plan(lines, "Undo the change?", yes=yes)
-    _require_empty(admin, topics)  # records may have arrived while the user was asked
+    # While the user was asked, the topics may have been replaced, or have got partitions or records.
+    topics = _topics_with_ids(admin, {name: ids[name] for name in names})
+    if replaced := sorted({*names} - {topic.name for topic in topics}):
+        raise Failure(f"Topic {replaced[0]} was deleted or replaced while the question waited", "Nothing was changed.")
+    _require_empty(admin, topics)
     _raise_refusal(delete_topics(admin, topics, change.id).values())
     return Report("".join(f"Deleted topic {name}.\n" for name in names), data)
+
+
+def _topics_with_ids(admin: Admin, ids: Mapping[str, str]) -> list[Topic]:
+    return [topic for topic in admin.describe_topics([*ids]) if topic.id == ids[topic.name]]
 
 
 def _require_empty(admin: Admin, topics: Sequence[Topic]) -> None:

@@ -19,6 +19,7 @@ from kcli.monitor.samples import Sample, Series
 from kcli.monitor.state import ClusterState, DoctorResult, Poll
 from kcli.monitor.traffic import TrafficRates
 from kcli.plan.doctor.controllers import late_voters
+from kcli.plan.internal_topics import is_internal
 from kcli.render import doctor, unknown
 from kcli.render import lag as lag_render
 from kcli.render.shell_commands import line
@@ -242,7 +243,7 @@ def topic_row(topic: Topic, state: ClusterState) -> Row:
     replica_spread = rates.replica_spread(topic, state.poll.alive)
     return {
         "topic": topic.name,
-        "internal": topic.internal,
+        "internal": is_internal(topic.name, flagged=topic.internal),
         "partitions": len(topic.partitions),
         "replicationFactor": len(topic.partitions[0].replicas) if topic.partitions else 0,
         "partitionsWithoutLeader": sum(partition.leader is None for partition in topic.partitions),

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from kcli.errors import Failure
 from kcli.model import INTERNAL_TOPICS, Partition, Reassignment, Setting, Topic, TopicDescription, TopicListing
+from kcli.plan.internal_topics import is_internal
 
 MAX_REPLICATION_FACTOR = 32767
 MIN_ISR = "min.insync.replicas"
@@ -20,14 +21,6 @@ CONDITIONS = (UNDER_REPLICATED, UNDER_MIN_ISR, AT_MIN_ISR, UNAVAILABLE)
 
 LEGAL = re.compile(r"[A-Za-z0-9._-]+")
 NAME = re.compile(r"[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*")  # looks like a name, though a dot matches any character
-
-# What is lost if an internal topic loses records or gets more partitions, because its users then look elsewhere.
-LOSSES = {
-    "__consumer_offsets": "consumer groups lose their committed offsets",
-    "__transaction_state": "transactional producers lose their transactions",
-    "__share_group_state": "share groups lose their progress",
-    "__cluster_metadata": "the cluster loses its topics and settings",
-}
 
 
 def single_name(expression: str | None) -> str | None:
@@ -72,7 +65,7 @@ class TopicChoice(NamedTuple):
 def choose_topics(expression: str, topics: Iterable[TopicListing]) -> TopicChoice:
     """Choose the topics to change or delete. Raises Failure: the regular expression is wrong."""
     matches = topic_matcher(expression)
-    candidates = {topic.name: is_internal(topic) for topic in topics if matches(topic.name)}
+    candidates = {row.name: is_internal(row.name, flagged=row.internal) for row in topics if matches(row.name)}
     parts = {*_normalized(expression).split("|")}
     named = {part for part in parts if NAME.fullmatch(part) or part in candidates}
     # In a list of names, each name means only that topic; the other parts are regular expressions.
@@ -85,16 +78,6 @@ def choose_topics(expression: str, topics: Iterable[TopicListing]) -> TopicChoic
     internal = [name for name, internal in candidates.items() if internal and name not in named]
     spared = [name for name in candidates if name not in {*chosen, *internal}]
     return TopicChoice(tuple(chosen), not {*chosen} <= named, tuple(spared), tuple(internal))
-
-
-def is_internal(topic: TopicListing | Topic) -> bool:
-    """Whether the cluster itself keeps records in this topic."""
-    return topic.internal or topic.name in LOSSES
-
-
-def consequence(name: str) -> str:
-    """What is lost when an internal topic is changed."""
-    return LOSSES.get(name, "the cluster loses the records in it")
 
 
 def combine_descriptions(

@@ -141,11 +141,6 @@ def internal_topics_note(names: Sequence[str]) -> str:
     return f"{_names_with_verb(names)} not changed: internal topics have to be named."
 
 
-def internal(name: str, consequence: str) -> str:
-    """What is lost when an internal topic is changed."""
-    return f"{name} is an internal topic: if it is changed, {consequence}."
-
-
 def question(action: str, names: Sequence[str]) -> str:
     """Ask whether to change topics. `action`: such as "Delete"."""
     topics = f"these {len(names)} topics" if len(names) > MAX_LISTED else "these topics" if names[1:] else "this topic"

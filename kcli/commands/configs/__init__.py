@@ -110,7 +110,9 @@ def check_options(given: Given) -> None:
     help="Delete these, so that the defaults are in effect again.",
 )
 @click.option("--dry-run", is_flag=True, help="Show what would change, have it checked, and change nothing.")
-@click.option("--yes", is_flag=True, help="Do not ask before records are deleted; a script is never asked.")
+@click.option(
+    "--yes", is_flag=True, help="Do not ask before records are deleted; for internal topics, scripts need it."
+)
 @options.connection(controllers=True)
 @options.output
 def command(admin: Admin, controllers: bool, action: str, every: bool, **given: Any) -> Report:

@@ -20,6 +20,7 @@ from kcli.model import ConfigResource, Setting, TopicListing
 from kcli.model.quotas import NewScram
 from kcli.names import new_settings
 from kcli.names.spelling import did_you_mean
+from kcli.plan import internal_topics
 from kcli.plan.retention import RETENTION
 from kcli.report import Report
 
@@ -76,8 +77,10 @@ class _Mode(NamedTuple):
         """Ask if necessary; return whether there is something to change. Raises Setup: the answer is no."""
         if self.undoes and edit.new == edit.former:
             return False
-        if not self.dry_run and (self.undoes or deletes_records):
-            question = "Restore these values?" if self.undoes else "Change that?"
+        question = "Restore these values?" if self.undoes else "Change that?"
+        if not self.dry_run and deletes_records and internal_topics.is_internal(edit.entities.names[0]):
+            confirmation.require_confirmation([*render.changes(edit), *losses], question, yes=self.yes)
+        elif not self.dry_run and (self.undoes or deletes_records):
             confirmation.confirm_plan([*render.changes(edit), *losses], question, yes=self.yes)
         return True
 
@@ -150,6 +153,10 @@ def _losses(admin: Admin, edit: SettingsEdit, current: Sequence[Setting]) -> tup
             topic, oldest_ms = edit.entities.names[0], time.time_ns() // 1_000_000 - shorter.ms
             expired = count_records_before(admin, {topic: oldest_ms}).get(topic)
     nothing_expires = shorter == (None, None) or (expired == 0 and shorter.bytes is None)
+    changed = {name: value for name, value in edit.new.items() if value != edit.former.get(name)}
+    warnings = internal_topics.warnings(edit.entities.names)
+    if warnings and (not nothing_expires or internal_topics.ends_compaction(changed)):
+        return (*render.losses(shorter, expired), *warnings), True
     return render.losses(shorter, expired), not nothing_expires
 
 

@@ -9,7 +9,7 @@ from kcli.commands.dead_letters.plan import Letter
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.errors import Refused
-from kcli.model import INTERNAL_TOPICS
+from kcli.plan.internal_topics import is_internal
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
@@ -30,7 +30,7 @@ class Origins:
         """The number of partitions; 0: see `problems`. No topic is created. Raises Failure."""
         if topic not in self._partitions:
             self._partitions[topic] = 0
-            if len(topic) > MAX_NAME_LENGTH or topic in INTERNAL_TOPICS:
+            if len(topic) > MAX_NAME_LENGTH or is_internal(topic):
                 self.problems[topic] = "the origin is no topic that clients can write to"
                 return 0
             try:
