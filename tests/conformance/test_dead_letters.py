@@ -72,3 +72,13 @@ def test_after_a_refusal_the_next_run_sends_only_what_has_not_arrived(broker, kc
     kcli(f"configs --alter --topic {origin} --add-config max.message.bytes=9000")
     assert kcli(f"dead-letters replay {letters}")["replayedBefore"] == 2
     assert values(broker, origin) == sent
+
+
+def test_single_letters_are_chosen_by_their_place_key_or_text(broker, kcli) -> None:
+    origin, letters = create_topic(broker.bootstrap), create_topic(broker.bootstrap)
+    produce(broker.bootstrap, letters, [b"a", b"b", b"c", b"needle"], headers=failed_in(origin))
+    produce(broker.bootstrap, letters, [b"e"], key=b"ann", headers=failed_in(origin))
+    kcli(f"dead-letters replay {letters} --letter 0/2 --letter 0/0")
+    kcli(f"dead-letters {letters} replay --key ann")
+    kcli(f"dead-letters replay {letters} --grep needle")
+    assert values(broker, origin) == [b"a", b"c", b"e", b"needle"]

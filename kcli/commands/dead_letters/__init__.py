@@ -4,6 +4,7 @@ Kafka has no such tool. Nothing is ever deleted from the topic.
 """
 
 from contextlib import ExitStack
+from itertools import pairwise
 from typing import Any
 
 import click
@@ -19,6 +20,7 @@ from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.source import RangeSource
 from kcli.connection import Connection
 from kcli.errors import Usage
+from kcli.plan.record_filter import record_filter
 from kcli.report import Report
 from kcli.serialization.decoder import Decoded, RecordDecoder, record_decoder
 from kcli_protocol.records.batch import Record
@@ -32,9 +34,11 @@ EXAMPLES = """
 REPLAY_EXAMPLES = """
     kcli dead-letters replay orders.DLT --reason TimeoutException --dry-run
     kcli dead-letters replay orders.DLT --origin orders --max 1
+    kcli dead-letters replay orders.DLT --letter 0/96
 """
 DEFAULTS = {"client.id": "kcli-dead-letters", "max.partition.fetch.bytes": str(1 << 18)}
 MAX_ATTEMPTS = 3
+FILTERS = ("reason", "origin", "letter", "key", "key_regex", "grep", "header", "since", "until")
 
 _selecting = options.together(
     click.argument("topics", metavar="TOPIC", nargs=-1, shell_complete=options.topic_names),
@@ -46,6 +50,13 @@ _selecting = options.together(
         help="Only letters with this text in their exception, message or stage, in any case; repeatable.",
     ),
     click.option("--origin", metavar="TOPIC", multiple=True, help="Only letters from this topic; repeatable."),
+    click.option(
+        "--letter",
+        metavar="PARTITION/OFFSET",
+        multiple=True,
+        help="Only the letter at this place of the dead letter topic, such as 0/96; repeatable.",
+    ),
+    range_options.filters,
     range_options.since,
     range_options.until,
     click.option("--origin-header", metavar="NAME", help="The header that names the origin topic, if kcli knows none."),
@@ -55,8 +66,9 @@ _selecting = options.together(
 
 
 def check_options(given: Given) -> None:
-    for name in ("reason", "origin", "origin-header", "reason-header"):
-        if "" in given.values(name):  # from a variable that is not set: this must not choose all letters
+    # An empty value comes from a variable that is not set, and must not choose all letters.
+    for name in ("reason", "origin", "grep", "origin-header", "reason-header"):
+        if "" in given.values(name):
             raise Usage(f"The value of --{name} is empty")
 
 
@@ -79,13 +91,27 @@ def replay(connection: Connection, **given: Any) -> Report:
 
     Each letter is sent once: a second run leaves out what this machine has replayed. Nothing is deleted.
     """
-    selection, rules = _selection(given), ReplayRules(given["max_records"], given["max_attempts"], given["again"])
+    selection = _selection(given, record_decoder(connection))
+    rules = ReplayRules(given["max_records"], given["max_attempts"], given["again"])
     with ExitStack() as stack:
         run = Replay(connection, selection, rules, stack, yes=given["yes"])
         return run.dry_run() if given["dry_run"] else run.run()
 
 
-@click.command(cls=options.ToolWithSubcommands, check=check_options, examples=EXAMPLES, subcommands={"replay": replay})
+class _DeadLettersTool(options.ToolWithSubcommands):
+    """The word `replay` may also follow the topic, or the value of an option."""
+
+    def make_context(
+        self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
+    ) -> click.Context:
+        for index, (previous, word) in enumerate(pairwise(args), start=1):
+            if word in self.subcommands and not previous.startswith("-") and args[0] not in self.subcommands:
+                args = [word, *args[:index], *args[index + 1 :]]
+                break
+        return super().make_context(info_name, args, parent, **extra)
+
+
+@click.command(cls=_DeadLettersTool, check=check_options, examples=EXAMPLES, subcommands={"replay": replay})
 @_selecting
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output
@@ -94,7 +120,8 @@ def command(connection: Connection, **given: Any) -> Report:
 
     The headers of Kafka Connect, Kafka Streams, share groups and Spring are known.
     """
-    selection = _selection(given)
+    decoder = record_decoder(connection)
+    selection = _selection(given, decoder)
     with ReadProgressBar() as bar, RangeSource(connection, committed=True, notice=bar.notice) as source:
         letters = LetterTopic(source, selection, bar, yes=given["yes"])
         journal = letters.journal(connection)
@@ -102,25 +129,34 @@ def command(connection: Connection, **given: Any) -> Report:
         groups = plan.group_letters(
             (letter, journal.is_replayed(letter.partition, letter.record.offset)) for letter in letters
         )
-    decoder = record_decoder(connection)
     examples = [_example(group.example.record, decoder) for group in groups]
-    is_filtered = any(given[name] for name in ("reason", "origin", "since", "until"))
-    text = render.summary_text(selection.topic, groups, examples, is_filtered=is_filtered)
+    text = render.summary_text(selection.topic, groups, examples, is_filtered=selection.is_filtered)
     has_unknown = any(group.example.cause.origin is None for group in groups)
     advice = "\n".join([*decoder.problems(), *([render.UNKNOWN_HEADERS] if has_unknown else [])])
     return Report(text, render.summary_data(selection.topic, groups, examples), advice=advice or None)
 
 
-def _selection(given: dict[str, Any]) -> Selection:
+def _selection(given: dict[str, Any], decoder: RecordDecoder) -> Selection:
     topics = [*given["topics"], *([] if given["topic"] is None else [given["topic"]])]
     if len(topics) != 1:
         advice = "replay has to come first: kcli dead-letters replay TOPIC" if "replay" in topics else None
         raise Usage("Name one dead letter topic", advice)
+    records = record_filter(
+        given["key"],
+        given["key_regex"],
+        given["grep"],
+        given["header"],
+        ignore_case=given["ignore_case"],
+        decoder=decoder,
+    )
     return Selection(
         topics[0],
         range_options.parse_bounds(given["since"], given["until"]),
+        plan.parse_positions(given["letter"]),
         plan.LetterFilter(given["reason"], given["origin"]),
+        records,
         HeaderReader(given["origin_header"], given["reason_header"]),
+        is_filtered=any(given[name] not in (None, ()) for name in FILTERS),
     )
 
 

@@ -4,12 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.commands.dead_letters.plan import OffsetSet
+from kcli.commands.dead_letters.plan import OffsetSet, Position
 from kcli.common.ranges.offset_range import Key
 from kcli.common.resumable.run_journal import RunJournal
 from kcli.common.resumable.target_writer import WriteStart
-
-Position = tuple[int, int]  # partition and offset of a letter
 
 
 class PendingWrite(NamedTuple):

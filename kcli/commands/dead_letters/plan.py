@@ -1,13 +1,17 @@
 """The decisions of `kcli dead-letters`: which letters are chosen, how they are grouped, and what is sent back."""
 
+import re
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from kcli.commands.dead_letters.headers import Cause
-from kcli.errors import Failure
+from kcli.errors import Failure, Usage
 from kcli.pipeline.partitioner import partition_for_key
 from kcli_protocol.records.batch import Record
+
+# The partition and the offset of a letter.
+Position = tuple[int, int]
 
 MAX_GROUPS, MAX_CONSUMERS = 10_000, 20
 CLOCK_SKEW_MS = 3_600_000  # brokers accept timestamps that are this far ahead
@@ -19,6 +23,23 @@ class Letter(NamedTuple):
     partition: int
     record: Record
     cause: Cause
+
+    @property
+    def position(self) -> Position:
+        return self.partition, self.record.offset
+
+
+def parse_positions(texts: Iterable[str]) -> frozenset[Position]:
+    """The values of --letter. Raises Usage."""
+    positions = set[Position]()
+    for text in texts:
+        match = re.fullmatch(r"\s*([0-9]{1,9})\s*[/:]\s*([0-9]{1,18})\s*", text)
+        if match is None:
+            raise Usage(
+                f"--letter {text} is not the place of a letter", "Write its partition and offset: --letter 0/96"
+            )
+        positions.add((int(match[1]), int(match[2])))
+    return frozenset(positions)
 
 
 class LetterFilter(NamedTuple):

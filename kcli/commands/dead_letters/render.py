@@ -54,6 +54,7 @@ class ReplayResult:
 
     sent         acknowledged records by origin; in a dry run those that would be sent
     unconfirmed  records that were sent and not acknowledged
+    unmatched    the number of letters that were read, if the options choose none of them
     has_more     whether --max has ended the replay
     """
 
@@ -62,7 +63,7 @@ class ReplayResult:
         self.sent = Counter[str]()
         self.left = Counter[Reason]()
         self.left_positions: dict[Reason, list[tuple[int, int]]] = {}
-        self.replayed_before = self.unconfirmed = 0
+        self.replayed_before = self.unconfirmed = self.unmatched = 0
         self.has_more = False
 
     def leave(self, position: tuple[int, int], reason: Reason) -> None:
@@ -74,6 +75,9 @@ class ReplayResult:
 def summary_text(topic: str, groups: Sequence[LetterGroup], examples: Sequence[Example], *, is_filtered: bool) -> str:
     count = sum(group.count for group in groups)
     heading = f"{topic} has {count_of(count, 'matching dead letter' if is_filtered else 'dead letter')}.\n"
+    if groups and not any(group.example.cause.format or group.example.cause.exception for group in groups):
+        records = count_of(count, "matching record" if is_filtered else "record")
+        heading = f"{topic} has {records} without the headers of dead letters. Is it a dead letter topic?\n"
     blocks = [_group_text(*pair) for pair in zip(groups[:MAX_SHOWN_GROUPS], examples, strict=False)]
     if hidden := groups[MAX_SHOWN_GROUPS:]:
         letters = count_of(sum(group.count for group in hidden), "letter")
@@ -141,6 +145,11 @@ def replay_lines(result: ReplayResult) -> list[str]:
     verb = "Would replay" if result.dry_run else "Replayed"
     lines = [f"{verb} {count_of(count, 'record')} to {origin}." for origin, count in sorted(result.sent.items())]
     lines = lines or [f"{verb} no records."]
+    if result.unmatched:
+        letters = count_of(result.unmatched, "letter")
+        lines.append(
+            f"None of the {letters} matches the options; without replay, kcli shows their origins and reasons."
+        )
     if result.unconfirmed:
         lines.append(f"Up to {result.unconfirmed} more may have arrived.")
     if result.replayed_before:

@@ -8,10 +8,10 @@ from typing import NamedTuple
 
 from kcli.command_line import options, suggestions
 from kcli.commands.dead_letters import headers, plan, render
-from kcli.commands.dead_letters.journal import PendingWrite, Position, ReplayJournal
+from kcli.commands.dead_letters.journal import PendingWrite, ReplayJournal
 from kcli.commands.dead_letters.letters import LetterTopic, Selection
 from kcli.commands.dead_letters.origins import Origins
-from kcli.commands.dead_letters.plan import Letter
+from kcli.commands.dead_letters.plan import Letter, Position
 from kcli.commands.dead_letters.render import ReplayResult
 from kcli.common import confirmation
 from kcli.common.ranges.offset_range import Key
@@ -125,6 +125,8 @@ class Replay:
                 result.replayed_before += 1
             else:
                 yield letter
+        if not self._letters.chosen_count:
+            result.unmatched = self._letters.read_count
 
     def _prepare(self, letter: Letter, original: Record | None, result: ReplayResult) -> Outgoing | None:
         origin, position = letter.cause.origin, (letter.partition, letter.record.offset)
