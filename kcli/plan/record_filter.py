@@ -30,9 +30,13 @@ class DecodedPart(Protocol):
 class Decoder(Protocol):
     """What a filter needs of `kcli.serialization.decoder.RecordDecoder`."""
 
-    def key(self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]]) -> DecodedPart | None: ...
+    def key(
+        self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]], topic: str
+    ) -> DecodedPart | None: ...
 
-    def value(self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]]) -> DecodedPart | None: ...
+    def value(
+        self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]], topic: str
+    ) -> DecodedPart | None: ...
 
     def may_decode_batch(self, records: bytes) -> bool: ...
 
@@ -82,17 +86,17 @@ class RecordFilter(NamedTuple):
     def selects_all(self) -> bool:
         return self.key is None and self.key_pattern is None and not self.texts and not self.headers
 
-    def selects(self, record: Record) -> bool:
+    def selects(self, record: Record, topic: str = "") -> bool:
         if self.headers and any(header not in record.headers for header in self.headers):
             return False
-        if (self.key is not None or self.key_pattern is not None) and not self._has_key(record):
+        if (self.key is not None or self.key_pattern is not None) and not self._has_key(record, topic):
             return False
-        return not self.texts or self._has_texts(record)
+        return not self.texts or self._has_texts(record, topic)
 
-    def _has_key(self, record: Record) -> bool:
+    def _has_key(self, record: Record, topic: str) -> bool:
         if record.key is None or self._is_key(record.key):
             return record.key is not None
-        decoded = self.decoder.key(record.key, record.headers) if self.decoder else None
+        decoded = self.decoder.key(record.key, record.headers, topic) if self.decoder else None
         if decoded is None:
             return False
         return self._is_key(decoded.text) or (isinstance(decoded.value, str) and self._is_key(decoded.value.encode()))
@@ -100,7 +104,7 @@ class RecordFilter(NamedTuple):
     def _is_key(self, key: bytes) -> bool:
         return self.key in (None, key) and (self.key_pattern is None or self.key_pattern.fullmatch(key) is not None)
 
-    def _has_texts(self, record: Record) -> bool:
+    def _has_texts(self, record: Record, topic: str) -> bool:
         fields = [field for field in (record.key, record.value) if field is not None]
         for name, value in record.headers:
             fields.append(name.encode("utf-8", "surrogateescape"))
@@ -109,7 +113,7 @@ class RecordFilter(NamedTuple):
         missing = [text for text in self.texts if not any(map(text.is_in, fields))]
         if missing and self.decoder:
             for decode, data in ((self.decoder.value, record.value), (self.decoder.key, record.key)):
-                if missing and (decoded := decode(data, record.headers)):
+                if missing and (decoded := decode(data, record.headers, topic)):
                     missing = [text for text in missing if not text.is_in(decoded.text)]
         return not missing
 

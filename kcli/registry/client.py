@@ -7,19 +7,25 @@ import functools
 import json
 import ssl
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from typing import Any, TypeVar
 from urllib.parse import quote, urlencode
 from urllib.request import Request
 
 from kcli.registry import LATEST, NOT_FOUND, RegistryRefused, RegistryUnreachable, Schema, SchemaVersion
 from kcli.registry.login import USER_INFO, RegistryLogin
+from kcli.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 from kcli_security import http_exchange
 
 MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 MAX_RESPONSE_BYTES = 64 << 20
 MAX_MESSAGE_CHARACTERS = 2_000
-BUSY = frozenset({429, 502, 503, 504})  # after these, a request is repeated
+FORBIDDEN = 403
+# After these, a request is repeated.
+BUSY = frozenset({408, 429, 502, 503, 504})
+# After these, the next instance is asked, as by RestService of Confluent's client.
+INSTANCE_FAILED = BUSY | {500}
 RETRY_PAUSES_S = (0.2, 1.0)
 SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND, CONFIG_NOT_FOUND = 40401, 40403, 40408
 _LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client's properties, and the rights of that user."
@@ -40,11 +46,37 @@ class RegistryClient:
         self._login = RegistryLogin(settings)
         self.url = self._login.urls[0]  # the instance that answered last
 
-    def schema_by_id(self, schema_id: int) -> Schema:
-        return self._read(Schema.from_json, "GET", f"/schemas/ids/{schema_id}")
+    def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
+        """See SchemaSource."""
+        path = f"/schemas/ids/{schema_id}"
+        try:
+            schema, names_subject = self._read(
+                lambda fields: (Schema.from_json(fields, subject), "subject" in fields), "GET", path, subject=subject
+            )
+        except RegistryRefused as refusal:
+            if refusal.status != FORBIDDEN or not subject or context_of(subject) != DEFAULT_CONTEXT:
+                raise
+            # The login may have rights only for the subjects that exist, such as those named after records.
+            return self.schema_by_id(schema_id)
+        if schema.references and subject and not names_subject:
+            # Older registries do not say in which context they have found the id.
+            with suppress(RegistryRefused, _UnknownPath):
+                for name, _ in self.subjects_of_id(schema_id, subject)[:1]:
+                    return schema._replace(context=context_of(name))
+        return schema
 
-    def schema_by_guid(self, guid: str) -> Schema:
-        return self._read(Schema.from_json, "GET", f"/schemas/guids/{_segment(guid)}")
+    def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
+        """See SchemaSource."""
+        schema = self._read(Schema.from_json, "GET", f"/schemas/guids/{_segment(guid)}")._replace(guid=guid)
+        if schema.references:
+            with suppress(RegistryRefused, _UnknownPath):
+                return schema._replace(context=self._context_of_guid(guid, subject))
+        return schema
+
+    def ids_of_guid(self, guid: str) -> list[tuple[str, int]]:
+        """The contexts that have this schema, each with the id there."""
+        path = f"/schemas/guids/{_segment(guid)}/ids"
+        return self._read(lambda rows: sorted((str(row["context"]), int(row["id"])) for row in rows), "GET", path)
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
         """deleted: also find a version that was deleted, but not permanently"""
@@ -57,10 +89,10 @@ class RegistryClient:
     def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
         return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions", deleted=deleted)
 
-    def subjects_of_id(self, schema_id: int) -> list[tuple[str, int]]:
-        """The subjects that have this schema, each with the version."""
+    def subjects_of_id(self, schema_id: int, subject: str = "") -> list[tuple[str, int]]:
+        """The subjects that have this schema, each with the version. subject: chooses the context of the id"""
         path = f"/schemas/ids/{schema_id}/versions"
-        return self._read(lambda rows: [(str(row["subject"]), int(row["version"])) for row in rows], "GET", path)
+        return self._read(_subject_versions, "GET", path, subject=subject)
 
     def referring_ids(self, subject: str, version: int) -> list[int]:
         """The ids of the schemas that have this version among their references."""
@@ -126,9 +158,13 @@ class RegistryClient:
         self.request("PUT", _setting_path("mode", subject), {"mode": mode})
 
     def request(self, method: str, path: str, body: object = None, **query: str | int | bool) -> Any:
-        """Send any request, and return the JSON of its response. Parameters that are False are left out."""
-        parameters = {name: "true" if value is True else value for name, value in query.items() if value is not False}
-        target = f"{path}?{urlencode(parameters)}" if parameters else path
+        """Send any request, and return the JSON of its response. Parameters that are False or empty are left out."""
+        parameters = {
+            name: "true" if value is True else value
+            for name, value in query.items()
+            if value is not False and value != ""
+        }
+        target = f"{path}?{urlencode(parameters, errors='surrogateescape')}" if parameters else path
         data = None if body is None else json.dumps(body).encode()
         response = self._exchange(method, target, data)
         for pause_s in RETRY_PAUSES_S:
@@ -142,7 +178,17 @@ class RegistryClient:
         except (ValueError, RecursionError) as error:
             raise self._not_a_registry("its response is not JSON") from error
 
-    def _read(self, parse: Callable[[Any], Value], method: str, path: str, body: object = None, **query: bool) -> Value:
+    def _context_of_guid(self, guid: str, subject: str) -> str:
+        ids = self.ids_of_guid(guid)
+        for context, schema_id in ids if subject and len(ids) > 1 else ():
+            name = qualified(context, subject)
+            if context_of(name) == context and name in dict(self.subjects_of_id(schema_id, name)):
+                return context
+        return ids[0][0] if ids else DEFAULT_CONTEXT
+
+    def _read(
+        self, parse: Callable[[Any], Value], method: str, path: str, body: object = None, **query: str | bool
+    ) -> Value:
         content = self.request(method, path, body, **query)
         try:
             return parse(content)
@@ -159,8 +205,8 @@ class RegistryClient:
         return self._setting(kind, field, None)
 
     def _exchange(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
-        """The response of the first instance that answers."""
-        login_headers, problems = self._login.headers(), []
+        """The response of the first instance that works; if none does, that of the last one that answers."""
+        login_headers, problems, response = self._login.headers(), [], None
         for url in sorted(self._login.urls, key=lambda url: url != self.url):
             headers = {"Accept": f"{MEDIA_TYPE}, application/json", "Content-Type": MEDIA_TYPE}
             request = Request(url + target, data, headers, method=method)
@@ -168,12 +214,18 @@ class RegistryClient:
                 request.add_unredirected_header(name, value)  # a redirect may lead to another host
             tls_context = self._tls_context if url.startswith("https:") else None
             try:
-                response = http_exchange.send_request(request, self._login.timeout_s, tls_context, MAX_RESPONSE_BYTES)
+                response = http_exchange.send_request(
+                    request, self._login.timeout_s, tls_context, MAX_RESPONSE_BYTES, self._login.proxy
+                )
             except http_exchange.RequestFailed as error:
-                problems.append(f"{url} cannot be reached: {error}")
+                route = f" through the proxy {self._login.proxy}" if self._login.proxy else ""
+                problems.append(f"{url} cannot be reached{route}: {error}")
             else:
                 self.url = url
-                return response
+                if response.status not in INSTANCE_FAILED:
+                    break
+        if response is not None:
+            return response
         is_untrusted = any("CERTIFICATE_VERIFY_FAILED" in problem for problem in problems)
         advice = (
             "Set schema.registry.ssl.truststore.location to the certificate of its authority."
@@ -193,7 +245,7 @@ class RegistryClient:
             code, message = int(fields["error_code"]), " ".join(str(fields["message"]).split())
         except (KeyError, TypeError, ValueError, RecursionError):
             code, message = status, ""
-        if status in (401, 403):
+        if status in (401, FORBIDDEN):
             refused = f"The schema registry at {self.url} refuses the login: {message or f'HTTP status {status}'}"
             return RegistryRefused(status, code, refused[:MAX_MESSAGE_CHARACTERS], _LOGIN_ADVICE)
         if status in BUSY:
@@ -220,6 +272,10 @@ def _setting_path(kind: str, subject: str | None) -> str:
 def _schema_version(fields: Mapping[str, Any]) -> SchemaVersion:
     schema = Schema.from_json(fields)
     return SchemaVersion(str(fields["subject"]), int(fields["version"]), int(fields["id"]), schema, fields.get("guid"))
+
+
+def _subject_versions(rows: Iterable[Mapping[str, Any]]) -> list[tuple[str, int]]:
+    return [(str(row["subject"]), int(row["version"])) for row in rows]
 
 
 def _incompatibilities(fields: Mapping[str, Any]) -> list[str]:

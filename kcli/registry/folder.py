@@ -11,6 +11,7 @@ from urllib.parse import unquote
 from kcli.errors import Failure, Setup
 from kcli.files import atomic_writes, documents
 from kcli.registry import LATEST, NOT_FOUND, RegistryRefused, Schema, SchemaVersion
+from kcli.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 
 FILE, VERSION = "schemas.json", 1
 SUBJECT_NOT_FOUND, VERSION_NOT_FOUND, SCHEMA_NOT_FOUND = 40401, 40402, 40403
@@ -20,17 +21,18 @@ SchemaId = int | str  # a number, or a GUID
 class SchemaFolder:
     """A SchemaSource. The folder need not exist before `save`. Raises Setup: its file cannot be read.
 
-    schemas   by their ids and by their GUIDs
+    schemas   by context and id, and by context and GUID
     versions  by subject and version
     """
 
     def __init__(self, path: str) -> None:
         self.path, self._file = path, os.path.join(path, FILE)
-        self.schemas: dict[SchemaId, Schema] = {}
+        self.schemas: dict[tuple[str, SchemaId], Schema] = {}
         self.versions: dict[tuple[str, int], SchemaVersion] = {}
         if os.path.exists(self._file):
             content = documents.load(self._file, "schema-folder")
-            self.schemas = {row["id"]: Schema.from_json(row) for row in content["withoutSubject"]}
+            for row in content["withoutSubject"]:
+                self.add_schema(row["id"], Schema.from_json(row)._replace(context=row.get("context", DEFAULT_CONTEXT)))
             for row in content["versions"]:
                 self.add(SchemaVersion(row["subject"], row["version"], row["id"], Schema.from_json(row), row["guid"]))
 
@@ -42,16 +44,23 @@ class SchemaFolder:
                 return cls(candidate)
         raise Setup(f"{path} is no folder with a {FILE}", "kcli cluster up --schemas writes one: DIR/clone-schemas.")
 
-    def schema_by_id(self, schema_id: int) -> Schema:
-        return self._schema(schema_id)
+    def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
+        return self._schema(schema_id, subject, [context_of(subject)])
 
-    def schema_by_guid(self, guid: str) -> Schema:
-        return self._schema(guid)
+    def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
+        return self._schema(guid, subject, sorted(context for context, name in self.schemas if name == guid))
 
-    def _schema(self, schema_id: SchemaId) -> Schema:
-        if schema_id not in self.schemas:
-            raise RegistryRefused(NOT_FOUND, SCHEMA_NOT_FOUND, f"{self.path} has no schema {schema_id}.")
-        return self.schemas[schema_id]
+    def _schema(self, schema_id: SchemaId, subject: str, other_contexts: list[str]) -> Schema:
+        """other_contexts: where to look if no subject of this name has the schema"""
+        contexts = sorted(
+            context_of(name)
+            for (name, _), row in self.versions.items()
+            if schema_id in (row.id, row.guid) and name == qualified(context_of(name), subject)
+        )
+        for context in (*contexts, *other_contexts):
+            if (context, schema_id) in self.schemas:
+                return self.schemas[context, schema_id]
+        raise RegistryRefused(NOT_FOUND, SCHEMA_NOT_FOUND, f"{self.path} has no schema {schema_id}.")
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
         of_subject = {str(number): row for (name, number), row in sorted(self.versions.items()) if name == subject}
@@ -65,15 +74,22 @@ class SchemaFolder:
     @property
     def count(self) -> int:
         """The number of different schemas."""
-        return len(set(self.schemas.values()))
+        return len({schema.content for schema in self.schemas.values()})
 
     def add(self, version: SchemaVersion) -> None:
         self.versions[version.subject, version.version] = version
-        self.schemas |= {name: version.schema for name in (version.id, version.guid) if name is not None}
+        context = context_of(version.subject)
+        self.schemas |= {(context, name): version.schema for name in (version.id, version.guid) if name is not None}
+
+    def add_schema(self, schema_id: SchemaId, schema: Schema) -> None:
+        """Add a schema whose subjects are unknown."""
+        self.schemas.setdefault((schema.context, schema_id), schema)
 
     def save(self) -> None:
         """Raises Failure."""
-        with_subject = {name for row in self.versions.values() for name in (row.id, row.guid)}
+        with_subject = {
+            (context_of(row.subject), name) for row in self.versions.values() for name in (row.id, row.guid)
+        }
         content = {
             "version": VERSION,
             "versions": [
@@ -81,7 +97,9 @@ class SchemaFolder:
                 for _, row in sorted(self.versions.items())
             ],
             "withoutSubject": [
-                {"id": name} | schema.to_json() for name, schema in self.schemas.items() if name not in with_subject
+                {"id": name, "context": context, "guid": schema.guid} | schema.to_json()
+                for (context, name), schema in self.schemas.items()
+                if (context, name) not in with_subject
             ],
         }
         try:

@@ -5,6 +5,7 @@ Source: SchemaRegistryClientConfig of Confluent's registry; the options of confl
 """
 
 import base64
+import re
 import ssl
 from collections.abc import Callable, Mapping
 from urllib.parse import unquote, urlsplit
@@ -20,6 +21,7 @@ BEARER_SOURCE, TOKEN = "bearer.auth.credentials.source", "bearer.auth.token"
 ISSUER = "bearer.auth.issuer.endpoint.url"
 TIMEOUTS = ("http.connect.timeout.ms", "http.read.timeout.ms")
 DEFAULT_TIMEOUT_S = 15.0
+PROXY_HOST, PROXY_PORT = "proxy.host", "proxy.port"
 _CLOUD_HEADERS = {
     "bearer.auth.logical.cluster": "target-sr-cluster",
     "bearer.auth.identity.pool.id": "Confluent-Identity-Pool-Id",
@@ -37,6 +39,7 @@ class RegistryLogin:
 
     urls       of the instances of one registry, without names and passwords
     timeout_s  for one request with its complete response
+    proxy      HOST:PORT of an HTTP proxy; None: that of the environment, if it has one
     """
 
     def __init__(self, settings: Mapping[str, str]) -> None:
@@ -47,6 +50,7 @@ class RegistryLogin:
         typed_urls = registry_settings.parse_urls(settings.get(URL, ""))
         self.urls = tuple(map(registry_settings.without_login, typed_urls))
         self.timeout_s = self._timeout_s()
+        self.proxy = self._proxy()
         try:
             self._authorization = self._bearer() or self._basic(typed_urls[0])
         except SecurityError as error:
@@ -74,6 +78,16 @@ class RegistryLogin:
             if not (text.isascii() and text.isdigit() and len(text) < 10):
                 raise Setup(f"{name}={text} is not a number of milliseconds")
         return sum(map(int, texts.values())) / 1000 or DEFAULT_TIMEOUT_S
+
+    def _proxy(self) -> str | None:
+        host, port = self._settings.get(PROXY_HOST, "").strip(), self._settings.get(PROXY_PORT, "").strip()
+        if not host:
+            return None
+        if not re.fullmatch(r"[\w.-]+|\[?[0-9a-fA-F.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*\]?", host):
+            raise Setup(f"{PREFIX}{PROXY_HOST} is not the name of a host", "Write it without http://, login and port.")
+        if not (re.fullmatch(r"[0-9]{1,5}", port) and 0 < int(port) < 1 << 16):
+            raise Setup(f"{PREFIX}{PROXY_HOST} needs a port", f"Set {PREFIX}{PROXY_PORT} to a number from 1 to 65535.")
+        return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
 
     def _basic(self, url: str) -> Callable[[], str] | None:
         address = urlsplit(url)

@@ -13,15 +13,15 @@ def referenced_schemas(source: SchemaSource, schema: Schema) -> dict[str, Schema
     """
     fetched: dict[str, Schema] = {}
     ordered: dict[str, Schema] = {}
-    pending: list[tuple[Reference, bool]] = [(reference, False) for reference in reversed(schema.references)]
+    pending: list[tuple[Schema, Reference, bool]] = [(schema, first, False) for first in reversed(schema.references)]
     while pending:
-        reference, is_complete = pending.pop()
+        referrer, reference, is_complete = pending.pop()
         if is_complete:
             ordered[reference.name] = fetched[reference.name]
         elif reference.name not in fetched:
             if len(fetched) == MAX_REFERENCES:
                 raise Failure(f"The schema refers to more than {MAX_REFERENCES} others")
-            fetched[reference.name] = source.version(reference.subject, reference.version, deleted=True).schema
-            pending.append((reference, True))
-            pending += [(inner, False) for inner in reversed(fetched[reference.name].references)]
+            referenced = fetched[reference.name] = source.version(*referrer.target(reference), deleted=True).schema
+            pending.append((referrer, reference, True))
+            pending += [(referenced, inner, False) for inner in reversed(referenced.references)]
     return ordered

@@ -108,7 +108,7 @@ class Formatter:
     schema_header = b""  # values with a header of this name need `records`; empty: none do
     parts: Collection[str] = ()  # which of "key" and "value" are printed in their decoded form
 
-    def decoded(self, records: Sequence[Record]) -> Sequence[Record]:
+    def decoded(self, records: Sequence[Record], topic: str = "") -> Sequence[Record]:
         """The records as `records` needs them. Call it once for each: it counts what cannot be decoded."""
         return records
 

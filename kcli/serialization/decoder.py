@@ -81,13 +81,13 @@ class RecordDecoder:
             return True
         return self.is_active and (framing.HEADER_ENDING in records or has_leading_zero(records))
 
-    def key(self, data: bytes | None, headers: Headers = ()) -> Decoded | None:
-        """None: it is null, has no schema, or cannot be decoded."""
-        return None if data is None else self._decode(KEY, data, headers)
+    def key(self, data: bytes | None, headers: Headers = (), topic: str = "") -> Decoded | None:
+        """None: it is null, has no schema, or cannot be decoded. The topic decides in which context an id counts."""
+        return None if data is None else self._decode(KEY, data, headers, topic)
 
-    def value(self, data: bytes | None, headers: Headers = ()) -> Decoded | None:
-        """None: it is null, has no schema, or cannot be decoded."""
-        return None if data is None else self._decode(VALUE, data, headers)
+    def value(self, data: bytes | None, headers: Headers = (), topic: str = "") -> Decoded | None:
+        """None: it is null, has no schema, or cannot be decoded. The topic decides in which context an id counts."""
+        return None if data is None else self._decode(VALUE, data, headers, topic)
 
     def problems(self) -> list[str]:
         """Sentences for the end of a run: how many keys and values could not be decoded, and why."""
@@ -98,7 +98,7 @@ class RecordDecoder:
                 lines.append(f"{subject} not decoded: {reason.rstrip('.')}.")
         return lines
 
-    def _decode(self, part: str, data: bytes, headers: Headers) -> Decoded | None:
+    def _decode(self, part: str, data: bytes, headers: Headers, topic: str) -> Decoded | None:
         try:
             codec = self._codecs[part]
             if codec is not None:
@@ -108,7 +108,7 @@ class RecordDecoder:
                 raise Undecodable("it names no schema of the registry")
             if frame is None or not self._formats[part].uses_registry or not self.has_registry:
                 return None
-            reading, payload = self._schemas.reading(frame, part)
+            reading, payload = self._schemas.reading(frame, part, topic)
             value = reading.codec.decode(payload)
             return Decoded(value, _dumps()(value), reading.schema)
         except (Undecodable, RecursionError) as error:

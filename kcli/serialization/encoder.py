@@ -53,14 +53,20 @@ def format_encoder(chosen: Format) -> Encoder | None:
 
 
 def schema_encoder(
-    source: SchemaSource, name: str, message_type: str | None = None, notation: Notation = Notation.READABLE
+    source: SchemaSource,
+    name: str,
+    message_type: str | None = None,
+    notation: Notation = Notation.READABLE,
+    *,
+    subject: str = "",
 ) -> Encoder:
     """The encoder of a registered schema. Raises Setup, RegistryRefused, RegistryUnreachable.
 
     name          SUBJECT, SUBJECT@VERSION, or an id
     message_type  the name of a Protobuf message; None: the first of its file
+    subject       that of the topic; it decides in which context an id counts
     """
-    schema_id, schema = _find_schema(source, name)
+    schema_id, schema = _find_schema(source, name, subject)
     if message_type is not None and schema.type != PROTOBUF:
         raise Setup(f"The schema {name} has no message {message_type}: its type is {schema.type}, not {PROTOBUF}")
     try:
@@ -73,11 +79,11 @@ def schema_encoder(
     return Encoder(messages.codec_at(indexes), framing.prefix(schema_id, indexes), indexes)
 
 
-def _find_schema(source: SchemaSource, name: str) -> tuple[int, Schema]:
+def _find_schema(source: SchemaSource, name: str, subject: str) -> tuple[int, Schema]:
     with_version = re.fullmatch(rf"(.+)@([0-9]{{1,9}}|{LATEST})", name)
     try:
         if re.fullmatch(r"[0-9]{1,10}", name) and int(name) <= MAX_SCHEMA_ID:
-            return int(name), source.schema_by_id(int(name))
+            return int(name), source.schema_by_id(int(name), subject)
         registered = source.version(*with_version.groups()) if with_version else source.version(name)
     except RegistryRefused as refusal:
         if refusal.status != NOT_FOUND:

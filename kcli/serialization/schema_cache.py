@@ -4,10 +4,10 @@ import threading
 import time
 from collections.abc import Callable
 from functools import cached_property
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from kcli.errors import Failure
-from kcli.registry import JSON, NOT_FOUND, PROTOBUF, RegistryRefused, Schema, SchemaSource
+from kcli.registry import JSON, NOT_FOUND, PROTOBUF, RegistryRefused, Schema, SchemaSource, subjects
 from kcli.serialization import Codec, JsonValue, Notation, Undecodable, formats
 from kcli.serialization.framing import Frame
 from kcli_schemas import InvalidSchema
@@ -23,6 +23,7 @@ MAX_UNKNOWN_SCHEMAS = 100
 UNAUTHORIZED = 401
 SchemaId = int | str
 SchemaFacts = dict[str, JsonValue]
+Key = TypeVar("Key")
 
 
 class Reading(NamedTuple):
@@ -51,8 +52,12 @@ class SchemaCache:
     ) -> None:
         self._find_source, self._notation, self._on_outage, self._clock = find_source, notation, on_outage, clock
         self._lock = threading.Lock()
-        self._schemas: dict[SchemaId, Unframe] = {}
-        self._unusable: dict[str, dict[SchemaId, str]] = {}  # for keys and for values: the reason for each id
+        # Each context of a registry has ids of its own, and the subject decides which context a record means.
+        self._schemas: dict[tuple[str, str, SchemaId], Unframe] = {}
+        # Topics that name the same schema share its codec.
+        self._compiled: dict[tuple[SchemaId, Schema], Unframe] = {}
+        # For the keys and for the values of each topic: why an id cannot be used.
+        self._unusable: dict[tuple[str, str], dict[SchemaId, str]] = {}
         self._outage: Failure | None = None
         self._has_reported_outage = False
         self._retry_at_s = 0.0
@@ -61,26 +66,28 @@ class SchemaCache:
     def source(self) -> SchemaSource | None:
         return self._find_source()
 
-    def reading(self, frame: Frame, part: str) -> tuple[Reading, bytes]:
+    def reading(self, frame: Frame, part: str, topic: str = "") -> tuple[Reading, bytes]:
         """How to read a key or value, and its payload. Raises Undecodable."""
-        unframe = self._schemas.get(frame.schema_id)
+        place = (topic, part, frame.schema_id)
+        unframe = self._schemas.get(place)
         if unframe is None:
             with self._lock:
-                unframe = self._schemas.get(frame.schema_id) or self._load(frame.schema_id, part)
+                unframe = self._schemas.get(place) or self._load(*place)
         return unframe(frame)
 
-    def _load(self, schema_id: SchemaId, part: str) -> Unframe:
+    def _load(self, topic: str, part: str, schema_id: SchemaId) -> Unframe:
         if self._clock() >= self._retry_at_s:
             self._unusable, self._outage = {}, None
             self._retry_at_s = self._clock() + RETRY_AFTER_S
-        unusable = self._unusable.setdefault(part, {})
+        unusable = self._unusable.setdefault((topic, part), {})
         if self._outage is not None:
             raise Undecodable("the schema registry cannot be used")
         if schema_id not in unusable:
             if len(unusable) >= MAX_UNKNOWN_SCHEMAS:
                 raise Undecodable(f"the schema registry did not have {MAX_UNKNOWN_SCHEMAS} other schemas")
             try:
-                return self._fetch(schema_id)
+                unframe = self._fetch(schema_id, subjects.of_topic(topic, part))
+                return _remember(self._schemas, (topic, part, schema_id), unframe)
             except InvalidSchema as error:
                 unusable[schema_id] = f"schema {schema_id} cannot be used: {error}"
             except Failure as failure:
@@ -98,19 +105,20 @@ class SchemaCache:
             self._on_outage(failure)
         return "the schema registry cannot be used"
 
-    def _fetch(self, schema_id: SchemaId) -> Unframe:
+    def _fetch(self, schema_id: SchemaId, subject: str) -> Unframe:
         source = self.source
         assert source is not None
-        is_guid = isinstance(schema_id, str)
-        schema = source.schema_by_guid(schema_id) if isinstance(schema_id, str) else source.schema_by_id(schema_id)
+        if isinstance(schema_id, str):
+            id_name, schema = "guid", source.schema_by_guid(schema_id, subject)
+        else:
+            id_name, schema = "id", source.schema_by_id(schema_id, subject)
+        if (schema_id, schema) in self._compiled:
+            return self._compiled[schema_id, schema]
         try:
-            unframe = self._unframer(source, schema, {"type": schema.type, "guid" if is_guid else "id": schema_id})
+            unframe = self._unframer(source, schema, {"type": schema.type, id_name: schema_id})
         except RegistryRefused as refusal:
             raise InvalidSchema(f"one of its references cannot be fetched: {refusal.message}") from refusal
-        if len(self._schemas) >= MAX_SCHEMAS:
-            del self._schemas[next(iter(self._schemas))]
-        self._schemas[schema_id] = unframe
-        return unframe
+        return _remember(self._compiled, (schema_id, schema), unframe)
 
     def _unframer(self, source: SchemaSource, schema: Schema, facts: SchemaFacts) -> Unframe:
         if schema.type == PROTOBUF:
@@ -122,6 +130,13 @@ class SchemaCache:
         else:
             reading = Reading(formats.registered_codec(source, schema, self._notation), facts)
         return lambda frame: (reading, frame.body)
+
+
+def _remember(cache: dict[Key, Unframe], key: Key, unframe: Unframe) -> Unframe:
+    if len(cache) >= MAX_SCHEMAS:
+        del cache[next(iter(cache))]
+    cache[key] = unframe
+    return unframe
 
 
 class _ProtobufReadings:

@@ -12,7 +12,7 @@ from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, NamedTuple
 from urllib.error import HTTPError, URLError
-from urllib.request import HTTPHandler, HTTPSHandler, Request, build_opener
+from urllib.request import HTTPHandler, HTTPSHandler, ProxyHandler, Request, build_opener
 
 MAX_BODY_BYTES = 1 << 20
 
@@ -27,15 +27,22 @@ class Response(NamedTuple):
 
 
 def send_request(
-    request: Request, seconds: float, tls: ssl.SSLContext | None = None, max_bytes: int = MAX_BODY_BYTES
+    request: Request,
+    seconds: float,
+    tls: ssl.SSLContext | None = None,
+    max_bytes: int = MAX_BODY_BYTES,
+    proxy: str | None = None,
 ) -> Response:
     """Send a request and read the response, with any status.
 
     tls     for https; None: trust the system's certificates
+    proxy   HOST:PORT of an HTTP proxy; None: that of the environment, if it has one
     raises  RequestFailed: the server cannot be reached or is too slow, or its response exceeds `max_bytes`
     """
     deadline = time.monotonic() + seconds
-    opener = build_opener(_PlainHandler(deadline), _TlsHandler(deadline, tls))
+    opener = build_opener(
+        _PlainHandler(deadline), _TlsHandler(deadline, tls), _NamedProxy(proxy) if proxy else ProxyHandler()
+    )
     try:
         try:
             with opener.open(request, timeout=seconds) as response:
@@ -51,6 +58,16 @@ def send_request(
     if len(answer.body) > max_bytes:
         raise RequestFailed(f"its response has more than {max_bytes >> 20} MiB")
     return answer
+
+
+class _NamedProxy(ProxyHandler):
+    """Sends every request through one proxy, whatever the environment says."""
+
+    def __init__(self, address: str) -> None:
+        super().__init__({"http": address, "https": address})
+
+    def proxy_open(self, request: Request, address: str, scheme: str) -> None:
+        request.set_proxy(address, "http")
 
 
 class _PlainHandler(HTTPHandler):

@@ -20,10 +20,10 @@ class MemorySchemas:
         self.versions.append(SchemaVersion(subject, version, schema_id, schema, str(uuid.UUID(int=schema_id))))
         return self.versions[-1]
 
-    def schema_by_id(self, schema_id):
+    def schema_by_id(self, schema_id, subject=""):
         return self._last(lambda row: row.id == schema_id).schema
 
-    def schema_by_guid(self, guid):
+    def schema_by_guid(self, guid, subject=""):
         return self._last(lambda row: row.guid == guid).schema
 
     def version(self, subject, version=LATEST, *, deleted=False):

@@ -40,7 +40,7 @@ class Printer:
         if self._formatter.values_only and self._filter.selects_all and self._print_values(batch):
             return
         matching = self._matching_records(batch)
-        records = self._formatter.decoded(matching[: self.remaining])
+        records = self._formatter.decoded(matching[: self.remaining], batch.topic)
         next_offset = batch.end if len(matching) <= len(records) else records[-1].offset + 1
         try:
             text = self._formatter.records(batch.topic, batch.partition, batch.head.has_append_time, records)
@@ -63,7 +63,9 @@ class Printer:
         if self._filter.selects_all:
             return batch.records()
         self.searched.add(batch)
-        return [record for record in batch.records_at(self._filter.positions) if self._filter.selects(record)]
+        return [
+            record for record in batch.records_at(self._filter.positions) if self._filter.selects(record, batch.topic)
+        ]
 
     def write(self) -> None:
         """Write what has been printed."""

@@ -52,10 +52,12 @@ class ConfluentReader:
         schema = self._schema(part)
         subject = self._subject(part, schema)
         schema_id = self._schema_id(part, subject, schema)
-        encoder = schema_encoder(self._registry, str(schema_id), self._message_type(part), Notation.CONFLUENT)
+        encoder = schema_encoder(
+            self._registry, str(schema_id), self._message_type(part), Notation.CONFLUENT, subject=subject
+        )
         if not self._properties.get(f"{part}.schema.id.serializer", "").endswith("HeaderSchemaIdSerializer"):
             return encoder
-        registered = self._registry.lookup(subject, self._registry.schema_by_id(schema_id))
+        registered = self._registry.lookup(subject, self._registry.schema_by_id(schema_id, subject))
         if registered is None or registered.guid is None:
             raise Setup(f"The schema registry reports no GUID for schema {schema_id}, which a header needs")
         return encoder._replace(prefix=b"", header=framing.header_value(registered.guid, encoder.indexes))
@@ -65,7 +67,7 @@ class ConfluentReader:
         if schema_id is not None:
             if not (schema_id.isascii() and schema_id.isdigit() and len(schema_id) <= 10):
                 raise Setup(f"Error parsing {part}.schema.id as int")
-            return self._registry.schema_by_id(int(schema_id))
+            return self._registry.schema_by_id(int(schema_id), f"{self._properties['topic']}-{part}")
         if text is None and path is None:
             raise Setup(
                 f"Must provide the {part} schema in either {part}.schema, {part}.schema.id, or {part}.schema.file"

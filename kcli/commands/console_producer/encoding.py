@@ -88,7 +88,9 @@ def _registered_encoder(part: str, name: str, message_type: str | None, topic: s
     subject, at, version = name.partition("@")
     own_name = f"{topic}-{part}{at}{version}"
     try:
-        return schema_encoder(registry, own_name if subject == OWN_SUBJECT else name, message_type)
+        return schema_encoder(
+            registry, own_name if subject == OWN_SUBJECT else name, message_type, subject=f"{topic}-{part}"
+        )
     except UnknownSchema:
         if subject != topic:
             raise

@@ -78,7 +78,9 @@ def _split(batch: Batch, limit: int | None) -> list[Batch]:
 
 
 def _selected_records(batch: FetchedBatch, record_filter: RecordFilter) -> list[Record]:
-    return [record for record in batch.records_at(record_filter.positions) if record_filter.selects(record)]
+    return [
+        record for record in batch.records_at(record_filter.positions) if record_filter.selects(record, batch.topic)
+    ]
 
 
 def _can_be_passed_on(batch: FetchedBatch) -> bool:

@@ -129,7 +129,9 @@ def command(connection: Connection, **given: Any) -> Report:
         groups = plan.group_letters(
             (letter, journal.is_replayed(letter.partition, letter.record.offset)) for letter in letters
         )
-    examples = [_example(group.example.record, decoder) for group in groups]
+    examples = [
+        _example(group.example.record, group.example.cause.origin or selection.topic, decoder) for group in groups
+    ]
     text = render.summary_text(selection.topic, groups, examples, is_filtered=selection.is_filtered)
     has_unknown = any(group.example.cause.origin is None for group in groups)
     advice = "\n".join([*decoder.problems(), *([render.UNKNOWN_HEADERS] if has_unknown else [])])
@@ -160,9 +162,9 @@ def _selection(given: dict[str, Any], decoder: RecordDecoder) -> Selection:
     )
 
 
-def _example(record: Record, decoder: RecordDecoder) -> render.Example:
+def _example(record: Record, topic: str, decoder: RecordDecoder) -> render.Example:
     def text(data: bytes | None, decoded: Decoded | None) -> str | None:
         return None if data is None else (decoded.text if decoded else data).decode("utf-8", "backslashreplace")
 
-    key, value = decoder.key(record.key, record.headers), decoder.value(record.value, record.headers)
+    key, value = decoder.key(record.key, record.headers, topic), decoder.value(record.value, record.headers, topic)
     return render.Example(text(record.key, key), text(record.value, value))

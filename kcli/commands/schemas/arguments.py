@@ -16,6 +16,7 @@ from kcli.names import spelling
 from kcli.registry import LATEST, Reference, RegistryRefused, Schema, SchemaVersion
 from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.registry.discovery import require_registry
+from kcli.registry.subjects import context_of, qualified
 from kcli_schemas import InvalidSchema, read_schema_file
 
 VERSION_NOT_FOUND = 40402
@@ -98,7 +99,7 @@ def schema_file(*, required: bool = True) -> options.Decorator:
     return decorate
 
 
-def load(registry: RegistryClient, file: SchemaFile, latest: SchemaVersion | None) -> Schema:
+def load(registry: RegistryClient, subject: str, file: SchemaFile, latest: SchemaVersion | None) -> Schema:
     """latest: of the subject that the schema is for. Raises Failure."""
     try:
         text = read_schema_file("/dev/stdin" if file.path == "-" else file.path)
@@ -107,14 +108,17 @@ def load(registry: RegistryClient, file: SchemaFile, latest: SchemaVersion | Non
     if not text.strip():
         raise Setup(f"{file.path} is empty")
     schema_type = file.type or plan.guess_type(file.path, text, latest and latest.schema.type)
-    typed = [_reference(registry, *plan.parse_reference(reference)) for reference in file.references]
+    context = context_of(subject)
+    typed = [_reference(registry, context, *plan.parse_reference(reference)) for reference in file.references]
     inherited = plan.used_references(latest.schema, text) if latest and latest.schema.type == schema_type else []
-    return Schema(schema_type, text, (*{reference.name: reference for reference in (*inherited, *typed)}.values(),))
+    references = {reference.name: reference for reference in (*inherited, *typed)}
+    return Schema(schema_type, text, tuple(references.values()), context=context)
 
 
-def _reference(registry: RegistryClient, name: str, subject: str, version: int | str) -> Reference:
-    with explaining(registry, subject):
-        return Reference(name, subject, registry.version(subject, version).version)
+def _reference(registry: RegistryClient, context: str, name: str, subject: str, version: int | str) -> Reference:
+    full_name = qualified(context, subject)
+    with explaining(registry, full_name):
+        return Reference(name, subject, registry.version(full_name, version).version)
 
 
 def latest_version(registry: RegistryClient, subject: str) -> SchemaVersion | None:

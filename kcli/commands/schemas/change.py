@@ -9,6 +9,7 @@ from kcli.common.confirmation import require_confirmation
 from kcli.errors import Setup, Usage, few_of
 from kcli.registry import NOT_FOUND, RegistryRefused
 from kcli.registry.client import RegistryClient
+from kcli.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 from kcli.report import Report
 
 CONFLICT, INVALID_SCHEMA = 409, 42201
@@ -27,7 +28,7 @@ CONFLICT, INVALID_SCHEMA = 409, 42201
 def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize: bool) -> Report:
     """Add FILE as the next version of SUBJECT, unless it has this schema already."""
     latest = arguments.latest_version(registry, subject)
-    schema = arguments.load(registry, file, latest)
+    schema = arguments.load(registry, subject, file, latest)
     try:
         schema_id = registry.register(subject, schema, normalize=normalize)
     except RegistryRefused as refusal:
@@ -40,7 +41,10 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
         raise Setup(
             message, "Nothing was registered. See:", command=("schemas", "diff", subject, file.path)
         ) from refusal
-    version = max((number for name, number in registry.subjects_of_id(schema_id) if name == subject), default=None)
+    full_name = qualified(DEFAULT_CONTEXT, subject)
+    version = max(
+        (number for name, number in registry.subjects_of_id(schema_id, subject) if name == full_name), default=None
+    )
     is_new = latest is None or version is None or version > latest.version
     place = f"{subject}{f' version {version}' if version else ''}, id {schema_id}"
     text = f"Registered {file.path} as {place}.\n" if is_new else f"{file.path} is registered already: {place}.\n"
@@ -114,6 +118,7 @@ def delete(registry: RegistryClient, subject: str, version: int | str | None, pe
 
 def _refuse_if_referenced(registry: RegistryClient, subject: str, deletion: plan.Deletion, *, is_whole: bool) -> None:
     """The registry would refuse, too, but not say who refers to it. Raises Setup."""
+    context = qualified(context_of(subject), "")
     for number in deletion.active:
         try:
             ids = registry.referring_ids(subject, number)
@@ -121,6 +126,6 @@ def _refuse_if_referenced(registry: RegistryClient, subject: str, deletion: plan
             if refusal.status == NOT_FOUND:  # this registry does not tell
                 return
             raise
-        users = [user for schema_id in ids for user in registry.subjects_of_id(schema_id)]
+        users = [user for schema_id in ids for user in registry.subjects_of_id(schema_id, context)]
         if names := [f"{name} version {version}" for name, version in users if not (is_whole and name == subject)]:
             raise Setup(f"Version {number} of {subject} is a reference of {few_of(names)}", "Delete those first.")

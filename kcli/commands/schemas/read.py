@@ -13,6 +13,7 @@ from kcli.errors import Setup, Usage
 from kcli.registry import AVRO, LATEST, PROTOBUF, RegistryRefused, Schema
 from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.registry.references import referenced_schemas
+from kcli.registry.subjects import split
 from kcli.report import Report
 from kcli_schemas import InvalidSchema, avro_text, json_text
 
@@ -59,7 +60,7 @@ def list_(registry: RegistryClient, pattern: str | None, deleted: bool, names: b
 @click.command(
     cls=options.Tool,
     examples="kcli schemas show orders-value\nkcli schemas show orders-value --version 2 > order.avsc\n"
-    "kcli schemas show --id 17",
+    "kcli schemas show --id 17\nkcli schemas show :.eu: --id 17",
 )
 @arguments.subject(required=False)
 @arguments.version("--version", "The version of SUBJECT; it may be deleted. Default: the latest.")
@@ -67,13 +68,17 @@ def list_(registry: RegistryClient, pattern: str | None, deleted: bool, names: b
 @arguments.registry
 @options.output
 def show(registry: RegistryClient, subject: str | None, version: int | str | None, schema_id: str | None) -> Report:
-    """Print a schema. Its version, id and references are on standard error."""
+    """Print a schema. Its version, id and references are on standard error.
+
+    With --id, SUBJECT may be a context, which has ids of its own.
+    """
     with_heading = click.get_current_context().params["output"] == "text"
-    if schema_id and subject is None and version is None:
+    context = subject or ""
+    if schema_id and not split(context)[1] and version is None:
         if not (schema_id.isascii() and schema_id.isdigit()):
             return render.schema_of_id(schema_id, registry.schema_by_guid(schema_id), None, with_heading=with_heading)
         number = int(schema_id)
-        schema, users = registry.schema_by_id(number), registry.subjects_of_id(number)
+        schema, users = registry.schema_by_id(number, context), registry.subjects_of_id(number, context)
         return render.schema_of_id(number, schema, users, with_heading=with_heading)
     if subject is None or schema_id is not None:
         raise Usage("Name either a SUBJECT, with or without --version, or an --id")
@@ -115,7 +120,7 @@ def diff(
         new_side = render.side(f"{subject} version {new.version}", new.version, _comparable(registry, new.schema))
     else:
         try:
-            new_side = render.side(file.path, None, _canonical(registry, arguments.load(registry, file, new)))
+            new_side = render.side(file.path, None, _canonical(registry, arguments.load(registry, subject, file, new)))
         except InvalidSchema as error:
             raise Setup(f"{file.path}: {error}") from error
     return render.diff(subject, old_side, new_side)
@@ -159,7 +164,7 @@ def _canonical(registry: RegistryClient, schema: Schema) -> Schema:
 def check(registry: RegistryClient, subject: str, file: SchemaFile, version: int | str | None) -> Report:
     """Check whether FILE could be registered. Exit code 1: it is invalid, or not compatible."""
     latest = arguments.latest_version(registry, subject)
-    schema, level = arguments.load(registry, file, latest), registry.compatibility(subject)
+    schema, level = arguments.load(registry, subject, file, latest), registry.compatibility(subject)
     if latest is None and version is not None:
         raise arguments.unknown_subject(registry, subject)
     with explaining(registry, subject):

@@ -28,26 +28,30 @@ class RecordColumns:
             raise Corrupt(f"{batch.description} has a record that cannot be read") from error
         self.count, self.size = self.count + len(records), self.size + len(data)
         for name, values in zip(self._names, self._values, strict=True):
-            values += repeat(batch.partition, len(records)) if name == "partition" else self._column(name, records)
+            values += (
+                repeat(batch.partition, len(records))
+                if name == "partition"
+                else self._column(name, records, batch.topic)
+            )
 
     def take(self) -> list[list[object]]:
         values, self._values = self._values, [[] for _ in self._names]
         self.count = self.size = 0
         return values
 
-    def _column(self, name: str, records: Sequence[FastRecord]) -> Iterable[object]:
+    def _column(self, name: str, records: Sequence[FastRecord], topic: str) -> Iterable[object]:
         if name == "headers":
             return [{_text(name): _text(value) for name, value in record.headers} for record in records]
         if name == "header_list":
             return [[(_text(name), value) for name, value in record.headers] for record in records]
         if name in ("key", "value") and self._decoder.is_active:
-            return [self._decoded(name, record) for record in records]
+            return [self._decoded(name, record, topic) for record in records]
         return map(attrgetter(name.removesuffix("_bytes")), records)
 
-    def _decoded(self, part: str, record: FastRecord) -> bytes | None:
+    def _decoded(self, part: str, record: FastRecord, topic: str) -> bytes | None:
         """A key or value that has a schema as JSON, and its plain text if it is a string; others as they are."""
         data, decode = (record.key, self._decoder.key) if part == "key" else (record.value, self._decoder.value)
-        decoded = decode(data, record.headers)
+        decoded = decode(data, record.headers, topic)
         if decoded is None:
             return data
         if isinstance(decoded.value, str):

@@ -42,9 +42,9 @@ class DecodingFormatter(Formatter):
             return None if has_frames and self._has_registry() else text
         return text
 
-    def decoded(self, records: Sequence[Record]) -> Sequence[Record]:
+    def decoded(self, records: Sequence[Record], topic: str = "") -> Sequence[Record]:
         if self._decodes_all or (self._parts and any(map(self._names_schema, records)) and self._has_registry()):
-            return list(map(self._decoded_record, records))
+            return [self._decoded_record(record, topic) for record in records]
         return records
 
     def problems(self) -> list[str]:
@@ -61,9 +61,9 @@ class DecodingFormatter(Formatter):
             self._parts, self.schema_header, self._lacks_registry = (), b"", True
         return bool(self._parts)
 
-    def _decoded_record(self, record: Record) -> DecodedRecord:
-        key = self.decoder.key(record.key, record.headers) if KEY in self._parts else None
-        value = self.decoder.value(record.value, record.headers) if VALUE in self._parts else None
+    def _decoded_record(self, record: Record, topic: str) -> DecodedRecord:
+        key = self.decoder.key(record.key, record.headers, topic) if KEY in self._parts else None
+        value = self.decoder.value(record.value, record.headers, topic) if VALUE in self._parts else None
         shown_key, shown_value = self._shown(KEY, record.key, key), self._shown(VALUE, record.value, value)
         return DecodedRecord(
             record.offset, record.timestamp, shown_key, shown_value, record.headers, record, key, value

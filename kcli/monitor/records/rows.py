@@ -25,7 +25,7 @@ class RecordRows:
 
     def row(self, batch: FetchedBatch, record: Record) -> Row:
         """`json` is null if the texts are cut."""
-        (printed,) = self._json.decoded([record])
+        (printed,) = self._json.decoded([record], batch.topic)
         decoded = (printed.decoded_key, printed.decoded_value) if isinstance(printed, DecodedRecord) else (None, None)
         key, value = _content(record.key, decoded[0]), _content(record.value, decoded[1])
         headers = [{"name": _text(name), **_content(data, None)} for name, data in record.headers]

@@ -153,7 +153,9 @@ class RecordSearch:
     def _matching(self, batch: FetchedBatch) -> list[Record]:
         if self._filter.selects_all:
             return batch.records()
-        return [record for record in batch.records_at(self._filter.positions) if self._filter.selects(record)]
+        return [
+            record for record in batch.records_at(self._filter.positions) if self._filter.selects(record, batch.topic)
+        ]
 
     def _take_notices(self) -> list[str]:
         notices = [*self._notices]

@@ -14,7 +14,7 @@ from kcli.connection import properties
 from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, few_of
 from kcli.files.user_folders import CLONE_SCHEMAS
-from kcli.registry import RegistryRefused, SchemaVersion
+from kcli.registry import RegistryRefused, SchemaVersion, subjects
 from kcli.registry.client import RegistryClient
 from kcli.registry.folder import SchemaFolder
 
@@ -40,12 +40,12 @@ def import_schemas(cluster: LocalCluster) -> None:
 
 def _versions(folder: SchemaFolder) -> Iterator[SchemaVersion]:
     """Each after those that it refers to. A schema whose subject is unknown gets one of its own."""
-    needs = {key: [reference[1:] for reference in row.schema.references] for key, row in folder.versions.items()}
+    needs = {key: [*map(row.schema.target, row.schema.references)] for key, row in folder.versions.items()}
     yield from (folder.versions[key] for key in TopologicalSorter(needs).static_order() if key in folder.versions)
-    with_subject = {row.id for row in folder.versions.values()}
-    for schema_id, schema in folder.schemas.items():
-        if isinstance(schema_id, int) and schema_id not in with_subject:
-            yield SchemaVersion(f"cloned-schema-{schema_id}", 1, schema_id, schema)
+    with_subject = {(row.schema.context, row.id) for row in folder.versions.values()}
+    for (context, schema_id), schema in folder.schemas.items():
+        if isinstance(schema_id, int) and (context, schema_id) not in with_subject:
+            yield SchemaVersion(subjects.qualified(context, f"cloned-schema-{schema_id}"), 1, schema_id, schema)
 
 
 def _has(registry: RegistryClient, version: SchemaVersion) -> bool:

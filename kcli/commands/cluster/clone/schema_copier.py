@@ -15,7 +15,7 @@ from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli.pipeline.decoding import FetchedBatch
-from kcli.registry import NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion, discovery
+from kcli.registry import NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion, discovery, subjects
 from kcli.registry.client import RegistryClient
 from kcli.registry.folder import SchemaFolder, SchemaId
 from kcli.registry.references import MAX_REFERENCES
@@ -43,7 +43,7 @@ class SchemaCopier:
 
     def __init__(self, registry: SchemaSource, folder: SchemaFolder, notice: Callable[[str], None]) -> None:
         self._registry, self.folder, self._notice = registry, folder, notice
-        self._unknown_ids: set[SchemaId] = set()
+        self._seen_ids: set[tuple[str, str, SchemaId]] = set()
         self._unknown_counts = Counter[tuple[str, str]]()  # by topic, and KEY or VALUE
 
     def fetch_subjects(self, topics: Iterable[str]) -> None:
@@ -62,7 +62,7 @@ class SchemaCopier:
             for _, _, key, value, headers in () if batch.head.is_control else batch.records():
                 for part, data in ((KEY, key), (VALUE, value)):
                     schema_id = schema_id_of(data, headers, part)
-                    if schema_id is not None and schema_id not in schemas and schema_id not in self._unknown_ids:
+                    if schema_id is not None and (batch.topic, part, schema_id) not in self._seen_ids:
                         self._fetch_named(schema_id, batch.topic, part)
         if len(schemas) > count:
             self.folder.save()
@@ -71,25 +71,28 @@ class SchemaCopier:
         """Numbers and other binary data may begin like an id: the search ends after many that the registry lacks."""
         if self._unknown_counts[topic, part] >= MAX_UNKNOWN_SCHEMAS:
             return
+        self._seen_ids.add((topic, part, schema_id))
+        subject = subjects.of_topic(topic, part)
         with _unless_unknown():
             if isinstance(schema_id, int):
-                schema = self._registry.schema_by_id(schema_id)
+                schema = self._registry.schema_by_id(schema_id, subject)
             else:
-                schema = self._registry.schema_by_guid(schema_id)
+                schema = self._registry.schema_by_guid(schema_id, subject)
             self._fetch_references(schema)
-            self.folder.schemas[schema_id] = schema
-            self._fetch_subjects_of(schema_id)
+            self.folder.add_schema(schema_id, schema)
+            self._fetch_subjects_of(schema_id, subject)
             return
-        self._unknown_ids.add(schema_id)
         self._unknown_counts[topic, part] += 1
         if self._unknown_counts[topic, part] == 1:
             self._notice(f"A {part} in {topic} seems to name schema {schema_id}, which the registry does not have.")
 
-    def _fetch_subjects_of(self, schema_id: SchemaId) -> None:
+    def _fetch_subjects_of(self, schema_id: SchemaId, topic_subject: str) -> None:
         """Producers that name subjects after their records need them. Decoding does not, so a refusal does no harm."""
         if isinstance(self._registry, RegistryClient) and isinstance(schema_id, int):
             with suppress(RegistryRefused):
-                for subject, number in self._registry.subjects_of_id(schema_id)[:MAX_SUBJECTS]:
+                versions = self._registry.subjects_of_id(schema_id, topic_subject)
+                versions.sort(key=lambda version: subjects.split(version[0])[1] != topic_subject)
+                for subject, number in versions[:MAX_SUBJECTS]:
                     self._fetch_version(subject, number)
 
     def _fetch_version(self, subject: str, number: int) -> None:
@@ -99,14 +102,14 @@ class SchemaCopier:
             self.folder.add(version)
 
     def _fetch_references(self, schema: Schema) -> None:
-        pending, fetched = list(schema.references), dict[tuple[str, int], SchemaVersion]()
+        pending, fetched = list(map(schema.target, schema.references)), dict[tuple[str, int], SchemaVersion]()
         while pending:
-            _, subject, number = pending.pop()
+            subject, number = pending.pop()
             if (subject, number) not in self.folder.versions and (subject, number) not in fetched:
                 if len(fetched) == MAX_REFERENCES:
                     raise Failure(f"A schema refers to more than {MAX_REFERENCES} others")
                 version = fetched[subject, number] = self._registry.version(subject, number, deleted=True)
-                pending += version.schema.references
+                pending += map(version.schema.target, version.schema.references)
         for version in fetched.values():
             self.folder.add(version)
 

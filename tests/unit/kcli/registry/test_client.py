@@ -13,6 +13,7 @@ from kcli.errors import Setup
 from kcli.registry import RegistryRefused, RegistryUnreachable, Schema
 from kcli.registry.client import RegistryClient
 from kcli.registry.login import RegistryLogin
+from kcli.registry.references import referenced_schemas
 
 URL = "schema.registry.url"
 STRING = (200, {"schema": '"string"'})
@@ -79,6 +80,7 @@ def test_the_login_is_that_of_confluents_settings(settings, authorization):
         ({URL: "ftp://ann:secret@registry"}, "Invalid url in schema.registry.url: ftp://registry"),
         ({"basic.auth.credentials.source": "USER_INFO"}, "The login at the schema registry needs basic.auth.user.info"),
         ({"bearer.auth.credentials.source": "CUSTOM"}, "bearer.auth.credentials.source=CUSTOM is not supported"),
+        ({"schema.registry.proxy.host": "proxy"}, "schema.registry.proxy.host needs a port"),
     ],
 )
 def test_invalid_settings_are_refused(settings, message):
@@ -101,6 +103,39 @@ def test_the_next_instance_is_asked_if_one_is_down():
             client.version("shop/order.proto", 2, deleted=True)
     assert (error.value.code, client.url) == (40401, url)
     assert requests == [("/subjects/shop%2Forder.proto/versions/2?deleted=true", None)]
+
+
+@pytest.mark.parametrize("status", [408, 429, 500, 502, 503, 504])
+def test_the_next_instance_is_asked_if_one_fails(status):
+    with answering((status, b"")) as (failing, _), answering(STRING, STRING) as (url, _):
+        client = RegistryClient({URL: f"{failing},{url}"})
+        assert [client.schema_by_id(1).text, client.schema_by_id(2).text] == ['"string"'] * 2
+
+
+def test_requests_go_through_the_proxy_of_the_settings():
+    with answering() as (url, direct), answering(STRING) as (proxy, requests):
+        settings = {"schema.registry.proxy.host": "127.0.0.1", "schema.registry.proxy.port": proxy.rpartition(":")[2]}
+        assert RegistryClient({URL: url} | settings).schema_by_id(1).text == '"string"'
+    assert (requests, direct) == ([(f"{url}/schemas/ids/1", None)], [])
+
+
+@pytest.mark.parametrize("names_subject", [True, False])
+def test_an_id_and_its_references_are_looked_up_in_the_context_of_the_subject(names_subject):
+    payment = {"schema": '"Address"', "references": [{"name": "Address", "subject": "address", "version": 1}]}
+    place = {"subject": ":.eu:pay-value", "version": 1}
+    address = {"subject": ":.eu:address", "version": 1, "id": 1, "schema": '"string"'}
+    responses = [(200, payment | place)] if names_subject else [(200, payment), (200, [place])]
+    with answering(*responses, (200, address)) as (url, requests):
+        client = RegistryClient({URL: url})
+        assert referenced_schemas(client, client.schema_by_id(2, "pay-value"))["Address"].context == ".eu"
+    assert requests[0][0] == "/schemas/ids/2?subject=pay-value"
+    assert requests[-1][0] == "/subjects/%3A.eu%3Aaddress/versions/1?deleted=true"
+
+
+def test_a_schema_keeps_its_data_contract():
+    fields = {"schema": '"string"', "metadata": {"properties": {"owner": "ann"}}, "ruleSet": {"domainRules": []}}
+    schema = Schema.from_json(fields | {"guid": "a-guid"})
+    assert (schema.to_json(), schema.guid) == (fields, "a-guid")
 
 
 @pytest.mark.parametrize("response", [(200, b"<html>"), (200, {"other": 1}), (404, b"Not found")])

@@ -9,7 +9,7 @@ from kcli.errors import Setup
 from kcli.registry import AVRO, PROTOBUF, Reference, RegistryRefused, Schema, SchemaVersion, discovery
 from kcli.registry.folder import SchemaFolder
 
-FIRST = SchemaVersion("orders-value", 2, 7, Schema(AVRO, '"string"'), "a-guid")
+FIRST = SchemaVersion("orders-value", 2, 7, Schema(AVRO, '"string"', metadata='{"tags": {}}', guid="a-guid"), "a-guid")
 LATEST = SchemaVersion("orders-value", 10, 9, Schema(PROTOBUF, "message A {}", (Reference("b.proto", "b", 1),)))
 
 
@@ -21,7 +21,7 @@ def test_a_file_url_leads_to_what_was_saved(tmp_path: Path) -> None:
     folder = SchemaFolder(str(tmp_path / "my schemas"))
     folder.add(LATEST)
     folder.add(FIRST)
-    folder.schemas[11] = Schema(AVRO, '"long"')
+    folder.add_schema(11, Schema(AVRO, '"long"'))
     folder.save()
 
     for url in (f"file://{folder.path}", Path(folder.path).as_uri()):
@@ -32,6 +32,18 @@ def test_a_file_url_leads_to_what_was_saved(tmp_path: Path) -> None:
     with pytest.raises(RegistryRefused, match="has no schema 8") as refusal:
         source.schema_by_id(8)
     assert refusal.value.status == 404
+
+
+def test_the_subject_decides_in_which_context_an_id_counts(tmp_path: Path) -> None:
+    payment = SchemaVersion(":.eu:pay-value", 1, 7, Schema(AVRO, '"long"', context=".eu"))
+    folder = SchemaFolder(str(tmp_path))
+    folder.add(FIRST)
+    folder.add(payment)
+    folder.save()
+
+    source = SchemaFolder(str(tmp_path))
+    assert [source.schema_by_id(7, subject) for subject in ("pay-value", ":.eu:other")] == [payment.schema] * 2
+    assert [source.schema_by_id(7, subject) for subject in ("orders-value", "other", "")] == [FIRST.schema] * 3
 
 
 def test_a_folder_without_schemas_is_refused_and_none_can_be_changed(tmp_path: Path) -> None:

@@ -10,7 +10,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcli.errors import Setup
-from kcli.registry import JSON, PROTOBUF, Reference, RegistryUnreachable
+from kcli.registry import AVRO, JSON, PROTOBUF, Reference, RegistryUnreachable, Schema, SchemaVersion
+from kcli.registry.folder import SchemaFolder
 from kcli.serialization import VALUE, InvalidValue, Notation, Undecodable, framing, schema_cache
 from kcli.serialization.decoder import Decoded, RecordDecoder
 from kcli.serialization.encoder import format_encoder, schema_encoder
@@ -65,6 +66,15 @@ def test_a_header_names_the_schema(schemas):
     assert decoder.key(ANN, headers) == Decoded({"name": "ann"}, b'{"name":"ann"}', {"type": "AVRO", "guid": user.guid})
     assert decoder.value(b"", headers).schema == {"type": "PROTOBUF", "guid": proto.guid, "message": "B.C"}
     assert decoder.value(None, headers) is None
+
+
+def test_the_same_id_is_another_schema_in_the_context_of_another_topic(tmp_path):
+    folder = SchemaFolder(str(tmp_path))
+    folder.add(SchemaVersion("stock-value", 1, 1, Schema(AVRO, '"long"')))
+    folder.add(SchemaVersion(":.eu:pay-value", 1, 1, Schema(AVRO, '"boolean"', context=".eu")))
+    decoder = RecordDecoder(lambda: folder)
+    texts = [decoder.value(b"\0\0\0\0\1\1", (), topic).text for topic in ("stock", "pay", "stock", "other")]
+    assert texts == [b"-1", b"true", b"-1", b"-1"]
 
 
 def test_a_json_schema_is_checked_with_its_references(schemas):
