@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import click
 
-from kcli.command_line import connecting, suggestions
+from kcli.command_line import cluster_names, connecting, suggestions
 from kcli.connection import Connection, contexts, properties, target
 from kcli.errors import NO_BROKER, Failure, Setup
 from kcli.render import shell_commands
@@ -22,6 +22,11 @@ class NamedCluster(NamedTuple):
     connection: Connection
     options: tuple[str, ...]
     label: str = ""
+
+    @property
+    def name(self) -> str:
+        """How questions call it."""
+        return cluster_names.cluster_name(self.options, self.connection.named)
 
     @contextmanager
     def named_in_failures(self) -> Iterator[None]:

@@ -1,10 +1,11 @@
 """kcli delete-records: delete the records of partitions before an offset (bin/kafka-delete-records.sh).
 
-Beyond Kafka: --topic with --before needs no file; --dry-run shows how many records of each partition would be deleted,
-and a user at a terminal is asked first. The exit code is 1 if a partition fails.
+Beyond Kafka: --topic with --before or --before-offset needs no file; --dry-run shows how many records of each partition
+would be deleted, and a user at a terminal is asked first. The exit code is 1 if a partition fails.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
 
 import click
 
@@ -12,7 +13,7 @@ from kcli.client import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.common import confirmation
-from kcli.errors import Failure, Refused
+from kcli.errors import Failure, Refused, Setup
 from kcli.files import documents
 from kcli.model import ConfigResource
 from kcli.model.moves import TopicPartition
@@ -30,14 +31,20 @@ EXAMPLES = """
     kcli delete-records --offset-json-file records.json
     kcli delete-records --topic orders --before -7d
     kcli delete-records --topic orders --before latest
+    kcli delete-records --topic orders --partition 0 --before-offset 100
 """
 MAX_NAMED = 5  # mistyped topics
 POLICY = "cleanup.policy"
+WITHOUT_FILE = ("topic", "before", "before-offset", "partition")
 
 
 def check_options(given: Given) -> None:
-    given.forbid("offset-json-file", "topic", "before")
-    given.need(*(("topic", "before") if given.has("topic") or given.has("before") else ("offset-json-file",)))
+    given.forbid("offset-json-file", *WITHOUT_FILE)
+    given.forbid("before", "before-offset")
+    if any(map(given.has, WITHOUT_FILE)):
+        given.need("topic", "before-offset" if given.has("before-offset") else "before")
+    else:
+        given.need("offset-json-file")
 
 
 @click.command(
@@ -54,13 +61,15 @@ def check_options(given: Given) -> None:
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="Instead of a file: this topic.")
 @click.option("--before", metavar="TIME", help=f"With --topic: latest for all records, or {timestamps.EXAMPLES}.")
+@click.option("--before-offset", type=options.LONG, metavar="N", help="With --topic: the records before this offset.")
+@click.option("--partition", type=options.INT, metavar="N", help="With --topic: only this partition. Default: all.")
 @click.option("--dry-run", is_flag=True, help="Show how many records would be deleted, and delete none.")
 @click.option("--yes", is_flag=True, help="Do not ask. A script is asked only for internal topics.")
 @options.connection
 @options.output
-def command(admin: Admin, offset_json_file: str, topic: str | None, before: str, dry_run: bool, yes: bool) -> Report:
+def command(admin: Admin, offset_json_file: str, topic: str | None, dry_run: bool, yes: bool, **given: Any) -> Report:
     """Delete the records of partitions before an offset."""
-    offsets = _offsets_in_file(offset_json_file) if topic is None else _offsets_at(admin, topic, before)
+    offsets = _offsets_in_file(offset_json_file) if topic is None else _offsets_in_topic(admin, topic, **given)
     losses = internal_topics.warnings(name for name, _ in offsets)
     if dry_run:
         deletions, failed = _preview(admin, offsets)
@@ -74,11 +83,16 @@ def command(admin: Admin, offset_json_file: str, topic: str | None, before: str,
             advice="\n".join(losses) or None,
         )
     if losses:
-        confirmation.require_confirmation(losses, "Delete the records?", yes=yes)
+        subject = confirmation.Subject(admin, {name for name, _ in offsets})
+        confirmation.require_confirmation(losses, "Delete the records?", yes=yes, subject=subject)
     elif not yes and confirmation.is_interactive():
         deletions, failed = _preview(admin, offsets)
         if any(deletion.until > deletion.start for deletion in deletions) or (topic and failed):
-            confirmation.confirm_plan(render.deletion_preview(deletions, failed), "Delete these records?", yes=yes)
+            # Of a topic that the user may not describe, no records are deleted, and its id cannot be asked for.
+            hidden = {key for key, refused in failed.items() if refused.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED}
+            subject = confirmation.Subject(admin, {name for name, _ in offsets.keys() - hidden})
+            preview = render.deletion_preview(deletions, failed)
+            confirmation.confirm_plan(preview, "Delete these records?", yes=yes, subject=subject)
     answers = admin.delete_records(offsets)
     refused = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
     data = render.deleted_data(answers, (), dry_run=False)
@@ -91,14 +105,33 @@ def _offsets_in_file(path: str) -> dict[TopicPartition, int]:
     return plan.offsets_in_document(document)
 
 
-def _offsets_at(admin: Admin, name: str, before: str) -> dict[TopicPartition, int]:
-    """For each partition of a topic, the first offset of this time or later, else its end. Raises Failure."""
+def _offsets_in_topic(
+    admin: Admin, name: str, *, before: str, before_offset: int | None, partition: int | None
+) -> dict[TopicPartition, int]:
+    """The offsets that the options name for the partitions of a topic. Raises Failure."""
     from kcli.common.ranges.options import parse_time
 
-    time_ms = LATEST if before.lower() == "latest" else parse_time(before)
+    if before_offset is not None and before_offset < 0:
+        raise Setup(f"--before-offset {before_offset} is not an offset", "To delete all records: --before latest")
+    if before_offset is not None:
+        return dict.fromkeys(_partitions(admin, name, partition), before_offset)
+    is_latest = before.lower() == "latest"
+    time_ms = LATEST if is_latest else parse_time(before, changes=True, offset_option="--before-offset")
+    return _offsets_at(admin, _partitions(admin, name, partition), time_ms)
+
+
+def _partitions(admin: Admin, name: str, only: int | None) -> list[TopicPartition]:
+    """Raises Failure: the topic or the partition does not exist."""
     keys = [(name, partition.id) for topic in admin.describe_topics([name]) for partition in topic.partitions]
     if not keys:
         raise Failure(f"Topic '{name}' does not exist", did_you_mean(name, (row.name for row in admin.list_topics())))
+    if only is not None and (name, only) not in keys:
+        raise Failure(f"Topic '{name}' has no partition {only}", f"Its last partition is {len(keys) - 1}.")
+    return keys if only is None else [(name, only)]
+
+
+def _offsets_at(admin: Admin, keys: Sequence[TopicPartition], time_ms: int) -> dict[TopicPartition, int]:
+    """For each partition, the first offset of this time or later, else its end. Raises Failure."""
     # The ends first: a record that arrives between the two requests must not be taken for an old one.
     ends, positions = (admin.list_offsets(dict.fromkeys(keys, place)) for place in (LATEST, time_ms))
     offsets = {}
@@ -106,7 +139,7 @@ def _offsets_at(admin: Admin, name: str, before: str) -> dict[TopicPartition, in
         position = positions[key]
         position = ends[key] if isinstance(position, LogPosition) and position.offset < 0 else position
         if isinstance(position, Refused):
-            raise Failure(f"The offset of {name}-{key[1]} is unknown: {position.message}", "Nothing was deleted.")
+            raise Failure(f"The offset of {key[0]}-{key[1]} is unknown: {position.message}", "Nothing was deleted.")
         offsets[key] = position.offset
     return offsets
 

@@ -224,7 +224,8 @@ def create(
 
         topic_journal.record_creation(admin, created, configs)
     return Report(
-        render.created(created, dry_run=dry_run), {"created": [render.created_data(created)], "dryRun": dry_run}
+        render.created(created, configs, dry_run=dry_run),
+        {"created": [render.created_data(created)], "dryRun": dry_run},
     )
 
 
@@ -233,9 +234,12 @@ def alter(
 ) -> Report:
     replicas = plan.parse_assignment(replica_assignment) if replica_assignment else ()
     topics, by_expression = _topics_to_change(admin, **given)
-    _confirm_internal("Give more partitions to", topics, yes=yes, dry_run=dry_run)
+    _confirm_internal(admin, "Give more partitions to", topics, yes=yes, dry_run=dry_run)
     if by_expression and not (yes or dry_run):
-        _confirm_matches(topics, "Give more partitions to", "changed")
+        _confirm_matches(admin, topics, "Give more partitions to", "changed")
+    for topic in topics:
+        if ignored := plan.ignored_assignments(topic, replicas):
+            print_safely(render.ignored_assignments_note(topic.name, ignored), err=True)
     counts = {topic.name: partitions for topic in topics}
     # The option describes all partitions; the brokers want those of the added ones only.
     assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
@@ -254,12 +258,12 @@ def alter(
 def delete(admin: Admin, *, topic: str, yes: bool, dry_run: bool, **given: Any) -> Report:
     topics, by_expression = _topics_to_change(admin, topic=topic, **given)
     names = [deleted.name for deleted in topics]
-    _confirm_internal("Delete", topics, yes=yes, dry_run=dry_run)
+    _confirm_internal(admin, "Delete", topics, yes=yes, dry_run=dry_run)
     if topics and not dry_run:
         from kcli.common import topic_journal
 
         if by_expression and not yes:
-            _confirm_matches(topics, "Delete", "deleted")
+            _confirm_matches(admin, topics, "Delete", "deleted")
         _raise_first_refusal(topic_journal.delete_topics(admin, topics))
     return Report(render.deleted(topics) if dry_run else "", {"deleted": names, "dryRun": dry_run})
 
@@ -295,7 +299,7 @@ def _unknown_topic(admin: Admin, topic: str) -> Failure:
     return Failure(f"Topic '{topic}' does not exist as expected", suggestion)
 
 
-def _confirm_internal(action: str, topics: Sequence[Topic], *, yes: bool, dry_run: bool) -> None:
+def _confirm_internal(admin: Admin, action: str, topics: Sequence[Topic], *, yes: bool, dry_run: bool) -> None:
     """Ask before a change of internal topics, if there are some among these. A dry run only warns."""
     names = [topic.name for topic in topics if internal_topics.is_internal(topic.name, flagged=topic.internal)]
     losses = [*map(internal_topics.warning, names)]
@@ -303,7 +307,8 @@ def _confirm_internal(action: str, topics: Sequence[Topic], *, yes: bool, dry_ru
         print_safely("\n".join(losses), err=True)
     elif losses:
         question = f"{action} {'it' if len(losses) == 1 else 'them'}?"
-        confirmation.require_confirmation(losses, question, yes=yes)
+        subject = confirmation.Subject(admin, [topic.name for topic in topics])
+        confirmation.require_confirmation(losses, question, yes=yes, subject=subject)
 
 
 def _topics_to_describe(
@@ -380,11 +385,12 @@ def _raise_first_refusal(answers: Mapping[str, Refused | None]) -> None:
         raise refusals[first]
 
 
-def _confirm_matches(topics: Sequence[Topic], action: str, done: str) -> None:
+def _confirm_matches(admin: Admin, topics: Sequence[Topic], action: str, done: str) -> None:
     """Ask a user at a terminal, who may not know what an expression matches. A script is not asked."""
     if not topics or not sys.stdin.isatty():
         return
-    if not click.confirm(render.question(action, [topic.name for topic in topics]), err=True):
+    names = [topic.name for topic in topics]
+    if not confirmation.ask(render.question(action, names), subject=confirmation.Subject(admin, names)):
         raise Setup(f"Nothing was {done}.")
 
 

@@ -184,3 +184,12 @@ def _parse_broker(text: str) -> int:
     if not re.fullmatch(r"[+-]?[0-9]{1,10}", word) or not -(1 << 31) <= int(word) < 1 << 31:
         raise Failure(f'For input string: "{word}"')
     return int(word)
+
+
+def ignored_assignments(topic: Topic, replicas: Sequence[Sequence[int]]) -> list[int]:
+    """The existing partitions for which --replica-assignment of --alter names other replicas than they have."""
+    return [
+        partition.id
+        for partition in topic.partitions
+        if partition.id < len(replicas) and tuple(replicas[partition.id]) != tuple(partition.replicas)
+    ]

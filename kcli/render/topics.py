@@ -1,11 +1,13 @@
 """The output of kafka-topics.sh, and data for --output json."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.errors import few_lines, few_of
 from kcli.model import ZERO_ID, CreatedTopic, Partition, Topic, TopicDescription, TopicListing
-from kcli.render.units import count_of
+from kcli.render.units import count_of, format_duration, format_size
 
+# A setting with more digits is Java's largest number, which means that there is no limit.
+MAX_DIGITS = 18
 MAX_NAMED, MAX_LISTED = 10, 50  # topics that a line names, and that a question lists
 
 
@@ -89,11 +91,28 @@ def _ids_if_known(brokers: tuple[int, ...] | None) -> str:
     return "N/A" if brokers is None else _ids(brokers)
 
 
-def created(topic: CreatedTopic, *, dry_run: bool) -> str:
+def created(topic: CreatedTopic, settings: Mapping[str, str], *, dry_run: bool) -> str:
     if not dry_run:
         return f"Created topic {topic.name}.\n"
     partitions = count_of(topic.partitions, "partition")
-    return f"Would create topic {topic.name}: {partitions}, replication factor {topic.replication_factor}.\n"
+    lines = "".join(f"  {name}={value}{_with_unit(name, value)}\n" for name, value in settings.items())
+    return f"Would create topic {topic.name}: {partitions}, replication factor {topic.replication_factor}.\n{lines}"
+
+
+def _with_unit(name: str, value: str) -> str:
+    """What a setting of a time or a size means, as " (30 ms)"; empty for other settings and for special values."""
+    digits = value.strip()
+    if not (digits.isascii() and digits.isdigit() and len(digits) <= MAX_DIGITS):
+        return ""
+    number = int(digits)
+    if name.endswith(".ms"):
+        return f" ({number} ms)" if number < 1000 else f" ({format_duration(number / 1000)})"
+    return f" ({format_size(number)})" if name.endswith(".bytes") else ""
+
+
+def ignored_assignments_note(topic: str, partitions: Sequence[int]) -> str:
+    names = few_of([f"{topic}-{partition}" for partition in partitions])
+    return f"--replica-assignment is ignored for existing partitions: {names}. To move them: kcli reassign --help"
 
 
 def created_data(topic: CreatedTopic) -> dict[str, object]:

@@ -1,6 +1,5 @@
 """kcli acls --add, --remove, history, undo. The journal records what was added and removed."""
 
-import sys
 from collections.abc import Sequence
 
 import click
@@ -10,7 +9,7 @@ from kcli.command_line import options
 from kcli.command_line.printing import print_safely
 from kcli.commands.acls import plan, render
 from kcli.common import authorizer, change_history, confirmation
-from kcli.errors import Failure, Refused
+from kcli.errors import Refused
 from kcli.files import journal
 from kcli.files.journal import UNDO, Change
 from kcli.model.acls import Acl, AclRemoval, ResourcePattern
@@ -57,7 +56,12 @@ def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
 def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool) -> Report:
     """Raises Failure: it has to ask, and there is no terminal."""
     if not dry_run and not force:
-        requested = {pattern: rows for pattern, rows in requested.items() if _confirm(render.question(pattern, rows))}
+        subject = confirmation.Subject(admin)
+        requested = {
+            pattern: rows
+            for pattern, rows in requested.items()
+            if confirmation.ask_as_kafka(render.question(pattern, rows), subject)
+        }
     removals = plan.removals(requested)
     existing = {pattern: admin.describe_acls(pattern) for pattern in dict.fromkeys(row.pattern for row in removals)}
     removed = sorted({acl for row in removals for acl in existing[row.pattern] if row.entry in (None, acl.entry)})
@@ -84,14 +88,6 @@ def _change(admin: Admin, what: str, added: Sequence[Acl], removed: Sequence[Acl
             raise refusals[0]
     if refusals:  # the rest was changed, and can be undone
         raise refusals[0]
-
-
-def _confirm(question: str) -> bool:
-    """Ask on standard output, as Kafka does; y is yes."""
-    options.print_notice(question)
-    if not sys.stdin.isatty():
-        raise Failure("This has to be confirmed at a terminal", "Say --force if that is meant.")
-    return sys.stdin.readline().strip().lower() == "y"
 
 
 @click.command(cls=options.Tool, examples="kcli acls history")
@@ -127,7 +123,8 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     if dry_run:
         parts = [(word, acls) for word, acls in (("added", to_add), ("removed", to_remove)) if acls]
         return Report("".join(render.outlook(word, plan.by_pattern(acls)) for word, acls in parts), data)
-    confirmation.confirm_plan(render.undo_lines(to_add, to_remove), "Undo the change?", yes=yes)
+    subject = confirmation.Subject(admin)
+    confirmation.confirm_plan(render.undo_lines(to_add, to_remove), "Undo the change?", yes=yes, subject=subject)
     recorded = {"former": render.data(to_remove), "new": render.data(to_add), "undoes": change.id}
     _change(admin, UNDO, to_add, [AclRemoval(*acl) for acl in to_remove], **recorded)
     return Report(render.adding(plan.by_pattern(to_add)) + render.removing(plan.by_pattern(to_remove)), data)

@@ -16,6 +16,7 @@ from kcli.command_line import argparse4j, options
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
+from kcli.common.confirmation import ask
 from kcli.common.manifest_option import manifest_option
 from kcli.connection import contexts
 from kcli.errors import Failure
@@ -232,8 +233,8 @@ def wipe(yes: bool, path: str | None) -> Report:
                 f"Node {running.node} is {running.state().status}.",
                 f"First: kcli cluster down{local.dir_option(cluster)}",
             )
-        if not yes and sys.stdin.isatty():
-            click.confirm(f"Remove {cluster.path} and all its data?", abort=True, err=True)
+        if not yes and sys.stdin.isatty() and not ask("Remove the cluster and all its data?", where=cluster.path):
+            raise click.Abort
         external_directories = cluster.external_directories()
         cluster.remove()
     text = f"Removed {cluster.path}.\n"

@@ -60,7 +60,7 @@ def alter(
     current = admin.describe_client_quotas(dict(entity)).get(entity, {})
     quotas = plan.quotas(new, deleted, current)
     edit = SettingsEdit(entities, {name: current.get(name) for name in quotas}, quotas)
-    if mode.confirm(edit):
+    if mode.confirm(admin, edit):
         with mode.journal_entry(admin, edit):
             admin.alter_client_quotas(entity, quotas, validate_only=dry_run)
     return mode.report(edit)
@@ -73,15 +73,18 @@ class _Mode(NamedTuple):
     yes: bool
     undoes: Change | None
 
-    def confirm(self, edit: SettingsEdit, losses: Sequence[str] = (), *, deletes_records: bool = False) -> bool:
+    def confirm(
+        self, admin: Admin, edit: SettingsEdit, losses: Sequence[str] = (), *, deletes_records: bool = False
+    ) -> bool:
         """Ask if necessary; return whether there is something to change. Raises Setup: the answer is no."""
         if self.undoes and edit.new == edit.former:
             return False
         question = "Restore these values?" if self.undoes else "Change that?"
+        subject = confirmation.Subject(admin, edit.entities.names if edit.entities.types[0] == "topics" else ())
         if not self.dry_run and deletes_records and internal_topics.is_internal(edit.entities.names[0]):
-            confirmation.require_confirmation([*render.changes(edit), *losses], question, yes=self.yes)
+            confirmation.require_confirmation([*render.changes(edit), *losses], question, yes=self.yes, subject=subject)
         elif not self.dry_run and (self.undoes or deletes_records):
-            confirmation.confirm_plan([*render.changes(edit), *losses], question, yes=self.yes)
+            confirmation.confirm_plan([*render.changes(edit), *losses], question, yes=self.yes, subject=subject)
         return True
 
     def journal_entry(self, admin: Admin, edit: SettingsEdit) -> AbstractContextManager[None]:
@@ -123,7 +126,7 @@ def _alter_settings(
             losses, deletes_records = _losses(admin, edit, current)
         if not mode.undoes and kind != "broker-loggers":
             _warn_of_unset(admin, resource, [name for name in deleted if edit.former.get(name, name) is None])
-    if mode.confirm(edit, losses, deletes_records=deletes_records):
+    if mode.confirm(admin, edit, losses, deletes_records=deletes_records):
         with mode.journal_entry(admin, edit):
             changes = {resource: plan.changes(new, deleted)}
             refused = admin.incremental_alter_configs(changes, validate_only=mode.dry_run)[resource]

@@ -17,7 +17,8 @@ def delete(admin: Admin, *, group: Sequence[str], all_groups: bool, yes: bool, *
     missing: lookup.Failed = {}
     names = lookup.choose_groups(admin, group, missing, all_groups=all_groups)
     if names and all_groups:
-        confirmation.confirm_plan([f"  {name}" for name in names], "Delete these groups?", yes=yes)
+        subject = confirmation.Subject(admin, groups=names)
+        confirmation.confirm_plan([f"  {name}" for name in names], "Delete these groups?", yes=yes, subject=subject)
     committed = admin.list_group_offsets(names) if names else {}
     former = {name: offsets for name, offsets in committed.items() if offsets and not isinstance(offsets, Refused)}
     entry = record_change(admin, "delete", former) if former else None

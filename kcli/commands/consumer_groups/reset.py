@@ -53,7 +53,8 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
     preview = render.reset_preview(plans).splitlines()
     failures: tuple[str, ...] = ()
     if execute and any(plans.values()):
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes)
+        subject = confirmation.Subject(admin, {row.topic for rows in plans.values() for row in rows}, plans.keys())
+        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes, subject=subject)
         plans, failures = commit_resets(admin, plans, committed, "reset-offsets")
     elif confirmation.is_interactive():
         confirmation.show_plan(preview)

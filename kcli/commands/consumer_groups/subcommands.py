@@ -51,7 +51,10 @@ def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
     committed = lookup.committed_offsets(admin, tuple(former), {})
     current = {name: {key: committed[name].get(key) for key in offsets} for name, offsets in former.items()}
     failures = unknown.error_lines({key: refused for key, refused in deleted.items() if key in lost})
-    confirmation.confirm_plan([*failures, *render.undo_preview(current, former)], "Restore these offsets?", yes=yes)
+    subject = confirmation.Subject(admin, {topic for topic, _ in existing}, former.keys())
+    confirmation.confirm_plan(
+        [*failures, *render.undo_preview(current, former)], "Restore these offsets?", yes=yes, subject=subject
+    )
     new_entry = record_change(admin, UNDO, current, former, change.id)
     answers = {name: _restore(admin, name, offsets) for name, offsets in former.items()}
     if all(refused for results in answers.values() for refused in results.values()):
@@ -110,7 +113,10 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     failures: tuple[str, ...] = ()
     if resets and not dry_run:
         preview = render.reset_preview(plans).splitlines()
-        confirmation.confirm_plan([*unknown_lines, *preview], f"Commit these offsets for {target}?", yes=yes)
+        subject = confirmation.Subject(admin, {row.topic for row in resets}, [target])
+        confirmation.confirm_plan(
+            [*unknown_lines, *preview], f"Commit these offsets for {target}?", yes=yes, subject=subject
+        )
         plans, failures = commit_resets(admin, plans, {target: {**committed[target], **offsets}}, "copy")
     data = {
         "action": "copy",

@@ -163,7 +163,9 @@ class CopyRun:
             elif records:
                 self._bar.notice(render.not_empty(route.target))
         if consequences:
-            confirmation.require_confirmation(consequences, "Copy records a second time?", yes=self._request.yes)
+            confirmation.require_confirmation(
+                consequences, "Copy records a second time?", yes=self._request.yes, where=self._request.target.name
+            )
 
     def _copy(self, copy_plan: CopyPlan, run_journal: RunJournal, state: CopyState) -> Report:
         request, started_s = self._request, time.monotonic()

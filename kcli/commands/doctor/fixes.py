@@ -7,6 +7,7 @@ import click
 
 from kcli.command_line import suggestions
 from kcli.command_line.printing import print_safely
+from kcli.common.confirmation import ask
 from kcli.errors import SUCCESS, Failure, Usage
 from kcli.model.health import Finding
 from kcli.render.doctor import finding_lines
@@ -25,7 +26,7 @@ def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, ye
         if not finding.fixable:
             continue
         print_safely("\n".join(finding_lines(finding, cluster_options)))
-        if yes or click.confirm("Run this?", default=False):
+        if yes or ask("Run this?", err=False):
             count += 1
             for words in finding.commands:
                 _run([*words, *suggestions.cluster_options(private=True)])

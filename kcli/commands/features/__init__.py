@@ -203,7 +203,8 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool, **_: Any) ->
     if steps and not dry_run:
         current = {feature.name: feature.level for feature in features if feature.name in change.former}
         preview = f"  {render.recorded(current, change.former)}"
-        confirmation.confirm_plan([preview], "Restore these levels?", yes=yes)
+        subject = confirmation.Subject(admin)
+        confirmation.confirm_plan([preview], "Restore these levels?", yes=yes, subject=subject)
     reports = [
         _change(admin, action, action, levels, dry_run=dry_run, undoes=change.id) for action, levels in steps.items()
     ]

@@ -8,6 +8,7 @@ from typing import Any
 import click
 
 from kcli.cluster.atomic_files import write_atomically
+from kcli.command_line import cluster_names
 from kcli.command_line.suggestions import CLUSTER_OPTIONS
 from kcli.commands.hosts.plan.description import parse_description
 from kcli.errors import Failure
@@ -23,6 +24,7 @@ def file_option(function: Function) -> Function:
     """Add --file; the function gets it as `path`."""
 
     def remember(ctx: click.Context, param: click.Parameter, path: str) -> str:
+        cluster_names.remember(f"the hosts of {path}")
         if path != DEFAULT_FILE:
             ctx.meta[CLUSTER_OPTIONS] = ("--file", path)  # for the commands that this call suggests
         return path

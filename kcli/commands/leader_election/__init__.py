@@ -103,7 +103,10 @@ def command(admin: Admin, election_type: str, dry_run: bool, batch_size: int | N
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
     preview = _preview(admin, election_type, keys)
     if must_ask and preview.turns:
-        confirmation.require_confirmation([*render.turns(preview), render.UNCLEAN], "Elect these leaders?", yes=yes)
+        subject = confirmation.Subject(admin, {turn.topic for turn in preview.turns})
+        confirmation.require_confirmation(
+            [*render.turns(preview), render.UNCLEAN], "Elect these leaders?", yes=yes, subject=subject
+        )
     if not (dry_run or batch_size):
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
     for line in render.skipped(preview):

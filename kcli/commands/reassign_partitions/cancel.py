@@ -87,7 +87,8 @@ def stop(admin: Admin, yes: bool) -> Report:
         for move in moves
     )
     lines = [f"  {render.name(target.key)} stays on {','.join(map(str, target.replicas))}" for target in targets]
-    confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes)
+    subject = confirmation.Subject(admin, {move.topic for move in moves})
+    confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
     plan = ReassignmentPlan(targets)
     data, error = _cancel_reassignments(admin, plan, controllers=False)
     if error:

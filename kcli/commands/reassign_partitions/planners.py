@@ -12,6 +12,7 @@ from kcli.command_line import options, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.commands.reassign_partitions.plan import balancing
 from kcli.commands.reassign_partitions.plan_files import write_plan
+from kcli.common.confirmation import Subject, ask
 from kcli.common.reassignments import batches, render, render_batches
 from kcli.common.reassignments.batches import ApplyOptions, Task
 from kcli.common.reassignments.layout import query_layout
@@ -224,9 +225,8 @@ def _show_and_execute(
         write_plan(plan_options.file, plan)
         print_text(f"\nThe plan is in {plan_options.file}.\n")
     data = _data(action, plan, effects, plan_options)
-    if not (plan_options.execute and moves) or not (
-        plan_options.yes or click.confirm("\nCarry it out?", default=False, err=True)
-    ):
+    subject = Subject(admin, {topic for topic, _ in moves})
+    if not (plan_options.execute and moves) or not (plan_options.yes or ask("\nCarry it out?", subject=subject)):
         warn_of_throttles(admin)
         return Report(_next_step(plan, plan_options), {**data, "applied": None}, failures)
     resume = () if plan_options.file is None else ("apply", plan_options.file)

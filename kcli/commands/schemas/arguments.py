@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import click
 
-from kcli.command_line import options
+from kcli.command_line import cluster_names, options, suggestions
 from kcli.commands.schemas import plan
 from kcli.connection import Connection
 from kcli.connection.registry_settings import URL
@@ -35,7 +35,9 @@ def registry(body: Callable[..., object]) -> options.Body:
 
     @functools.wraps(body)
     def with_client(connection: Connection, **given: object) -> object:
-        return body(registry=require_registry(connection), **given)
+        client = require_registry(connection)
+        cluster_names.remember(cluster_names.cluster_name(suggestions.cluster_options(), client.url))
+        return body(registry=client, **given)
 
     with_connection = options.connection(opened=False)(with_client)
 

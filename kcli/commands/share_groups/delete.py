@@ -22,7 +22,10 @@ def delete(admin: Admin, *, group: Sequence[str], all_groups: bool, yes: bool, *
     names = tuple(states) if all_groups else tuple(dict.fromkeys(group))
     empty = [name for name in names if states.get(name) == EMPTY]
     if empty and all_groups:
-        confirmation.confirm_plan([f"  {name}" for name in empty], "Delete these share groups?", yes=yes)
+        subject = confirmation.Subject(admin, share_groups=empty)
+        confirmation.confirm_plan(
+            [f"  {name}" for name in empty], "Delete these share groups?", yes=yes, subject=subject
+        )
     answers: dict[str, Refused | None] = {}
     if empty:
         with JOURNAL.keeping(admin.cluster_id(), "delete", former=current_rows(admin, empty)):

@@ -51,7 +51,8 @@ def reset_offsets(
     preview = render.outlook(name, new_offsets, current)
     answers: Mapping[TopicPartition, Refused | None] = {}
     if execute and new_offsets:
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes)
+        subject = confirmation.Subject(admin, {topic for topic, _ in new_offsets}, share_groups=[name])
+        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes, subject=subject)
         answers = set_start_offsets(admin, "reset-offsets", name, new_offsets, current)
     elif confirmation.is_interactive():
         confirmation.show_plan(preview)

@@ -42,7 +42,10 @@ def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
     existing = {name for name in former if reset.require_inactive(admin, name)}
     current = {name: list_and_describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
     preview = [line for name, offsets in former.items() for line in render.outlook(name, offsets, current[name])]
-    confirmation.confirm_plan(preview, "Restore these offsets?", yes=yes)
+    subject = confirmation.Subject(
+        admin, {topic for keys in former.values() for topic, _ in keys}, share_groups=former.keys()
+    )
+    confirmation.confirm_plan(preview, "Restore these offsets?", yes=yes, subject=subject)
     answers = {name: _restore(admin, name, offsets, current[name], change.id) for name, offsets in former.items()}
     restored = {
         name: {key: offset for key, offset in offsets.items() if answers[name].get(key) is None}

@@ -25,7 +25,10 @@ def delete(
     internal, notes = _internal_topics(admin, empty) if delete_all_internal_topics else ({}, "")
     if empty and (all_groups or internal):
         topic_lines = [f"  topic {topic}" for topics in internal.values() for topic in topics]
-        confirmation.confirm_plan([*(f"  {name}" for name in empty), *topic_lines], "Delete these?", yes=yes)
+        subject = confirmation.Subject(admin, {topic for topics in internal.values() for topic in topics}, empty)
+        confirmation.confirm_plan(
+            [*(f"  {name}" for name in empty), *topic_lines], "Delete these?", yes=yes, subject=subject
+        )
     answers = _delete_groups(admin, empty)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
     failed |= {name: java_exception(refused) for name, refused in answers.items() if refused}

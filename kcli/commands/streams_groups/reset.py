@@ -62,7 +62,9 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
     preview += [f"deletes the topic {topic}" for topics in internal.values() for topic in topics]
     refused_topics: dict[str, dict[str, Refused]] = {}
     if execute and (any(plans.values()) or internal):
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes)
+        topics = {row.topic for rows in plans.values() for row in rows}
+        subject = confirmation.Subject(admin, topics.union(*internal.values()), committed.keys())
+        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes, subject=subject)
         if any(plans.values()):
             plans, failures = commit_resets(admin, plans, committed, "reset-offsets")
         if not failures:

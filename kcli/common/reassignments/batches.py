@@ -9,10 +9,9 @@ import time
 from collections.abc import Mapping
 from typing import NamedTuple
 
-import click
-
 from kcli.client import Admin
 from kcli.command_line import suggestions
+from kcli.common.confirmation import Subject, ask
 from kcli.common.reassignments import queries, render, render_batches, throttles
 from kcli.common.reassignments.journal import JOURNAL, record
 from kcli.common.reassignments.log_dir_moves import move_log_dirs
@@ -173,7 +172,8 @@ class _Run:
         broker = self._cluster.brokers[0]
         where = f"on the cluster {self._cluster.id or 'without an id'} ({broker.host}:{broker.port})"
         write_stderr(render_batches.moves(f"{self._task.title} {where}", moves) + "\n")
-        if not self._task.yes and sys.stdin.isatty() and not click.confirm("Carry it out?", err=True):
+        subject = Subject(self._admin, {move.topic for move in self._plan.targets})
+        if not self._task.yes and sys.stdin.isatty() and not ask("Carry it out?", subject=subject):
             raise Setup("Nothing was changed.")
 
     def run(self, stop_requests: StopRequests) -> tuple[str, int]:

@@ -82,7 +82,7 @@ def test_on_a_terminal_a_reset_shows_a_preview_and_asks(
         "app  t-0: 5 -> 3, repeats 2 record(s)\n"
         "app  t-1: none -> 3, had no committed offset\n"
         "2 partition(s): 0 record(s) would be skipped, 2 read again.\n"
-        "Reset these offsets? [y/N]: Nothing was changed.\n"
+        "Reset these offsets at localhost:9092? [y/N]: Nothing was changed.\n"
     )
     assert (code, world.committed["app"]) == (1, {("t", 0): CommittedOffset(5, 2, "note")})
     assert not (tmp_path / "kcli-kafka/journal").exists()

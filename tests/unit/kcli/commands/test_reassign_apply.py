@@ -73,7 +73,7 @@ def test_the_user_is_asked_on_a_terminal(
 ) -> None:
     monkeypatch.setattr("sys.stdin", Terminal(answer))
     out, err, code = run(["reassign", "drain", "3", "--execute", "--interval", "1"], world, tmp_path)
-    assert (code, "Carry it out? [y/N]" in out + err) == (0, True)
+    assert (code, "Carry it out at localhost:9092? [y/N]" in out + err) == (0, True)
     assert (world.topics["orders"].partitions[0].replicas == (2, 4)) is moved
 
 

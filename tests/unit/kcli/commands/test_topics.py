@@ -111,7 +111,7 @@ def test_deleting_by_expression_asks_on_a_terminal(
     monkeypatch.setattr("sys.stdin", Terminal(typed))
     out, err, ended = run(["topics", "--delete", "--topic", "test.*"], world, tmp_path)
     assert (sorted(world.topics), ended, out) == (left, code, "")
-    assert "  test-a\n  test-b\nDelete these topics? [y/N]" in err
+    assert "  test-a\n  test-b\nDelete these topics at localhost:9092? [y/N]" in err
 
 
 @pytest.mark.parametrize("line", ["--topic test.* --yes", "--topic orders", "--topic none.* --if-exists"])
