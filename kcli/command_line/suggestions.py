@@ -3,6 +3,8 @@
 The shell into which a line is pasted may have other variables, and the current context may have changed.
 """
 
+import os
+import shlex
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
@@ -15,6 +17,8 @@ from kcli.errors import Failure, Setup
 from kcli.render import shell_commands
 
 CLUSTER_OPTIONS = "kcli.cluster_options"  # the key in click's context for the options that name this call's cluster
+# A program that runs kcli with private files names the same cluster in this variable, as its user knows it.
+SHOWN_OPTIONS = "KCLI_SHOWN_CLUSTER_OPTIONS"
 
 
 def _context_data() -> dict[str, Any]:
@@ -29,7 +33,11 @@ def cluster_options(*, private: bool = False) -> tuple[str, ...]:
     private  for a command that this process runs itself: with passwords, and with files that only it can read
     """
     options: tuple[str, ...] = _context_data().get(CLUSTER_OPTIONS, ())
-    return options if private else printable_options(options)
+    if private:
+        return options
+    if any(map(_is_temporary, options)) and os.environ.get(SHOWN_OPTIONS):
+        return tuple(shlex.split(os.environ[SHOWN_OPTIONS]))
+    return printable_options(options)
 
 
 def printable_options(options: Sequence[str]) -> tuple[str, ...]:

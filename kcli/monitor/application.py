@@ -17,20 +17,22 @@ from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from kcli.errors import Failure, Setup, Usage
+from kcli.monitor.cluster_queries import NotFound
 from kcli.monitor.command_requests import ChangesNotAllowed, Editor
 from kcli.monitor.command_runner import TooManyCommands
-from kcli.monitor.endpoints import Endpoints, NotFound
+from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.event_streams import Events, EventStream
 from kcli.monitor.guard import password_request
 from kcli.monitor.json_output import Row, failure_row
 from kcli.monitor.passwords import EDITOR, VIEWER, User
+from kcli.monitor.released_routes import RECORD_PARAMETERS, AlreadyChanging, ReleasedRoutes
 
 PAGE_FILES = Path(__file__).parent / "page"
 KEY_HEADER = "x-kcli-key"
 JSON = "application/json"
 MAX_BODY_BYTES = 4 << 20  # of a form
 # The status of refused requests; other failures are 503, because the cluster does not answer.
-STATUS = {NotFound: 404, Usage: 400, Setup: 400, ChangesNotAllowed: 403, TooManyCommands: 429}
+STATUS = {NotFound: 404, Usage: 400, Setup: 400, ChangesNotAllowed: 403, AlreadyChanging: 409, TooManyCommands: 429}
 
 
 class Access(NamedTuple):
@@ -56,16 +58,22 @@ class Access(NamedTuple):
             raise ChangesNotAllowed("This page may not change anything", advice)
         return Editor(user.name if user and user.name else _local_user(), request.client.host if request.client else "")
 
+    def refusal(self, request: Request) -> ChangesNotAllowed | None:
+        """Why the sender of a request may not change anything; None: an editor has sent it."""
+        try:
+            self.editor(request)
+        except ChangesNotAllowed as refusal:
+            return refusal
+        return None
 
-def read_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams], Row]]:
+
+def read_endpoints(endpoints: Endpoints, released: ReleasedRoutes) -> Mapping[str, Callable[[QueryParams], Row]]:
     """The endpoints below /api/ that everybody may use, by name."""
     queries = endpoints.queries
     return {
-        "overview": endpoints.overview,
         "findings": endpoints.findings,
         "topics": endpoints.topics,
         "topic-names": endpoints.topic_names,
-        "topic": endpoints.topic,
         "groups": endpoints.groups,
         "group": endpoints.group,
         "history": endpoints.history,
@@ -74,15 +82,14 @@ def read_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams],
         "settings": queries.settings,
         "producers": queries.producers,
         "schemas": queries.schemas,
-        "alike": queries.broker_differences,
         "features": queries.features,
         "users": queries.users,
         "acls": queries.acls,
         "access": queries.access,
         "quotas": queries.quotas,
         "tokens": queries.tokens,
-        "line": endpoints.commands.show_command,
         "changes": endpoints.commands.changes,
+        **released.read_endpoints(),
     }
 
 
@@ -100,20 +107,22 @@ def change_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams
 class _Routes:
     def __init__(self, clusters: Mapping[str, Endpoints], access: Access, is_ending: Callable[[], bool]) -> None:
         self._clusters, self._access, self._is_ending = clusters, access, is_ending
+        self._released = {
+            endpoints: ReleasedRoutes(endpoints, allows_changes=access.allows_changes)
+            for endpoints in clusters.values()
+        }
 
     def session(self, request: Request) -> Response:
         """The clusters, who the user is, and why the user may not change anything."""
         user: User | None = request.scope.get("user")
-        refusal = None
-        try:
-            self._access.editor(request)
-        except ChangesNotAllowed as failure:
-            refusal = failure
         return _json(
             {
-                "clusters": [{"name": name, "title": endpoints.title} for name, endpoints in self._clusters.items()],
+                "clusters": [
+                    {"name": name, "title": endpoints.title, "description": endpoints.description}
+                    for name, endpoints in self._clusters.items()
+                ],
                 "user": user and user._asdict(),
-                "readOnly": failure_row(refusal),
+                "readOnly": failure_row(self._access.refusal(request)),
                 "canSignIn": self._access.allows_changes and user is not None and user.role == VIEWER,
             }
         )
@@ -128,10 +137,18 @@ class _Routes:
 
     async def api(self, request: Request) -> Response:
         name, endpoints = request.path_params["name"], self._cluster(request)
+        released = self._released[endpoints]
         if request.method == "POST" and (change := change_endpoints(endpoints).get(name)):
-            editor = self._access.editor(request)
-            return _json(await run_in_threadpool(change, await _fields(request), editor))
-        if read := read_endpoints(endpoints).get(name):
+            editor, body = self._access.editor(request), await _body(request)
+            # Like the type of a form, the key's header cannot be sent from another origin.
+            if not body and KEY_HEADER in request.headers and name in released.change_endpoints():
+                return _json(await run_in_threadpool(released.change_endpoints()[name], request.query_params, editor))
+            return _json(await run_in_threadpool(change, _form(request, body), editor))
+        if name == "running":
+            return _json(released.running(is_editor=self._access.refusal(request) is None))
+        if name == "records" and _asks_for_one_document(request):
+            return _json(await run_in_threadpool(released.records, request.query_params))
+        if read := read_endpoints(endpoints, released).get(name):
             return _json(await run_in_threadpool(read, await _fields(request)))
         if stream := stream_endpoints(endpoints).get(name):
             return EventStream(await run_in_threadpool(stream, await _fields(request)), self._is_ending)
@@ -174,18 +191,30 @@ def _local_user() -> str:
         return f"uid {os.getuid()}"
 
 
+def _asks_for_one_document(request: Request) -> bool:
+    accepts_stream = EventStream.media_type in request.headers.get("accept", "")
+    return request.method == "GET" and RECORD_PARAMETERS.issuperset(request.query_params) and not accepts_stream
+
+
 async def _fields(request: Request) -> QueryParams:
-    """The parameters of a GET request, or the body of a POST request: a JSON object of texts. Raises Failure."""
-    if request.method != "POST":
-        return request.query_params
-    # A browser sends this type from another origin only if the server agrees, which this one never does.
-    if request.headers.get("content-type") != JSON:
-        raise ChangesNotAllowed(f"A POST request must have the type {JSON}")
+    """The parameters of a GET request, or the form of a POST request. Raises Failure."""
+    return _form(request, await _body(request)) if request.method == "POST" else request.query_params
+
+
+async def _body(request: Request) -> bytearray:
     body = bytearray()
     async for chunk in request.stream():
         body += chunk
         if len(body) > MAX_BODY_BYTES:
             raise Usage(f"The form is larger than {MAX_BODY_BYTES >> 20} MB")
+    return body
+
+
+def _form(request: Request, body: bytearray) -> QueryParams:
+    """The fields in a JSON object of texts. Raises Failure."""
+    # A browser sends this type from another origin only if the server agrees, which this one never does.
+    if request.headers.get("content-type") != JSON:
+        raise ChangesNotAllowed(f"A POST request must have the type {JSON}")
     try:
         fields = orjson.loads(body)
     except orjson.JSONDecodeError as error:

@@ -20,11 +20,12 @@ from kcli.monitor.forms.security import access_question
 from kcli.monitor.json_output import Row, producer_rows
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
-from kcli.monitor.records.search import RecordSearch
+from kcli.monitor.records.search import MakeRow, RecordSearch
 from kcli.monitor.records.selection import selection_of
 from kcli.monitor.sql_query import query_events
 from kcli.plan import rights
 from kcli.plan.features import METADATA_VERSION
+from kcli.plan.topics import LEGAL
 from kcli.registry import RegistryRefused, SchemaSource, SchemaVersion, discovery
 from kcli.render.shell_commands import line
 
@@ -32,6 +33,10 @@ REQUEST_TIMEOUT_MS = 10_000  # for requests to the cluster while a user waits
 MAX_CONNECTIONS, MAX_SEARCHES, MAX_SQL_QUERIES = 4, 10, 2  # at the same time
 QUOTA_ENTITIES = ((USER,), (USER, CLIENT), (CLIENT,), (IP,))
 SETTING_OPTIONS = {"topic": "--topic", "broker": "--broker", "broker-logger": "--broker-logger"}
+
+
+class NotFound(Failure):
+    """The requested topic, group or page does not exist."""
 
 
 class ClusterQueries:
@@ -83,10 +88,18 @@ class ClusterQueries:
         ]
         return {"rows": rows, "refused": None}
 
-    def records(self, fields: Fields) -> Events:
+    def require_topic(self, name: str) -> None:
+        """Raises NotFound, unless the cluster has this topic now; it may be newer than the last poll."""
+        with self._admin() as admin:
+            if not LEGAL.fullmatch(name) or not admin.describe_topics([name]):
+                raise NotFound(f"There is no topic {name}")
+
+    def records(self, fields: Fields, make_row: MakeRow | None = None) -> Events:
         selection = selection_of(fields)
         leaderless = self._poll_loop.current_state().poll.leaderless(selection.topic)
-        search = RecordSearch(self._cluster, selection, leaderless, single=bool(fields.get("single")))
+        search = RecordSearch(
+            self._cluster, selection, leaderless, single=bool(fields.get("single")), make_row=make_row
+        )
         refusal = Failure(f"{MAX_SEARCHES} searches are running", "Stop one, or wait for it.")
         return limited(search.events(fields.get("cursor", "")), self._searches, refusal)
 

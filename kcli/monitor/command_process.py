@@ -9,6 +9,7 @@ import errno
 import os
 import pty
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -20,10 +21,12 @@ from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from typing import IO
 
+from kcli.command_line.suggestions import SHOWN_OPTIONS
 from kcli.connection import Connection
 from kcli.errors import Failure
 from kcli.files.journal import RECEIPTS
 from kcli.monitor.forms.command import SECRET_FILE, FormCommand
+from kcli.monitor.monitored_cluster import MonitoredCluster
 
 MAX_OUTPUT = 256 * 1024  # bytes; only the last ones are kept
 LINES, COLUMNS = 50, 100
@@ -57,19 +60,19 @@ class CommandProcess:
     receipts  a file to which the command adds the entries that it writes to a journal
     """
 
-    def __init__(self, command: FormCommand, connection: Connection, receipts: IO[bytes]) -> None:
+    def __init__(self, command: FormCommand, cluster: MonitoredCluster, receipts: IO[bytes]) -> None:
         self.was_declined = False
         self._output, self._answered_output = b"", b""
         self._last_output_s = time.monotonic()
         self._lock, self._is_closed = threading.Lock(), False
         try:
-            self._start(command, connection, receipts.fileno())
+            self._start(command, cluster, receipts.fileno())
         except OSError as error:
             raise Failure(f"kcli cannot be started: {error.strerror}") from error
         self._reader = threading.Thread(target=self._read_output, daemon=True)
         self._reader.start()
 
-    def _start(self, command: FormCommand, connection: Connection, receipts: int) -> None:
+    def _start(self, command: FormCommand, cluster: MonitoredCluster, receipts: int) -> None:
         with ExitStack() as files, ExitStack() as on_error:
             self._terminal, process_end = pty.openpty()
             files.callback(os.close, process_end)
@@ -77,7 +80,8 @@ class CommandProcess:
             termios.tcsetwinsize(process_end, (LINES, COLUMNS))
             secret = files.enter_context(unnamed_file(command.secret or "")).fileno()
             words = [word.replace(SECRET_FILE, f"@/dev/fd/{secret}") for word in command.words]
-            arguments, settings = kcli_arguments(words if command.secret else command.words, connection, files)
+            arguments, settings = kcli_arguments(words if command.secret else command.words, cluster.connection, files)
+            variables = {RECEIPTS: f"/dev/fd/{receipts}", SHOWN_OPTIONS: shlex.join(cluster.cluster_options)}
             self._process = subprocess.Popen(
                 arguments,
                 stdin=process_end if command.stdin is None else files.enter_context(unnamed_file(f"{command.stdin}\n")),
@@ -85,7 +89,7 @@ class CommandProcess:
                 stderr=process_end,
                 pass_fds=[settings, secret, receipts],
                 start_new_session=True,
-                env={**os.environ, "TERM": "dumb", RECEIPTS: f"/dev/fd/{receipts}"},
+                env={**os.environ, "TERM": "dumb", **variables},
             )
             on_error.pop_all()
 

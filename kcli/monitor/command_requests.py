@@ -1,6 +1,7 @@
 """Requests of the page about changes: show the command of a form, run it, answer its question, stop it, list them."""
 
 import secrets
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from kcli.errors import Failure, Usage
@@ -30,10 +31,10 @@ class CommandRequests:
         self.runner = CommandRunner(log, poll_loop.poll_now)
         self._poll_loop, self._original_cluster, self._log = poll_loop, cluster, log
 
-    def show_command(self, fields: Fields) -> Row:
+    def show_command(self, fields: Fields, build: Callable[[Fields], FormCommand]) -> Row:
         """The command for a form, or what is missing in the form."""
         try:
-            return {"line": self._command(fields).line(self._cluster.cluster_options), "missing": None}
+            return {"line": build(fields).line(self._cluster.cluster_options), "missing": None}
         except Usage as usage:
             return {"line": None, "missing": usage.message}
 
@@ -48,12 +49,23 @@ class CommandRequests:
 
     def run(self, fields: Fields, editor: Editor) -> Row:
         """Begin with the preview of a form's command."""
-        command, cluster = self._command(fields), self._cluster
+        return _status(self.start(self.command(fields), editor))
+
+    def start(self, command: FormCommand, editor: Editor) -> Change:
         if command.secret == "":
             raise Usage("Enter the password")
-        line = command._replace(stdin=None).line(cluster.cluster_options)  # records stay out of the audit log
+        cluster = self._cluster
+        # Records stay out of the audit log.
+        line = command._replace(stdin=None).line(cluster.cluster_options)
         audited = AuditedCommand(secrets.token_hex(8), editor.name, editor.address, self._cluster_id, line)
-        return _status(self.runner.start(command, audited, cluster.connection))
+        return self.runner.start(command.asking_about(self._original_cluster.description), audited, cluster)
+
+    def command(self, fields: Fields) -> FormCommand:
+        """The command of a form, or of a finding. Raises Usage."""
+        if fields.get("form") != "fix":
+            return form_command(fields)
+        result = self._poll_loop.doctor_loop.result
+        return fix_command(result.findings if result else (), fields.get("line", ""), self._cluster.cluster_options)
 
     def status(self, fields: Fields, editor: Editor) -> Row:
         """Only for editors: the output may have a secret, such as that of a new token."""
@@ -78,12 +90,6 @@ class CommandRequests:
     @property
     def _cluster_id(self) -> str:
         return self._poll_loop.current_state().poll.cluster.id or self._original_cluster.name
-
-    def _command(self, fields: Fields) -> FormCommand:
-        if fields.get("form") != "fix":
-            return form_command(fields)
-        result = self._poll_loop.doctor_loop.result
-        return fix_command(result.findings if result else (), fields.get("line", ""), self._cluster.cluster_options)
 
     def _change(self, fields: Fields) -> Change:
         change = self.runner.get(fields.get("id", ""))

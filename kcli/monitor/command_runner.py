@@ -6,13 +6,13 @@ import time
 from collections.abc import Callable
 from typing import IO, NamedTuple
 
-from kcli.connection import Connection
 from kcli.errors import Failure
 from kcli.files.journal import entry_path
 from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
 from kcli.monitor.command_process import CommandProcess, unnamed_file
 from kcli.monitor.forms.cluster import UNDO_COMMANDS
 from kcli.monitor.forms.command import FormCommand
+from kcli.monitor.monitored_cluster import MonitoredCluster
 
 MAX_RUNNING, MAX_REMEMBERED = 10, 50
 QUESTION_TIMEOUT_S = 600.0  # a preview that is older may no longer be true
@@ -35,20 +35,23 @@ class ChangeStatus(NamedTuple):
 
 
 class Change:
-    """One command from its preview to its end, in a thread of its own."""
+    """One command from its preview to its end, in a thread of its own.
+
+    exit_code  that of the change, once it has ended; 1 if it was not made
+    """
 
     def __init__(
         self,
         command: FormCommand,
         audited: AuditedCommand,
-        connection: Connection,
+        cluster: MonitoredCluster,
         log: AuditLog,
         after_command: Callable[[], None],
     ) -> None:
-        self.audited = audited
+        self.audited, self.exit_code = audited, 1
         self.thread = threading.Thread(target=self._run, daemon=True)
         self._after_command = after_command
-        self.command, self._connection, self._log = command, connection, log
+        self.command, self._cluster, self._log = command, cluster, log
         self._lock, self._answered = threading.Lock(), threading.Event()
         self._process: CommandProcess | None = None
         self._question: str | None = None
@@ -131,8 +134,10 @@ class Change:
         with self._lock:
             if self._is_stopped:
                 return STOPPED
-            process = self._process = CommandProcess(command, self._connection, receipts)
+            process = self._process = CommandProcess(command, self._cluster, receipts)
         exit_code = process.wait(QUESTION_TIMEOUT_S)
+        if "--dry-run" not in options:
+            self.exit_code = exit_code
         if process.was_declined:
             return DECLINED
         return DONE if exit_code == 0 else STOPPED if self._is_stopped else FAILED
@@ -156,10 +161,15 @@ class CommandRunner:
         self._lock = threading.Lock()
         self._changes: dict[str, Change] = {}
 
+    @property
+    def latest(self) -> Change | None:
+        with self._lock:
+            return next(reversed(self._changes.values()), None)
+
     def get(self, change_id: str) -> Change | None:
         return self._changes.get(change_id)
 
-    def start(self, command: FormCommand, audited: AuditedCommand, connection: Connection) -> Change:
+    def start(self, command: FormCommand, audited: AuditedCommand, cluster: MonitoredCluster) -> Change:
         """If too many are running, the oldest question is declined: its tab may be closed. Raises TooManyCommands."""
         with self._lock:
             ended = [change_id for change_id, change in self._changes.items() if not change.thread.is_alive()]
@@ -170,7 +180,7 @@ class CommandRunner:
                 asking.answer(yes=False)
             for change_id in ended[:-MAX_REMEMBERED]:
                 del self._changes[change_id]
-            change = self._changes[audited.id] = Change(command, audited, connection, self._log, self._after_command)
+            change = self._changes[audited.id] = Change(command, audited, cluster, self._log, self._after_command)
             change.thread.start()
         return change
 

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from starlette.datastructures import QueryParams
 from starlette.responses import PlainTextResponse, Response
 
-from kcli.errors import Failure
 from kcli.monitor import exporter, health_summary, json_output
 from kcli.monitor.audit_log import AuditLog
-from kcli.monitor.cluster_queries import ClusterQueries
+from kcli.monitor.cluster_queries import ClusterQueries, NotFound
 from kcli.monitor.command_requests import CommandRequests
+from kcli.monitor.forms.command import Fields
 from kcli.monitor.history import HOUR, MINUTE
 from kcli.monitor.json_output import Row, failure_row
 from kcli.monitor.monitored_cluster import MonitoredCluster
@@ -25,16 +25,12 @@ MAX_DIGITS = 18  # of a number in a query
 CHART_HOURS = {1, 24, 24 * 7, 24 * 365}
 
 
-class NotFound(Failure):
-    """The requested topic, group or page does not exist."""
-
-
 class Endpoints:
     """The answers for one cluster. `queries` and `commands` have those that need more than the last poll."""
 
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, audit_log: AuditLog) -> None:
         self.poll_loop, self._original_cluster = poll_loop, cluster
-        self.title = cluster.title
+        self.title, self.description = cluster.title, cluster.description
         self.commands = CommandRequests(poll_loop, cluster, audit_log)
         self.queries = ClusterQueries(poll_loop, cluster)
         self._topic_rows: tuple[ClusterState, list[Row]] | None = None
@@ -43,10 +39,10 @@ class Endpoints:
     def _cluster(self) -> MonitoredCluster:
         return self._original_cluster.with_working_address(self.poll_loop.doctor_loop.snapshot)
 
-    def _command(self, *words: str) -> str:
+    def command_line(self, *words: str) -> str:
         return shell_commands.line(words, self._cluster.cluster_options)
 
-    def overview(self, query: QueryParams) -> Row:
+    def overview(self, query: Fields) -> Row:
         status, state, history = self.poll_loop.status, self.poll_loop.current_state(), self.poll_loop.history
         alerting, doctor_result = self.poll_loop.alerting, self.poll_loop.doctor_loop.result
         lagging = [group for group in state.groups if group.lag or not group.is_complete][: json_output.OVERVIEW_GROUPS]
@@ -67,14 +63,14 @@ class Endpoints:
             "notTold": failure_row(alerting.error if alerting else None),
         }
 
-    def findings(self, query: QueryParams) -> Row:
+    def findings(self, query: Fields) -> Row:
         """The findings of the checks, which exist even if no poll has succeeded."""
         result = self.poll_loop.doctor_loop.result
         cluster_options = self._cluster.cluster_options
         findings = result.findings if result else ()
         return {
             "findings": [json_output.page_finding(finding, cluster_options) for finding in findings],
-            "doctor": self._command("doctor"),
+            "doctor": self.command_line("doctor"),
         }
 
     def topics(self, query: QueryParams) -> Row:
@@ -86,7 +82,7 @@ class Endpoints:
     def topic_names(self, query: QueryParams) -> Row:
         return {"names": [topic.name for topic in self.poll_loop.current_state().poll.topics]}
 
-    def topic(self, query: QueryParams) -> Row:
+    def topic(self, query: Fields) -> Row:
         state, name = self.poll_loop.current_state(), query.get("name", "")
         topic = next((topic for topic in state.poll.topics if topic.name == name), None)
         if topic is None:
@@ -119,7 +115,7 @@ class Endpoints:
     def alerts(self, query: QueryParams) -> Row:
         alerting = self.poll_loop.alerting
         if alerting is None:
-            return {"rules": None, "start": self._command("monitor", "--alerts", "alerts.yaml")}
+            return {"rules": None, "start": self.command_line("monitor", "--alerts", "alerts.yaml")}
         return json_output.alerts(alerting.settings.rules, alerting.active, alerting.sent)
 
     def moves(self, query: QueryParams) -> Row:

@@ -33,7 +33,7 @@ class EventStream(Response):
     is_ending  whether the monitor is about to end
     """
 
-    media_type = "application/x-ndjson"
+    media_type: str = "application/x-ndjson"
 
     def __init__(self, events: Events, is_ending: Callable[[], bool]) -> None:
         self._events, self._is_ending, self.status_code = events, is_ending, 200

@@ -24,6 +24,12 @@ class MonitoredCluster(NamedTuple):
         """Its context, even if that was not named because it is the current one; else its addresses."""
         return dict(zip(self.cluster_options[::2], self.cluster_options[1::2], strict=True)).get("--context", self.name)
 
+    @property
+    def description(self) -> str:
+        """How a question names it: by its context, if it has one, and its addresses."""
+        addresses = self.connection.named
+        return addresses if self.title == addresses else f"{self.title} ({addresses})"
+
     def connect(self, addresses: Sequence[Address] = ()) -> Admin:
         """addresses: brokers to connect to instead of those that the user named."""
         return self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))

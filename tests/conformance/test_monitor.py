@@ -14,7 +14,9 @@ from contextlib import closing
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.error import HTTPError
 from urllib.parse import urlsplit
+from urllib.request import Request, urlopen
 
 import confluent_kafka
 import pytest
@@ -184,6 +186,36 @@ def test_offsets_are_reset_when_somebody_has_seen_what_that_skips(editor: Monito
     assert admin.list_group_offsets(["idle"])["idle"]["orders", 0].offset == 0
     editor.change("Preview")
     assert admin.list_group_offsets(["idle"])["idle"]["orders", 0].offset == 1
+
+
+def test_a_script_gets_the_newest_records_in_one_document(monitor: str) -> None:
+    answer = json.loads(response_text(monitor, "records?name=orders&partition=1&find=ONERROR"))
+    record = {"partition": 1, "offset": 0, "key": TRAP, "value": TRAP, "bytes": len(TRAP.encode())}
+    record |= {"headers": [{"name": TRAP, "value": TRAP}], "time": answer["records"][0]["time"]}
+    assert answer == {"records": [record], "failed": []}
+    *_, progress, _ = map(json.loads, response_text(monitor, "records?name=orders&order=newest").splitlines())
+    assert progress["total"] == 2
+
+
+def test_a_script_resets_offsets_with_requests_that_have_no_body(monitor: str, admin: Admin) -> None:
+    home, _, key = monitor.partition("#key=")
+
+    def post(endpoint: str) -> None:
+        urlopen(Request(f"{home}api/{endpoint}", method="POST", headers={"x-kcli-key": key})).close()
+
+    def running() -> dict:
+        return json.loads(response_text(monitor, "running"))
+
+    admin.alter_group_offsets("scripted", {("orders", 0): CommittedOffset(0)})
+    post("run?order=reset&group=scripted&to=end")
+    until(lambda: running()["asks"], WAIT_S, "the question")
+    assert "orders-0: 0 -> 1" in running()["output"]
+    with pytest.raises(HTTPError, match="409") as refusal:
+        post("run?order=undo")
+    refusal.value.close()
+    post("answer?yes=true")
+    until(lambda: running()["exitCode"] == 0, WAIT_S, "the end")
+    assert admin.list_group_offsets(["scripted"])["scripted"]["orders", 0].offset == 1
 
 
 def test_without_the_key_a_dialog_has_only_the_line_to_copy(browser: Browser, monitor: str) -> None:

@@ -45,10 +45,14 @@ def _set_replicas(fields: Fields) -> FormCommand:
 
 
 def _execution_options(fields: Fields) -> Words:
+    return ("--execute", "--watch", *throttle_option(fields))
+
+
+def throttle_option(fields: Fields) -> Words:
     rate = text(fields, "throttle")
     if rate:
         byte_count(rate)
-    return ("--execute", "--watch", *option("--throttle", rate))
+    return option("--throttle", rate)
 
 
 def _stop_moves(fields: Fields) -> FormCommand:

@@ -40,6 +40,13 @@ class FormCommand(NamedTuple):
     can_undo: bool = True
     stops: str | None = None
 
+    def asking_about(self, cluster: str) -> "FormCommand":
+        """The same command, with the cluster in its question."""
+        if self.question is None:
+            return self
+        question, _, warning = self.question.rpartition("?")
+        return self._replace(question=f"{question} at {cluster}?{warning}")
+
     def line(self, cluster_options: Sequence[str]) -> str:
         """The command for a shell."""
         pipe = "" if self.stdin is None else f"printf '%s\\n' {shell_commands.quoted(self.stdin)} | "

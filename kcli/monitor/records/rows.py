@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from kcli.common.consoles.decoding_formatter import DecodingFormatter
 from kcli.monitor.json_output import Row
 from kcli.monitor.records.selection import record_command
-from kcli.pipeline.decoding import FetchedBatch
 from kcli.render import shell_commands
 from kcli.render.console import DecodedPart, DecodedRecord, Json
 from kcli.serialization.decoder import RecordDecoder
@@ -19,25 +18,25 @@ CUT_CHARACTERS, CUT_HEADERS = 2_000, 20
 class RecordRows:
     """whole: whether even large records are complete"""
 
-    def __init__(self, decoder: RecordDecoder, cluster_options: Sequence[str], *, whole: bool) -> None:
-        self._cluster_options, self._whole = cluster_options, whole
+    def __init__(self, topic: str, decoder: RecordDecoder, cluster_options: Sequence[str], *, whole: bool) -> None:
+        self._topic, self._cluster_options, self._whole = topic, cluster_options, whole
         self._json = DecodingFormatter(Json(), decoder)
 
-    def row(self, batch: FetchedBatch, record: Record) -> Row:
+    def row(self, partition: int, has_append_time: bool, record: Record) -> Row:
         """`json` is null if the texts are cut."""
-        (printed,) = self._json.decoded([record], batch.topic)
+        (printed,) = self._json.decoded([record], self._topic)
         decoded = (printed.decoded_key, printed.decoded_value) if isinstance(printed, DecodedRecord) else (None, None)
         key, value = _content(record.key, decoded[0]), _content(record.value, decoded[1])
         headers = [{"name": _text(name), **_content(data, None)} for name, data in record.headers]
         size = sum(len(part["text"] or "") + len(part.get("name", "")) + 1 for part in (key, value, *headers))
         line = None
         if self._whole or size <= MAX_WHOLE_BYTES:
-            line = self._json.records(batch.topic, batch.partition, batch.head.has_append_time, [printed]).decode()
+            line = self._json.records(self._topic, partition, has_append_time, [printed]).decode()
         else:
             key, value, headers = _cut(key), _cut(value), [*map(_cut, headers[:CUT_HEADERS])]
-        words = record_command(batch.topic, batch.partition, record.offset)
+        words = record_command(self._topic, partition, record.offset)
         return {
-            "partition": batch.partition,
+            "partition": partition,
             "offset": str(record.offset),  # JavaScript's numbers have 53 bits
             "time": record.timestamp if record.timestamp >= 0 else None,
             "bytes": len(record.key or b"") + len(record.value or b""),

@@ -7,7 +7,8 @@ many, and up to which time. `cursor` continues the search after this event; it i
 
 import time
 from collections import deque
-from collections.abc import Collection, Generator, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterator, Sequence
+from typing import NamedTuple
 
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.ranges.options import parse_bounds
@@ -30,7 +31,15 @@ LIVE_BYTES_PER_S = 20_000_000
 MIN_FETCH_BYTES = 1 << 14  # of a partition
 MAX_DIGITS = 18  # of a number in a cursor
 TIMEOUT = {"default.api.timeout.ms": "15000"}
-BatchRecord = tuple[FetchedBatch, Record]
+MakeRow = Callable[[int, bool, Record], Row]
+
+
+class _Found(NamedTuple):
+    """A matching record without its batch, which would keep a whole response in memory."""
+
+    partition: int
+    has_append_time: bool
+    record: Record
 
 
 class RecordSearch:
@@ -38,23 +47,32 @@ class RecordSearch:
 
     leaderless  partitions that are left out, so that they do not hold up the others
     single      whether only the first record is needed, and all of it however large it is
+    make_row    returns what an event has for a record, if that is not the row of the page
     """
 
     def __init__(
-        self, cluster: MonitoredCluster, selection: Selection, leaderless: Collection[int] = (), *, single: bool = False
+        self,
+        cluster: MonitoredCluster,
+        selection: Selection,
+        leaderless: Collection[int] = (),
+        *,
+        single: bool = False,
+        make_row: MakeRow | None = None,
     ) -> None:
         self._connection = cluster.connection._replace(settings={**TIMEOUT, **cluster.connection.settings})
         self._selection, self._leaderless, self._limit = selection, leaderless, 1 if single else PAGE_SIZE
         self._bounds = parse_bounds(selection.since or None, selection.until or None)
-        self._decoder = record_decoder(self._connection)
+        # Each counts what it cannot decode: of the records that are searched, and of those that are shown.
+        self._filter_decoder, self._row_decoder = record_decoder(self._connection), record_decoder(self._connection)
         self._filter = record_filter(
             selection.key or None,
             texts=[selection.text],
             headers=[selection.header] if selection.header else [],
             ignore_case=not selection.match_case,
-            decoder=self._decoder,
+            decoder=self._filter_decoder,
         )
-        self._rows = RecordRows(self._decoder, cluster.cluster_options, whole=single)
+        rows = RecordRows(selection.topic, self._row_decoder, cluster.cluster_options, whole=single)
+        self._make_row = make_row or rows.row
         self._line = shell_commands.line(selection.command(), cluster.cluster_options)
         self._notices: list[str] = []
 
@@ -75,7 +93,7 @@ class RecordSearch:
                 ranges = [part._replace(start=min(part.end, max(part.start, selection.offset or 0))) for part in ranges]
                 self._notices += source.open_transactions(keys)
                 yield from self._search(source, sum(part.length for part in ranges), ranges)
-        yield {"notices": self._decoder.problems()}
+        yield {"notices": self._filter_decoder.problems() or self._row_decoder.problems()}
 
     def _partitions(self, source: RangeSource) -> tuple[list[Key], list[str]]:
         """Those to read, and the names of those without a leader."""
@@ -85,7 +103,7 @@ class RecordSearch:
         return [key for key in keys if key[1] not in self._leaderless], left_out
 
     def _search(self, source: RangeSource, total: int, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
-        merge = Merge[Row](ranges, self._limit, backwards=self._selection.order == NEWEST)
+        merge = Merge[_Found](ranges, self._limit, backwards=self._selection.order == NEWEST)
         source.limit_fetches(max(MIN_FETCH_BYTES, ROUND_BYTES // max(1, len(ranges))))
         needed, deadline_s = self._limit, time.monotonic() + SEARCH_LIMIT_S
 
@@ -104,12 +122,12 @@ class RecordSearch:
         while needed and time.monotonic() < deadline_s and (pieces := merge.next_pieces()):
             for _ in self._read_pieces(source, pieces, merge, needed):
                 yield event([])
-            records = merge.take(needed)
+            records = [self._make_row(*match) for match in merge.take(needed)]
             needed -= len(records)
             yield event(records)
 
     def _read_pieces(
-        self, source: RangeSource, pieces: Sequence[OffsetRange], merge: Merge[Row], needed: int
+        self, source: RangeSource, pieces: Sequence[OffsetRange], merge: Merge[_Found], needed: int
     ) -> Iterator[None]:
         """Read pieces into the merge; yields whenever an event is due."""
         backwards = self._selection.order == NEWEST
@@ -119,25 +137,18 @@ class RecordSearch:
             for batch in reader.poll(1000 * EVENT_INTERVAL_S):
                 unfinished[batch.topic, batch.partition].add(batch, self._matching(batch))
             for key in [key for key, piece in unfinished.items() if reader.position(key) >= piece.offsets.end]:
-                self._hand_over(unfinished.pop(key), merge)  # at once: its batches keep whole responses in memory
+                unfinished.pop(key).hand_over(merge)
             if time.monotonic() >= due_s:
                 yield
                 due_s = time.monotonic() + EVENT_INTERVAL_S
-
-    def _hand_over(self, piece: "_Piece", merge: Merge[Row]) -> None:
-        matches = [
-            Match(record.offset, record.timestamp, self._rows.row(batch, record)) for batch, record in piece.matches
-        ]
-        covered, reached_ms = piece.covered()
-        merge.add(covered, matches, reached_ms, piece.size)
 
     def _follow(self, source: RangeSource, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
         """Of more matches than a page between two events, the older ones are counted as `skipped`."""
         reader = source.read(ranges, follow=True, rate=LIVE_BYTES_PER_S)
         deadline_s, skipped = time.monotonic() + LIVE_LIMIT_S, 0
-        matches: deque[BatchRecord] = deque(maxlen=PAGE_SIZE)
+        matches: deque[_Found] = deque(maxlen=PAGE_SIZE)
         while True:
-            records = [self._rows.row(*match) for match in sorted(matches, key=lambda match: match[1].timestamp)]
+            records = [self._make_row(*match) for match in sorted(matches, key=lambda match: match.record.timestamp)]
             searched = reader.progress().records
             yield {"records": records, "notices": self._take_notices(), "searched": searched, "skipped": skipped}
             if reader.is_finished or time.monotonic() >= deadline_s:
@@ -148,7 +159,7 @@ class RecordSearch:
                 for batch in reader.poll(1000 * wait_s):
                     matching = self._matching(batch)
                     skipped += max(0, len(matches) + len(matching) - PAGE_SIZE)
-                    matches.extend((batch, record) for record in matching)
+                    matches.extend(_Found(batch.partition, batch.head.has_append_time, record) for record in matching)
 
     def _matching(self, batch: FetchedBatch) -> list[Record]:
         if self._filter.selects_all:
@@ -168,7 +179,7 @@ class _Piece:
 
     def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:
         self.offsets, self._needed, self._backwards = offsets, needed, backwards
-        self.matches: deque[BatchRecord] = deque(maxlen=needed)
+        self.matches: deque[_Found] = deque(maxlen=needed)
         self._reached_ms: int | None = None
         self.size = 0
 
@@ -179,13 +190,18 @@ class _Piece:
             self._reached_ms = batch.head.max_timestamp if batch.is_whole else batch.records()[-1].timestamp
         elif self._reached_ms is None:
             self._reached_ms = batch.records()[0].timestamp
-        self.matches.extend((batch, record) for record in matching)
+        self.matches.extend(_Found(batch.partition, batch.head.has_append_time, record) for record in matching)
 
-    def covered(self) -> tuple[OffsetRange, int | None]:
+    def hand_over(self, merge: Merge[_Found]) -> None:
+        covered, reached_ms = self._covered()
+        matches = [Match(match.record.offset, match.record.timestamp, match) for match in self.matches]
+        merge.add(covered, matches, reached_ms, self.size)
+
+    def _covered(self) -> tuple[OffsetRange, int | None]:
         """The part whose matches are all kept, and the time at its far end."""
         if len(self.matches) < self._needed:
             return self.offsets, self._reached_ms
-        _, last = self.matches[0 if self._backwards else -1]
+        last = self.matches[0 if self._backwards else -1].record
         part = (
             self.offsets._replace(start=last.offset) if self._backwards else self.offsets._replace(end=last.offset + 1)
         )

@@ -2,19 +2,22 @@
 
 from pathlib import Path
 
+from kcli.client import connect
 from kcli.connection import Connection
 from kcli.monitor.audit_log import AuditedCommand, AuditLog
 from kcli.monitor.command_process import visible_text
 from kcli.monitor.command_runner import MAX_RUNNING, Change, CommandRunner
 from kcli.monitor.forms.command import FormCommand
+from kcli.monitor.monitored_cluster import MonitoredCluster
 from tests.support.waiting import until
 
 HELP = FormCommand(("topics", "--help"), question="Run it?")
+CLUSTER = MonitoredCluster("x", Connection((("localhost", 1),), {}), ("--context", "x"), connect)
 
 
 def start(runner: CommandRunner, number: int = 0) -> Change:
     audited = AuditedCommand(str(number), "ann", "127.0.0.1", "cluster", "kcli topics --help")
-    change = runner.start(HELP, audited, Connection((("localhost", 1),), {}))
+    change = runner.start(HELP, audited, CLUSTER)
     until(lambda: change.status.question == "Run it?", 60, "the question")
     return change
 
