@@ -17,7 +17,7 @@ import click
 from kcli import client
 from kcli.command_line import cluster_names
 from kcli.command_line.jopt_simple import CONTEXT, LONG
-from kcli.command_line.suggestions import CLUSTER_OPTIONS
+from kcli.command_line.suggestions import CLUSTER_OPTIONS, cluster_options
 from kcli.connection import Connection, contexts, target
 from kcli.errors import Failure, Setup
 from kcli.transport import request_trace
@@ -185,7 +185,7 @@ def connect_to(
     connection = target.connection(*typed)
     if context is not None:
         context.meta[CLUSTER_OPTIONS] = target.options(*typed, controllers=controllers)
-        cluster_names.remember(cluster_names.cluster_name(context.meta[CLUSTER_OPTIONS], connection.named))
+        cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
     if request_trace.tracer is not None:
         request_trace.tracer.cluster = (f"--bootstrap-{'controller' if controllers else 'server'}", connection.named)
     if connection.settings:

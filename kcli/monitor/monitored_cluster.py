@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from kcli.client import Admin
+from kcli.command_line.cluster_names import cluster_name
 from kcli.common.health.snapshot import take_snapshot
 from kcli.connection import Address, Connection
 from kcli.model.health import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
@@ -27,8 +28,7 @@ class MonitoredCluster(NamedTuple):
     @property
     def description(self) -> str:
         """How a question names it: by its context, if it has one, and its addresses."""
-        addresses = self.connection.named
-        return addresses if self.title == addresses else f"{self.title} ({addresses})"
+        return cluster_name(self.cluster_options, self.connection.named)
 
     def connect(self, addresses: Sequence[Address] = ()) -> Admin:
         """addresses: brokers to connect to instead of those that the user named."""

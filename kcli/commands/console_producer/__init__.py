@@ -134,6 +134,7 @@ def check_options(given: Given) -> None:
     key_schema="As --schema or --value-schema, for keys. A line then begins with its key and a tab.",
 )
 @click.option("--skip-message-on-error", is_flag=True, help="Leave out invalid lines, and continue.")
+@click.option("--print-offsets", is_flag=True, help="Report the partition and offset of each record that was sent.")
 @click.option("--reader-config", metavar="FILE", help="A file of such properties.")
 @click.option(
     "--line-reader", metavar="CLASS", default=LINE_READERS[0], help=f"{LINE_READERS[0]}, or one of Confluent's."
@@ -171,6 +172,7 @@ def command(
         _parser(given, texts, encoders),
         sync,
         skips_invalid=given["skip_message_on_error"],
+        prints_offsets=given["print_offsets"],
         reports_json=click.get_current_context().params["output"] == "json",
     )
     return sender.run(connection, settings)

@@ -28,8 +28,9 @@ EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
 
 class LineSender:
     """
-    skips_invalid  whether invalid lines are left out
-    reports_json   whether --output json was given, which is the format of the report
+    skips_invalid   whether invalid lines are left out
+    prints_offsets  whether standard error gets a line for each record that a broker has confirmed
+    reports_json    whether --output json was given, which is the format of the report
     """
 
     def __init__(
@@ -39,12 +40,14 @@ class LineSender:
         sync: bool,
         *,
         skips_invalid: bool = False,
+        prints_offsets: bool = False,
         reports_json: bool = False,
     ) -> None:
         self._topic = topic
         self._lines = lines
         self._sync = sync
         self._skips_invalid = skips_invalid
+        self._prints_offsets = prints_offsets
         self._reports_json = reports_json
         self._read = self._sent = self._failed = self._invalid = self._line_number = 0
         self._is_stopping = False
@@ -61,7 +64,11 @@ class LineSender:
                 self._editor = Editor() if line_editor.is_supported() else None
                 network.start()
                 transactions = PeriodicTransactions(
-                    network, settings, failed=self._on_failed, delivered=self._on_delivered
+                    network,
+                    settings,
+                    failed=self._on_failed,
+                    delivered=self._on_delivered,
+                    offsets=self._prints_offsets,
                 )
 
                 def stop() -> None:
@@ -228,6 +235,10 @@ class LineSender:
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         self._sent += batch.count
+        if self._prints_offsets:
+            # Without acknowledgements, or for a batch that was sent twice, the broker names no offset.
+            offsets = ["unknown"] * batch.count if batch.offset < 0 else range(batch.offset, batch.offset + batch.count)
+            self._warn("\n".join(f"Sent to {topic}-{partition}, offset {offset}." for offset in offsets))
 
     def _on_failed(self, failed: FailedRecords) -> None:
         for key, value, reason in failed.records:

@@ -35,6 +35,11 @@ def test_lines_are_sent_unchanged(kcli: Kcli, text: bytes, values: list[bytes]) 
     assert kcli.cluster.values() == values
 
 
+def test_the_offsets_of_sent_records_can_be_printed(kcli: Kcli) -> None:
+    kcli.produce("", b"a\n")
+    assert kcli.produce("--print-offsets", b"b\nc\n") == (b"", "Sent to t-0, offset 1.\nSent to t-0, offset 2.\n", 0)
+
+
 def test_long_lines_and_many_lines_are_sent(kcli: Kcli) -> None:
     """Lines that are longer than one read, and hundreds of batches."""
     values = [b"x" * 600_000, b"y", b"z" * 300_000, *(b"%d" % number for number in range(50_000)), b"end"]
