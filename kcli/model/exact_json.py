@@ -37,7 +37,15 @@ def dumps(value: JsonValue) -> bytes:
     try:
         return orjson.dumps(value, default=_original_text)
     except orjson.JSONEncodeError:  # an integer of more than 64 bits, or more than 255 levels
-        return json.dumps(value, ensure_ascii=False, separators=(",", ":")).encode(errors="backslashreplace")
+        return _text(value).encode(errors="backslashreplace")
+
+
+def _text(value: JsonValue) -> str:
+    if isinstance(value, dict):
+        return "{" + ",".join(map("{}:{}".format, map(_text, value), map(_text, value.values()))) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join(map(_text, value)) + "]"
+    return value.text if isinstance(value, LongFraction) else json.dumps(value, ensure_ascii=False)
 
 
 def _fraction(text: str) -> float:

@@ -2,7 +2,9 @@ r"""The option --format: a text with placeholders for the parts of a record, as 
 
     %T %p/%o %k %h %s\n        1769860800000 3/4711 ann source=web {"id": 1}
 
-`\n`, `\t`, `\r`, `\\` and `\xFF` are the characters that they are elsewhere. Nothing is added: a line needs its `\n`.
+`\n`, `\t` and `\r` are the characters that they are elsewhere. `\x1B`, `\033` and `\27` are the same byte: in
+hexadecimal, octal and decimal. Any other character after a backslash stands for itself. Nothing is added: a line needs
+its `\n`.
 """
 
 import re
@@ -27,14 +29,14 @@ PLACEHOLDERS = {
     "R": "the same as 4 bytes",
     "%": "a percent sign",
 }
-_PARTS = re.compile(r"%(.?)|\\(x[0-9a-fA-F]{2}|.?)", re.DOTALL)
-_ESCAPES = {"n": b"\n", "t": b"\t", "r": b"\r", "\\": b"\\", "0": b"\0"}
+_PARTS = re.compile(r"%(.?)|\\(x[0-9a-fA-F]{1,2}|0[0-7]{0,3}|[1-9][0-9]{0,2}|[^%])", re.DOTALL)
+_ESCAPES = {"n": b"\n", "t": b"\t", "r": b"\r"}
 _DECODED = {"k": "key", "s": "value", "v": "value"}
 Part = Callable[[str, int, Record], bytes]
 
 
 class Template(Formatter):
-    """Raises Setup: the text has an unknown placeholder or escape."""
+    """Raises Setup: the text has an unknown placeholder, or an escape that is no byte."""
 
     def __init__(self, text: str) -> None:
         self._pieces: list[bytes | Part] = []
@@ -59,15 +61,22 @@ def _part(match: re.Match[str]) -> bytes | Part:
     """What a placeholder or an escape stands for."""
     placeholder, escape = match.groups()
     if escape is not None:
-        if escape[:1] == "x" and len(escape) == len("xFF"):
-            return bytes.fromhex(escape[1:])
-        if escape in _ESCAPES:
-            return _ESCAPES[escape]
-        raise Setup(f"--format: there is no escape \\{escape}", r"Use \n, \t, \r, \\ or \xFF.")
+        return _escaped(escape)
     if placeholder not in _PARTS_BY_PLACEHOLDER:
         known = ", ".join(f"%{name} ({meaning})" for name, meaning in PLACEHOLDERS.items())
         raise Setup(f"--format: there is no placeholder %{placeholder}", f"Use {known}.")
     return _PARTS_BY_PLACEHOLDER[placeholder]
+
+
+def _escaped(escape: str) -> bytes:
+    if escape[0] == "x" and len(escape) > 1:
+        return bytes([int(escape[1:], 16)])
+    if not (escape.isascii() and escape.isdigit()):
+        return _ESCAPES.get(escape) or escape.encode()
+    number = int(escape, 8 if escape[0] == "0" else 10)
+    if number > 0xFF:
+        raise Setup(f"--format: \\{escape} is not a byte", r"Use \0 to \255, \0377 in octal, or \xFF.")
+    return bytes([number])
 
 
 def _size(field: bytes | None) -> int:

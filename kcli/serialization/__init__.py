@@ -4,13 +4,16 @@
 """
 
 import enum
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from kcli.model.json_value import JsonValue as JsonValue
 
 Headers = Sequence[tuple[str, bytes | None]]
 KEY, VALUE = "key", "value"
+# Gets what is odd about a key or value that can still be shown. The text can follow "1 value has".
+Remark = Callable[[str], None]
+INVALID_TEXT = "a text that is not UTF-8; its invalid bytes are shown as U+FFFD"
 
 
 class Notation(enum.Enum):
@@ -42,7 +45,7 @@ class InvalidValue(Exception):
 
     def inside(self, step: str | int) -> "InvalidValue":
         """The same error, as seen from the object or array that contains the value."""
-        return InvalidValue(self.problem, (step, *self.path))
+        return type(self)(self.problem, (step, *self.path))
 
     def describe(self, root: str) -> str:
         """For example `value.items[2].price: expected a number, not "cheap"`."""
@@ -50,10 +53,14 @@ class InvalidValue(Exception):
         return f"{root}{''.join(steps)}: {self.problem}"
 
 
+def ignore_remark(text: str) -> None:
+    """The `Remark` of callers that need only the value."""
+
+
 class Codec(Protocol):
     """Converts between bytes without a frame and JSON values."""
 
-    def decode(self, payload: bytes) -> JsonValue:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         """Raises Undecodable."""
         ...
 

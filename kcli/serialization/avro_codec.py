@@ -7,7 +7,7 @@ import fastavro
 from fastavro import _read_py
 from fastavro.schema import SchemaParseException
 
-from kcli.serialization import InvalidValue, JsonValue, Notation, Undecodable
+from kcli.serialization import INVALID_TEXT, InvalidValue, JsonValue, Notation, Remark, Undecodable, ignore_remark
 from kcli.serialization.avro_schema import AvroSchema
 from kcli_schemas import InvalidSchema
 
@@ -32,13 +32,24 @@ class AvroCodec:
         except SchemaParseException as error:
             raise InvalidSchema(str(error)) from error
 
-    def decode(self, payload: bytes) -> JsonValue:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         if self._is_raw:
             return self._root.to_json(payload)
+        try:
+            return self._read(payload, "strict")
+        except UnicodeDecodeError:
+            value = self._read(payload, "replace")
+            remark(INVALID_TEXT)
+            return value
+
+    def _read(self, payload: bytes, text_errors: str) -> JsonValue:
         stream = io.BytesIO(payload)
         library = _read_py if self._is_recursive and len(payload) > MAX_COMPILED_RECURSIVE_BYTES else fastavro
         try:
-            value = self._root.to_json(library.schemaless_reader(stream, self._bare_schema, None))
+            datum = library.schemaless_reader(stream, self._bare_schema, None, handle_unicode_errors=text_errors)
+            value = self._root.to_json(datum)
+        except UnicodeDecodeError:
+            raise
         except EOFError as error:
             raise Undecodable("it ends too early for its schema") from error
         except RecursionError as error:
@@ -51,7 +62,7 @@ class AvroCodec:
 
     def encode(self, value: JsonValue) -> bytes:
         try:
-            datum = self._root.from_json(value)
+            datum = self._root.from_json(value, {})
         except RecursionError as error:
             raise InvalidValue("it is nested too deeply") from error
         if self._is_raw and isinstance(datum, bytes):

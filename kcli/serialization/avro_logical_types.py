@@ -13,8 +13,8 @@ from datetime import UTC, datetime, timedelta
 from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
-from kcli.serialization import InvalidValue, JsonValue, Notation, decimals, framing, json_values
-from kcli.serialization.json_values import refuse, to_uuid
+from kcli.serialization import InvalidValue, JsonValue, Notation, Undecodable, decimals, framing, json_values
+from kcli.serialization.json_values import BYTES_FIELD, refuse, to_uuid
 
 DIGITS = {"millis": 3, "micros": 6, "nanos": 9}  # of the fraction of a second
 SECONDS_PER_DAY = 86_400
@@ -25,10 +25,16 @@ _FRACTION = re.compile(r"(?<=:\d\d)[.,](\d+)")
 
 
 class Conversion(NamedTuple):
-    """to_json: from what fastavro has read. from_json: to what fastavro writes; raises InvalidValue"""
+    """How the values of a simple type are converted.
+
+    to_json     from what fastavro has read
+    from_json   to what fastavro writes; raises InvalidValue
+    json_types  `from_json` refuses the values of all other types
+    """
 
     to_json: Callable[[Any], JsonValue] | None
     from_json: Callable[[JsonValue], object]
+    json_types: tuple[type, ...] = (int, float, str, dict)
 
 
 def conversion(schema: Mapping[str, Any], notation: Notation) -> Conversion | None:
@@ -39,9 +45,9 @@ def conversion(schema: Mapping[str, Any], notation: Notation) -> Conversion | No
         case "bytes" | "fixed", "", "decimal":
             return _decimal(schema.get("precision"), schema.get("scale", 0), size, notation)
         case "bytes", "big", "decimal":
-            return Conversion(partial(_big_decimal_json, notation), _big_decimal_bytes)
+            return _or_bytes(partial(_big_decimal_json, notation), _big_decimal_bytes)
         case "string", "", "uuid":
-            return Conversion(None, lambda value: str(to_uuid(value)))
+            return Conversion(None, json_values.to_uuid_text)
         case "fixed", "", "uuid" if size == 16:
             return Conversion(lambda data: str(uuid.UUID(bytes=data)), lambda value: to_uuid(value).bytes)
         case "fixed", "", "duration" if size == _DURATION.size:
@@ -70,7 +76,27 @@ def _decimal(precision: object, scale: object, size: int | None, notation: Notat
             refuse(f"at most {precision - scale} digits before the point", value)
         return data if size is None else unscaled.to_bytes(size, signed=True)
 
-    return Conversion(lambda data: decimals.to_json(data, scale, notation), from_json)
+    def to_json(data: bytes) -> JsonValue:
+        return decimals.to_json(data, scale, notation)
+
+    return _or_bytes(to_json, from_json) if size is None else Conversion(to_json, from_json)
+
+
+def _or_bytes(to_json: Callable[[bytes], JsonValue], from_json: Callable[[JsonValue], bytes]) -> Conversion:
+    """The conversion of a logical type of `bytes`. Those that are no value of it are {"@bytes": BASE64}."""
+
+    def any_to_json(data: bytes) -> JsonValue:
+        try:
+            return to_json(data)
+        except Undecodable:
+            return {BYTES_FIELD: json_values.from_bytes(data)}
+
+    def any_from_json(value: JsonValue) -> bytes:
+        if isinstance(value, dict) and value.keys() == {BYTES_FIELD}:
+            return json_values.to_bytes(value[BYTES_FIELD])
+        return from_json(value)
+
+    return Conversion(any_to_json, any_from_json)
 
 
 def _big_decimal_json(notation: Notation, data: bytes) -> JsonValue:
@@ -144,7 +170,7 @@ def _timestamp_units(digits: int, zone: str, value: JsonValue) -> int:
     units, has_zone = _parse_time(str(value), digits, expected, value)
     if has_zone and not zone:
         refuse("a local time, without a zone", value)
-    if abs(units) >= 1 << 63:
+    if not -(1 << 63) <= units < 1 << 63:
         refuse("a time between the years 1678 and 2261", value)
     return units
 

@@ -9,9 +9,10 @@ from typing import Any
 from kcli.errors import few_of
 from kcli.serialization import JsonValue, Notation, avro_logical_types, json_values
 from kcli.serialization.avro_logical_types import Conversion
-from kcli.serialization.avro_types import Array, AvroType, Map, Record, Simple, Union
+from kcli.serialization.avro_types import Array, AvroType, Map, Record, Simple
+from kcli.serialization.avro_unions import Union, UnionInDefault
 from kcli.serialization.json_values import refuse
-from kcli_schemas import InvalidSchema
+from kcli_schemas import InvalidSchema, without_comments
 
 
 def _exactly(python_type: type, expected: str, value: JsonValue) -> JsonValue:
@@ -27,15 +28,15 @@ def _latin_bytes(value: JsonValue) -> bytes:
 
 _PRIMITIVES = {
     "null": Conversion(None, partial(_exactly, type(None), "null")),
-    "boolean": Conversion(None, partial(_exactly, bool, "true or false")),
-    "int": Conversion(None, partial(json_values.to_integer, bits=32)),
-    "long": Conversion(None, partial(json_values.to_integer, bits=64)),
+    "boolean": Conversion(None, partial(_exactly, bool, "true or false"), (bool,)),
+    "int": Conversion(None, partial(json_values.to_integer, bits=32), (int,)),
+    "long": Conversion(None, partial(json_values.to_integer, bits=64), (int,)),
     "float": Conversion(json_values.from_float, json_values.to_float),
     "double": Conversion(json_values.from_double, json_values.to_double),
-    "string": Conversion(None, partial(_exactly, str, "a string")),
+    "string": Conversion(None, partial(_exactly, str, "a string"), (str,)),
 }
-_BYTES_IN_BASE64 = Conversion(json_values.from_bytes, json_values.to_bytes)
-_BYTES_AS_CHARACTERS = Conversion(lambda data: data.decode("latin-1"), _latin_bytes)
+_BYTES_IN_BASE64 = Conversion(json_values.from_bytes, json_values.to_bytes, (str,))
+_BYTES_AS_CHARACTERS = Conversion(lambda data: data.decode("latin-1"), _latin_bytes, (str,))
 
 
 class AvroSchema:
@@ -45,6 +46,8 @@ class AvroSchema:
     is_recursive  whether a record can contain one of its own type
     """
 
+    _union_class = Union
+
     def __init__(self, text: str, references: Iterable[str], notation: Notation) -> None:
         self._texts, self._notation = (*references, text), notation
         self._bytes = _BYTES_IN_BASE64 if notation.is_readable else _BYTES_AS_CHARACTERS
@@ -53,7 +56,7 @@ class AvroSchema:
         self.is_recursive = False
         try:
             for schema_text in self._texts:
-                self.root = self._type(json.loads(schema_text), "")
+                self.root = self._type(json.loads(without_comments(schema_text)), "")
         except json.JSONDecodeError as error:
             raise InvalidSchema(f"it is not JSON: {error}") from error
         except KeyError as error:
@@ -63,7 +66,7 @@ class AvroSchema:
 
     def _type(self, schema: Any, namespace: str) -> AvroType:
         if isinstance(schema, list):
-            return Union([self._type(branch, namespace) for branch in schema], self._notation)
+            return self._union_class([self._type(branch, namespace) for branch in schema], self._notation)
         if isinstance(schema, str):
             schema = {"type": schema}
         match kind := schema["type"]:
@@ -91,7 +94,7 @@ class AvroSchema:
         full_name = name if "." in name or not namespace else f"{namespace}.{name}"
         if schema["type"] == "enum":
             symbols = [str(symbol) for symbol in schema["symbols"]]
-            conversion = Conversion(None, partial(_symbol, symbols))
+            conversion = Conversion(None, partial(_symbol, symbols), (str,))
             self._named[full_name] = Simple(full_name, conversion, {"type": "enum", "symbols": symbols})
         elif schema["type"] == "fixed":
             size = operator.index(schema["size"])
@@ -118,14 +121,18 @@ class AvroSchema:
         """The datum of a default, which a schema has in Avro's own notation. Raises InvalidValue."""
         record = self._in_avros_notation._named[record_name]
         assert isinstance(record, Record)
-        return record.fields[field_name].from_json(default)
+        return record.fields[field_name].from_json(default, {})
 
     @cached_property
     def _in_avros_notation(self) -> "AvroSchema":
-        return AvroSchema(self._texts[-1], self._texts[:-1], Notation.CONFLUENT)
+        return _SchemaOfDefaults(self._texts[-1], self._texts[:-1], Notation.CONFLUENT)
 
     def _logical(self, schema: Mapping[str, Any]) -> Conversion | None:
         return avro_logical_types.conversion(schema, self._notation) if self._notation.is_readable else None
+
+
+class _SchemaOfDefaults(AvroSchema):
+    _union_class = UnionInDefault
 
 
 def _symbol(symbols: list[str], value: JsonValue) -> JsonValue:

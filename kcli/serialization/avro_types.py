@@ -1,29 +1,46 @@
 """The types of an Avro schema: each converts between JSON values and what fastavro reads and writes.
 
-fastavro gets a bare schema (`bare_schema`), without defaults and logical types. In it, each branch of a union is a
-record with one field, which has the same bytes as the field alone: so the branch is known for every value.
+fastavro gets a bare schema (`bare_schema`), without defaults and logical types. Unions are in `avro_unions`.
 """
 
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
 
 from kcli.errors import few_of
 from kcli.names.spelling import did_you_mean
-from kcli.serialization import InvalidValue, JsonValue, Notation
+from kcli.serialization import InvalidValue, JsonValue
 from kcli.serialization.avro_logical_types import Conversion
 from kcli.serialization.json_values import refuse
 
 NULL = "null"
 BareSchema = str | list[Any] | dict[str, Any]
-# Where several branches of a union accept a value, those that accept most values, or lose digits, are tried last.
-_TRIED_LATE = {"map": 1, "double": 1, "string": 1, "float": 2, "bytes": 2}
+
+
+class Choice(NamedTuple):
+    """The branch of a union that a JSON value means, by its index. is_by_name: whether the value names it"""
+
+    branch: int
+    datum: object
+    is_by_name: bool = False
+
+
+# What unions have chosen for the objects in one value, by the ids of both. A union tries several branches, so
+# without this the time would double with each level of a recursive schema.
+Choices = dict[tuple[int, int], Choice | InvalidValue]
 
 
 class AvroType:
-    """name: as in a union: the full name of a named type, else `string`, `array` and so on"""
+    """A type of a schema.
+
+    name        as in a union: the full name of a named type, else `string`, `array` and so on
+    is_named    whether it is a record, an enum or a fixed type
+    is_json     whether `to_json` returns its argument, and can be left out
+    json_types  `from_json` refuses the values of all other types
+    """
 
     name: str
-    is_json = False  # whether `to_json` returns its argument, and can be left out
+    is_named = is_nullable = is_json = False
+    json_types: tuple[type, ...] = (dict,)
 
     def bare_schema(self, names: dict["AvroType", str]) -> BareSchema:
         """names: those of the named types that the bare schema defines already; this one is added"""
@@ -32,7 +49,7 @@ class AvroType:
     def to_json(self, datum: Any) -> JsonValue:
         raise NotImplementedError
 
-    def from_json(self, value: JsonValue) -> object:
+    def from_json(self, value: JsonValue, choices: Choices) -> object:
         """Raises InvalidValue."""
         raise NotImplementedError
 
@@ -50,7 +67,8 @@ class Simple(AvroType):
 
     def __init__(self, name: str, conversion: Conversion, definition: Mapping[str, object] | None = None) -> None:
         self.name, self._conversion, self._definition = name, conversion, definition
-        self.is_json = conversion.to_json is None
+        self.is_named, self.is_json = definition is not None, conversion.to_json is None
+        self.json_types = conversion.json_types
 
     def bare_schema(self, names: dict[AvroType, str]) -> BareSchema:
         definition = self._definition
@@ -60,12 +78,13 @@ class Simple(AvroType):
         value: JsonValue = self._conversion.to_json(datum) if self._conversion.to_json else datum
         return value
 
-    def from_json(self, value: JsonValue) -> object:
+    def from_json(self, value: JsonValue, choices: Choices) -> object:
         return self._conversion.from_json(value)
 
 
 class Array(AvroType):
     name = "array"
+    json_types = (list,)
 
     def __init__(self, items: AvroType) -> None:
         self._items, self.is_json = items, items.is_json
@@ -76,10 +95,10 @@ class Array(AvroType):
     def to_json(self, datum: list[object]) -> JsonValue:
         return list(map(self._items.to_json, datum))
 
-    def from_json(self, value: JsonValue) -> object:
+    def from_json(self, value: JsonValue, choices: Choices) -> object:
         if not isinstance(value, list):
             refuse("an array", value)
-        return [_part(self._items, item, index) for index, item in enumerate(value)]
+        return [_part(self._items, item, index, choices) for index, item in enumerate(value)]
 
 
 class Map(AvroType):
@@ -94,14 +113,16 @@ class Map(AvroType):
     def to_json(self, datum: dict[str, object]) -> JsonValue:
         return {key: self._values.to_json(item) for key, item in datum.items()}
 
-    def from_json(self, value: JsonValue) -> object:
+    def from_json(self, value: JsonValue, choices: Choices) -> object:
         if not isinstance(value, dict):
             refuse("an object", value)
-        return {key: _part(self._values, item, key) for key, item in value.items()}
+        return {key: _part(self._values, item, key, choices) for key, item in value.items()}
 
 
 class Record(AvroType):
     """It gets its fields after it was made, because they may refer to it."""
+
+    is_named = True
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -127,7 +148,7 @@ class Record(AvroType):
             datum[name] = field.to_json(datum[name])
         return datum
 
-    def from_json(self, value: JsonValue) -> object:
+    def from_json(self, value: JsonValue, choices: Choices) -> object:
         if not isinstance(value, dict):
             refuse(f"an object ({self.name})", value)
         for name in value:
@@ -135,7 +156,7 @@ class Record(AvroType):
                 suggestion = did_you_mean(name, self.fields) or f"It has {few_of(self.fields)}."
                 raise InvalidValue(f"{self.name} has no such field. {suggestion}", (name,))
         return {
-            name: _part(field, value[name], name) if name in value else self._left_out(name, field)
+            name: _part(field, value[name], name, choices) if name in value else self._left_out(name, field)
             for name, field in self.fields.items()
         }
 
@@ -145,70 +166,13 @@ class Record(AvroType):
                 return self._defaults[name]()
             except InvalidValue as error:
                 raise InvalidValue(f"it is missing, and its default is invalid: {error.problem}", (name,)) from error
-        if isinstance(field, Union) and field.is_nullable:
+        if field.is_nullable:
             return None
         raise InvalidValue("it is missing, and has no default", (name,))
 
 
-class Union(AvroType):
-    name = "union"
-
-    def __init__(self, branches: Sequence[AvroType], notation: Notation) -> None:
-        self._branches, self._names_branches = branches, not notation.is_readable
-        self._indexes = {branch.name: index for index, branch in enumerate(branches) if branch.name != NULL}
-        self._order = sorted(self._indexes.values(), key=lambda index: _TRIED_LATE.get(branches[index].name, 0))
-        self.is_nullable = len(self._indexes) < len(branches)
-        # The most frequent union, of null and one other type, needs no records around its branches.
-        self._only = branches[self._order[0]] if len(self._order) == 1 else None
-        self.is_json = self._only is not None and self._only.is_json and not self._names_branches
-
-    def bare_schema(self, names: dict[AvroType, str]) -> BareSchema:
-        def branch_schema(index: int, branch: AvroType) -> BareSchema:
-            if self._only or branch.name == NULL:
-                return branch.bare_schema(names)
-            wrapper = Record("")
-            wrapper.set_fields({f"b{index}": branch}, {})
-            return wrapper.bare_schema(names)
-
-        return [branch_schema(index, branch) for index, branch in enumerate(self._branches)]
-
-    def to_json(self, datum: Any) -> JsonValue:
-        if datum is None:
-            return None
-        branch = self._only
-        if branch is None:
-            ((field, datum),) = datum.items()
-            branch = self._branches[int(field[1:])]
-        return {branch.name: branch.to_json(datum)} if self._names_branches else branch.to_json(datum)
-
-    def from_json(self, value: JsonValue) -> object:
-        if value is None and self.is_nullable:
-            return None
-        plain = [(index, value) for index in self._order]
-        named = self._named_branch(value)
-        errors = []
-        for index, content in named + plain if self._names_branches else plain + named:
-            try:
-                datum = self._branches[index].from_json(content)
-            except InvalidValue as error:
-                errors.append((content is not value, len(error.path), error))
-            else:
-                return datum if self._only else {f"b{index}": datum}
-        is_named, depth, nearest = max(errors, key=lambda row: row[:2], default=(False, 0, None))
-        if nearest is None or not (is_named or depth or self._only):
-            refuse(" or ".join(branch.name for branch in self._branches), value)
-        raise nearest
-
-    def _named_branch(self, value: JsonValue) -> list[tuple[int, JsonValue]]:
-        """The branch and the content of a value in Avro's JSON encoding, {"string": "a"}; empty for other values."""
-        if not isinstance(value, dict) or len(value) != 1:
-            return []
-        ((name, content),) = value.items()
-        return [(index, content) for full, index in self._indexes.items() if name in (full, full.rpartition(".")[2])]
-
-
-def _part(avro_type: AvroType, value: JsonValue, step: str | int) -> object:
+def _part(avro_type: AvroType, value: JsonValue, step: str | int, choices: Choices) -> object:
     try:
-        return avro_type.from_json(value)
+        return avro_type.from_json(value, choices)
     except InvalidValue as error:
         raise error.inside(step) from None

@@ -3,7 +3,7 @@
 from decimal import Decimal, InvalidOperation
 
 from kcli.model import exact_json
-from kcli.serialization import JsonValue, Notation, Undecodable, json_values
+from kcli.serialization import InvalidValue, JsonValue, Notation, Undecodable, json_values
 
 MAX_DIGITS = 4_000  # on each side of the point
 MAX_BYTES = 1_700  # as many digits
@@ -41,6 +41,16 @@ def parse(value: JsonValue) -> tuple[int, int]:
         json_values.refuse("a decimal number", value)
     unscaled = int(Decimal((sign, digits, max(exponent, 0))))
     return unscaled, max(-exponent, 0)
+
+
+def to_whole_number(value: JsonValue) -> int:
+    """A number without a fraction, also if it is written as 5.0, 5e0 or "5". Raises InvalidValue."""
+    try:
+        unscaled, scale = parse(value)
+    except InvalidValue:
+        json_values.refuse("a whole number", value)
+    number, fraction = divmod(unscaled, int(10**scale))
+    return json_values.refuse("a whole number", value) if fraction else number
 
 
 def shortest_bytes(unscaled: int) -> bytes:

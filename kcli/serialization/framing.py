@@ -79,17 +79,27 @@ def split_indexes(data: bytes) -> tuple[tuple[int, ...], bytes]:
 
 def read_varint(data: bytes, position: int) -> tuple[int, int]:
     """A number in zigzag encoding, and the position after it. Raises Undecodable."""
+    number, end = read_unsigned_varint(data, position)
+    return (number >> 1) ^ -(number & 1), end
+
+
+def read_unsigned_varint(data: bytes, position: int) -> tuple[int, int]:
+    """A number with 7 bits in each byte, and the position after it. Raises Undecodable."""
     number = 0
     for size, byte in enumerate(data[position : position + _MAX_VARINT_BYTES]):
         number |= (byte & 0x7F) << 7 * size
         if byte < 0x80:
-            return (number >> 1) ^ -(number & 1), position + size + 1
+            return number, position + size + 1
     raise Undecodable("it ends too early")
 
 
 def varint(number: int) -> bytes:
     """A number that is not negative, in zigzag encoding."""
-    remaining, encoded = number << 1, bytearray()
+    return unsigned_varint(number << 1)
+
+
+def unsigned_varint(number: int) -> bytes:
+    remaining, encoded = number, bytearray()
     while remaining >= 0x80:
         encoded.append(remaining & 0x7F | 0x80)
         remaining >>= 7

@@ -2,11 +2,12 @@
 
 import functools
 import json
+import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from kcli.model import exact_json
-from kcli.serialization import InvalidValue, JsonValue, Undecodable
+from kcli.serialization import INVALID_TEXT, InvalidValue, JsonValue, Remark, Undecodable, ignore_remark
 from kcli_schemas import InvalidSchema
 
 if TYPE_CHECKING:
@@ -17,11 +18,16 @@ MAX_PROBLEM_CHARACTERS = 300
 
 
 class JsonCodec:
-    def decode(self, payload: bytes) -> JsonValue:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         try:
             return exact_json.loads(payload)
         except ValueError as error:
-            raise Undecodable("it is not JSON") from error
+            repaired = payload.decode(errors="replace").encode()
+            if repaired == payload:
+                raise Undecodable("it is not JSON") from error
+        value = self.decode(repaired)
+        remark(INVALID_TEXT)
+        return value
 
     def encode(self, value: JsonValue) -> bytes:
         return exact_json.dumps(value)
@@ -46,6 +52,8 @@ class JsonSchemaCodec(JsonCodec):
             raise InvalidValue(f"its schema refers to {unresolvable.ref}, which was not found") from unresolvable
         except RecursionError as recursion:
             raise InvalidValue("it is nested too deeply, or its schema refers to itself") from recursion
+        except re.error as invalid:
+            raise InvalidValue(f"the pattern {invalid.pattern!r} of its schema cannot be used: {invalid.msg}") from None
         if error is not None:
             raise InvalidValue(error.message[-MAX_PROBLEM_CHARACTERS:], error.absolute_path)
         return super().encode(value)
@@ -57,16 +65,18 @@ def _validator(text: str, referenced_text: Callable[[str], str | None]) -> "Vali
     from referencing.exceptions import NoSuchResource
     from referencing.jsonschema import DRAFT7
 
+    from kcli.serialization import json_keywords
+
     @functools.cache
     def retrieve(uri: str) -> "Resource[Any]":
         referenced = referenced_text(uri)
         if referenced is None:
             raise NoSuchResource(uri)
-        return Resource.from_contents(json.loads(referenced), DRAFT7)
+        return Resource.from_contents(json.loads(referenced, parse_float=exact_json.LongFraction), DRAFT7)
 
     try:
-        schema = json.loads(text)
-        if not isinstance(schema, dict):
+        schema = json.loads(text, parse_float=exact_json.LongFraction)
+        if not isinstance(schema, dict | bool):
             raise InvalidSchema("it is not a JSON object")
         # Without `$schema`, Confluent's serializers use draft 7.
         validator_class = jsonschema.validators.validator_for(schema, jsonschema.Draft7Validator)
@@ -76,5 +86,5 @@ def _validator(text: str, referenced_text: Callable[[str], str | None]) -> "Vali
     except jsonschema.ValidationError as error:
         raise InvalidSchema(f"{error.json_path}: {error.message[-MAX_PROBLEM_CHARACTERS:]}") from error
     registry_class: Callable[..., Registry[Any]] = Registry  # type checkers do not see its argument `retrieve`
-    validator: Validator = validator_class(schema, registry=registry_class(retrieve=retrieve))
+    validator: Validator = json_keywords.as_in_java(validator_class)(schema, registry=registry_class(retrieve=retrieve))
     return validator

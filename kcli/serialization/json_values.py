@@ -11,6 +11,7 @@ from kcli.model.exact_json import dumps
 from kcli.serialization import InvalidValue, JsonValue
 
 MAX_SHOWN = 60  # characters of a value in a message
+BYTES_FIELD = "@bytes"
 NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 _FLOAT32 = struct.Struct("f")
 
@@ -84,6 +85,12 @@ def to_uuid(value: JsonValue) -> uuid.UUID:
         return uuid.UUID(value if isinstance(value, str) else "")
     except ValueError:
         refuse("a UUID", value)
+
+
+def to_uuid_text(value: JsonValue) -> str:
+    """The text of a UUID as it is: in another spelling, a key would be another key. Raises InvalidValue."""
+    to_uuid(value)
+    return str(value)
 
 
 def refuse(expected: str, value: JsonValue) -> NoReturn:

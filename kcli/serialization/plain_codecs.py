@@ -3,13 +3,14 @@
 import struct
 import uuid
 from collections.abc import Callable
+from functools import partial
 
 from kcli.model import exact_json
-from kcli.serialization import InvalidValue, JsonValue, Undecodable, json_values
+from kcli.serialization import INVALID_TEXT, InvalidValue, JsonValue, Remark, Undecodable, ignore_remark, json_values
 
 
 class TextCodec:
-    def decode(self, payload: bytes) -> JsonValue:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         try:
             return payload.decode()
         except UnicodeDecodeError as error:
@@ -27,7 +28,7 @@ class NumberCodec:
     ) -> None:
         self._layout, self._to_json, self._from_json = struct.Struct(layout), to_json, from_json
 
-    def decode(self, payload: bytes) -> JsonValue:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         if len(payload) != self._layout.size:
             raise Undecodable(f"it does not have {self._layout.size} bytes")
         return self._to_json(self._layout.unpack(payload)[0])
@@ -39,24 +40,29 @@ class NumberCodec:
 class UuidCodec:
     """Kafka's UUIDSerializer writes the text of a UUID. Other programs write its 16 bytes, which are read, too."""
 
-    def decode(self, payload: bytes) -> JsonValue:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         try:
-            return str(uuid.UUID(bytes=payload) if len(payload) == 16 else uuid.UUID(payload.decode()))
-        except ValueError as error:
+            return str(uuid.UUID(bytes=payload)) if len(payload) == 16 else json_values.to_uuid_text(payload.decode())
+        except (UnicodeDecodeError, InvalidValue) as error:
             raise Undecodable("it is not a UUID") from error
 
     def encode(self, value: JsonValue) -> bytes:
-        return str(json_values.to_uuid(value)).encode()
+        return json_values.to_uuid_text(value).encode()
 
 
 class MessagePackCodec:
     """Binary data is shown in base64, timestamps as dates, and keys of maps as texts."""
 
-    def decode(self, payload: bytes) -> JsonValue:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         import msgpack
 
+        unpack = partial(msgpack.unpackb, payload, strict_map_key=False, timestamp=3, object_pairs_hook=_with_text_keys)
         try:
-            content = msgpack.unpackb(payload, strict_map_key=False, timestamp=3, object_pairs_hook=_with_text_keys)
+            try:
+                content = unpack()
+            except UnicodeDecodeError:
+                content = unpack(unicode_errors="replace")
+                remark(INVALID_TEXT)
             return _from_message_pack(content)
         except (ValueError, OverflowError, RecursionError, msgpack.UnpackException) as error:
             raise Undecodable("it is not MessagePack") from error

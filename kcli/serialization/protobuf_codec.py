@@ -5,10 +5,11 @@ from collections.abc import Collection, Iterator, Sequence
 from google.protobuf import message_factory
 from google.protobuf.descriptor import Descriptor
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
-from google.protobuf.message import DecodeError
+from google.protobuf.message import DecodeError, Message
 
 from kcli.errors import few_of
-from kcli.serialization import JsonValue, Notation, Undecodable, protobuf_json
+from kcli.serialization import INVALID_TEXT, JsonValue, Notation, Remark, Undecodable, ignore_remark, protobuf_json
+from kcli.serialization.protobuf_texts import with_valid_texts
 from kcli_schemas import InvalidSchema
 from kcli_schemas.proto_compiler import CompiledProto
 
@@ -19,14 +20,34 @@ class ProtobufCodec:
     """For messages of one type. name: its full name"""
 
     def __init__(self, descriptor: Descriptor, notation: Notation) -> None:
-        self.name, self._notation = descriptor.full_name, notation
+        self.name, self._descriptor, self._notation = descriptor.full_name, descriptor, notation
         self._message_class = message_factory.GetMessageClass(descriptor)
 
-    def decode(self, payload: bytes) -> JsonValue:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         try:
-            return protobuf_json.to_json(self._message_class.FromString(payload), self._notation)
-        except DecodeError as error:
+            message, has_invalid_text = self._parse(payload)
+        except (DecodeError, RecursionError) as error:
             raise Undecodable(f"it is not a message of the type {self.name}") from error
+        value = protobuf_json.to_json(message, self._notation, remark)
+        if has_invalid_text:
+            remark(INVALID_TEXT)
+        if self._has_unknown_fields(message, payload):
+            remark(f"fields that the schema of {self.name} lacks; they are not shown")
+        return value
+
+    def _parse(self, payload: bytes) -> tuple[Message, bool]:
+        """The message, and whether its texts had to be repaired. Raises DecodeError."""
+        try:
+            return self._message_class.FromString(payload), False
+        except DecodeError:
+            return self._message_class.FromString(with_valid_texts(self._descriptor, payload)), True
+
+    def _has_unknown_fields(self, message: Message, payload: bytes) -> bool:
+        """The message loses them."""
+        message.DiscardUnknownFields()
+        known_size = len(message.SerializePartialToString())
+        # The sizes also differ if the writer has spelled out default values.
+        return known_size != len(payload) and known_size < len(self._parse(payload)[0].SerializePartialToString())
 
     def encode(self, value: JsonValue) -> bytes:
         message = self._message_class()

@@ -1,6 +1,9 @@
 """Schemas as registries keep them, for both programs: the text of Avro; `.proto` text to descriptors, and back."""
 
+import re
+
 MAX_SCHEMA_BYTES = 16 << 20
+_STRING_OR_COMMENT = r'"(?:[^"\\]|\\.)*+"?|(//[^\r\n]*|/\*.*?(?:\*/|\Z))'
 
 
 class InvalidSchema(ValueError):
@@ -18,4 +21,14 @@ def read_schema_file(path: str) -> str:
         raise InvalidSchema(f"it cannot be read: {error.strerror}") from error
     if len(data) > MAX_SCHEMA_BYTES:
         raise InvalidSchema(f"it is larger than {MAX_SCHEMA_BYTES >> 20} MB")
-    return data.decode(json.detect_encoding(data), "replace")
+    # For protoc, a carriage return alone does not end a comment.
+    return re.sub(r"\r(?!\n)", "\n", data.decode(json.detect_encoding(data), "replace"))
+
+
+def without_comments(text: str) -> str:
+    """An Avro schema with blanks for its comments, which Java's parser accepts. All else keeps its line and column."""
+
+    def blanked(token: re.Match[str]) -> str:
+        return re.sub(r"[^\n]", " ", token[0]) if token[1] else token[0]
+
+    return re.sub(_STRING_OR_COMMENT, blanked, text, flags=re.DOTALL) if "/" in text else text

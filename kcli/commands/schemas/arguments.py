@@ -13,11 +13,11 @@ from kcli.connection import Connection
 from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, Setup, Usage
 from kcli.names import spelling
-from kcli.registry import LATEST, Reference, RegistryRefused, Schema, SchemaVersion
+from kcli.registry import AVRO, LATEST, Reference, RegistryRefused, Schema, SchemaVersion
 from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.registry.discovery import require_registry
 from kcli.registry.subjects import context_of, qualified
-from kcli_schemas import InvalidSchema, read_schema_file
+from kcli_schemas import InvalidSchema, read_schema_file, without_comments
 
 VERSION_NOT_FOUND = 40402
 
@@ -110,6 +110,7 @@ def load(registry: RegistryClient, subject: str, file: SchemaFile, latest: Schem
     if not text.strip():
         raise Setup(f"{file.path} is empty")
     schema_type = file.type or plan.guess_type(file.path, text, latest and latest.schema.type)
+    text = without_comments(text) if schema_type == AVRO else text
     context = context_of(subject)
     typed = [_reference(registry, context, *plan.parse_reference(reference)) for reference in file.references]
     inherited = plan.used_references(latest.schema, text) if latest and latest.schema.type == schema_type else []

@@ -27,6 +27,19 @@ def test_placeholders_are_replaced(template: str, text: bytes) -> None:
     assert printed(template, ORDER) == text
 
 
+@pytest.mark.parametrize(
+    ("template", "text"),
+    [
+        (r"\033[1m%o\x1b[0m", b"\x1b[1m17\x1b[0m"),
+        (r"{\"at\":%o}", b'{"at":17}'),
+        (r"\101\0101\x9\0\q\\n", b"eA\t\0q\\n"),
+        ("\\%o\\", b"\\17\\"),
+    ],
+)
+def test_escapes_are_those_of_kcat(template: str, text: bytes) -> None:
+    assert printed(template, ORDER) == text
+
+
 def test_null_is_empty_and_has_the_size_minus_one() -> None:
     assert printed(r"[%k|%s|%h|%K|%S|%T]", EMPTY) == b"[|||-1|-1|-1]"
     assert printed(r"%o\n", ORDER, EMPTY) == b"17\n18\n"
@@ -34,7 +47,7 @@ def test_null_is_empty_and_has_the_size_minus_one() -> None:
 
 @pytest.mark.parametrize(
     ("template", "problem"),
-    [("%q", "there is no placeholder %q"), ("50%", "there is no placeholder %"), (r"\q", r"there is no escape \q")],
+    [("%q", "there is no placeholder %q"), ("50%", "there is no placeholder %"), (r"\300", r"\300 is not a byte")],
 )
 def test_unknown_placeholders_are_refused_with_a_list(template: str, problem: str) -> None:
     with pytest.raises(Setup) as refused:

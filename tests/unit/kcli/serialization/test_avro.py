@@ -10,7 +10,7 @@ import fastavro
 import pytest
 
 from kcli.model import exact_json
-from kcli.serialization import InvalidValue, Notation, Undecodable
+from kcli.serialization import INVALID_TEXT, InvalidValue, Notation, Undecodable
 from kcli.serialization.avro_codec import AvroCodec
 from kcli_schemas import InvalidSchema
 
@@ -154,3 +154,69 @@ def test_other_bytes_are_refused(schema, data, reason):
 def test_an_invalid_schema_is_refused(text):
     with pytest.raises(InvalidSchema):
         AvroCodec(text, (), Notation.READABLE, is_framed=False)
+
+
+EVENTS = [record("shop.Opened", account="string"), record("shop.Closed", account="string")]
+LONGS = {"type": "map", "values": "long"}
+
+
+@pytest.mark.parametrize(
+    ("schema", "datum", "value"),
+    [
+        (EVENTS, ("shop.Opened", {"account": "a"}), {"shop.Opened": {"account": "a"}}),
+        (EVENTS, ("shop.Closed", {"account": "a"}), {"shop.Closed": {"account": "a"}}),
+        ([record("A", id="int"), record("B", id="string")], ("B", {"id": "a"}), {"id": "a"}),
+        ([record("A", id="int", note=["null", "int"]), record("B", id="int")], ("B", {"id": 1}), {"id": 1}),
+        (["int", "long"], ("int", 5), 5),
+        (["int", "long"], ("long", 5), {"long": 5}),
+        (["int", "long"], ("long", 1 << 40), 1 << 40),
+        (["string", "bytes"], ("bytes", b"A"), {"bytes": "QQ=="}),
+        (["double", "string"], ("string", "NaN"), {"string": "NaN"}),
+        (["long", LONGS], ("map", {"long": 5}), {"long": 5}),
+        (["int", "long", LONGS], ("map", {"long": 5}), {"map": {"long": 5}}),
+    ],
+)
+def test_a_branch_is_named_only_if_its_value_alone_means_something_else(schema, datum, value):
+    data = written(schema, datum)
+    assert (codec_of(schema).decode(data), codec_of(schema).encode(value)) == (value, data)
+
+
+def test_a_value_that_fits_several_records_is_refused():
+    with pytest.raises(InvalidValue) as error:
+        codec_of(record("Event", what=EVENTS)).encode({"what": {"account": "a"}})
+    message = 'value.what: it fits shop.Opened and shop.Closed. Name one of them: {"shop.Opened": ...}'
+    assert error.value.describe("value") == message
+
+
+def test_for_queries_an_ambiguous_record_keeps_its_fields_in_place():
+    data = written(EVENTS, ("shop.Closed", {"account": "a"}))
+    assert codec_of(EVENTS, Notation.NUMERIC).decode(data) == {"account": "a", "@type": "shop.Closed"}
+
+
+def test_the_default_of_a_union_belongs_to_its_first_branch():
+    fields = [
+        {"name": "what", "type": EVENTS, "default": {"account": ""}},
+        {"name": "size", "type": ["double", "long"], "default": 1},
+    ]
+    codec = codec_of({"type": "record", "name": "R", "fields": fields})
+    assert exact_json.dumps(codec.decode(codec.encode({}))) == b'{"what":{"shop.Opened":{"account":""}},"size":1.0}'
+
+
+def test_deep_unions_of_similar_records_do_not_take_exponential_time():
+    inner = record("B", next=["null", "A", "B"], last="string")
+    codec, value = codec_of(record("A", next=["null", "A", inner], last="int")), None
+    for _ in range(60):
+        value = {"next": value, "last": "b"}
+    assert codec.decode(codec.encode({"next": value, "last": 1})) == {"next": value, "last": 1}
+
+
+def test_an_odd_field_does_not_hide_the_others():
+    codec, remarks = codec_of(record("R", id="long", text="string", sum=logical("bytes", "big-decimal"))), []
+    value = codec.decode(b"\x0e\x08caf\xe9\x02\x7e", remarks.append)
+    assert (value, remarks) == ({"id": 7, "text": "caf\ufffd", "sum": {"@bytes": "fg=="}}, [INVALID_TEXT])
+    assert codec.encode(value).endswith(b"\x02\x7e")
+
+
+def test_a_schema_may_have_comments():
+    text = '// a "note\n{"type": /* for now */ "string", "doc": "http://a/*b"}'
+    assert AvroCodec(text, (), Notation.READABLE, is_framed=False).decode(b"\x02a") == "a"

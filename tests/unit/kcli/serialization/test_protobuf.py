@@ -3,8 +3,10 @@
 import pytest
 from google.protobuf import message_factory, text_format
 
-from kcli.serialization import InvalidValue, Notation, Undecodable
+from kcli.model import exact_json
+from kcli.serialization import INVALID_TEXT, InvalidValue, Notation, Undecodable
 from kcli.serialization.protobuf_codec import ProtobufSchema
+from kcli.serialization.protobuf_json import ODD_FIELD
 from kcli_schemas import InvalidSchema
 from kcli_schemas.proto_compiler import compile_schema
 
@@ -15,6 +17,7 @@ import "confluent/type/decimal.proto";
 import "google/protobuf/any.proto";
 import "google/protobuf/duration.proto";
 import "google/protobuf/field_mask.proto";
+import "google/protobuf/source_context.proto";
 import "google/protobuf/struct.proto";
 import "google/protobuf/timestamp.proto";
 import "google/protobuf/wrappers.proto";
@@ -40,6 +43,7 @@ message Known {
   google.type.Money money = 7;
   confluent.type.Decimal price = 8;
   google.protobuf.Value anything = 9;
+  google.protobuf.SourceContext source = 10;
 }
 message Maps { map<bool, Order.Item> flags = 1; map<sint64, double> numbers = 2; }
 """
@@ -63,6 +67,7 @@ VALUES = [
     ("Known", 'extra { fields { key: "a" value { bool_value: true } } } count {}', {"extra": {"a": True}, "count": 0}),
     ("Known", 'mask { paths: "order_id" } anything { null_value: NULL_VALUE }', {"mask": "orderId", "anything": None}),
     ("Known", "money { units: 3 }", {"money": {"currency_code": "", "units": "3", "nanos": 0}}),
+    ("Known", "source {}", {"source": {"file_name": ""}}),
     ("Known", 'price { value: "\\004\\322" scale: 2 }', {"price": "12.34"}),
     (
         "Known",
@@ -143,5 +148,49 @@ def test_an_invalid_value_is_named_by_its_path(name, value, message):
 def test_other_bytes_are_refused():
     with pytest.raises(Undecodable, match=r"not a message of the type shop\.Order"):
         codec_of("Order").decode(b"\xff")
-    with pytest.raises(Undecodable, match="no form in JSON"):
-        codec_of("Known").decode(written("Known", "at { seconds: 999999999999 }"))
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("at { seconds: 1700000000000 }", {"at": {"seconds": "1700000000000", "nanos": 0}}),
+        ("took { seconds: 1 nanos: -1 }", {"took": {"seconds": "1", "nanos": -1}}),
+        ('mask { paths: "orderId" }', {"mask": {"paths": ["orderId"]}}),
+        ('extra { fields { key: "a" value { number_value: nan } } }', {"extra": {"a": "NaN"}}),
+        ('detail { type_url: "a/shop.Order" value: "\\377" }', {"detail": {"@type": "a/shop.Order", "@bytes": "/w=="}}),
+    ],
+)
+def test_an_odd_field_does_not_hide_the_others(text, value):
+    remarks = []
+    assert codec_of("Known").decode(written("Known", f"{text} count {{}}"), remarks.append) == value | {"count": 0}
+    assert remarks == [ODD_FIELD]
+
+
+def test_a_text_that_is_not_utf8_does_not_hide_the_other_fields():
+    data, remarks = written("Order", 'order_id: 7 card: "cafe" items { key: "cafe" value { weights: 1 } }'), []
+    value = codec_of("Order").decode(data.replace(b"cafe", b"caf\xe9"), remarks.append)
+    items = {"caf\ufffd": {"count": 0, "weights": [1]}}
+    assert (value, remarks) == (EMPTY_ORDER | {"order_id": "7", "card": "caf\ufffd", "items": items}, [INVALID_TEXT])
+
+
+@pytest.mark.parametrize(("data", "count"), [(b"\x08\x01\x78\x01", 1), (b"\x3a\x02\x78\x01", 1), (b"\x08\x00", 0)])
+def test_fields_that_the_schema_lacks_get_a_remark(data, count):
+    remarks = []
+    codec_of("Order").decode(data, remarks.append)
+    assert remarks == ["fields that the schema of shop.Order lacks; they are not shown"] * count
+
+
+@pytest.mark.parametrize("typed", [b"9007199254740993", b"9007199254740993.0", b'"9007199254740993.0"'])
+def test_a_long_number_is_not_rounded(typed):
+    assert codec_of("Order").encode({"order_id": exact_json.loads(typed)}) == written("Order", f"order_id: {2**53 + 1}")
+
+
+def test_confluents_notation_has_the_defaults_of_proto2():
+    compiled = compile_schema(
+        "message M { optional int32 a = 1 [default = 5]; optional string b = 2; optional M c = 3; }"
+    )
+    values = [
+        ProtobufSchema(compiled, notation).codec_at((0,)).decode(b"")
+        for notation in (Notation.CONFLUENT, Notation.READABLE)
+    ]
+    assert values == [{"a": 5, "b": ""}, {}]
