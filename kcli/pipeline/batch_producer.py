@@ -1,21 +1,38 @@
 """An idempotent producer of closed batches, which can continue the sequence numbers of an earlier process.
 
-It ends at the first batch that fails. Brokers refuse the batches after it, so each partition has a prefix of what was
-sent.
+A partition ends at its first batch that fails. Brokers refuse the batches after it, so each partition has a prefix of
+what was sent.
 """
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from itertools import zip_longest
+from typing import NamedTuple
 
-from kcli.errors import Refused, Unreachable
+from kcli.errors import Refused, Unreachable, error_message
 from kcli.pipeline.client_settings import ProducerSettings
 from kcli.pipeline.encoding import Batch
 from kcli.pipeline.network import FOREVER_MS, Network
 from kcli.pipeline.offset_lookup import Key
+from kcli.pipeline.partition_queue import TOO_LARGE, PartitionQueue, QueuedBatch
+from kcli.pipeline.produce_request import ProduceResult
 from kcli.pipeline.sender import PARTLY_INVALID, FailedRecords, Sender
+from kcli_protocol.errors import ErrorCode
 
 BACKLOG_BYTES = 8 << 20  # more is not queued: the delivery time-out of a batch begins when it is
 Number = tuple[int, int, int]  # producer id, epoch, sequence number
+ABOUT_RECORDS = TOO_LARGE | {ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTAMP}
+
+
+class RefusedRecords(NamedTuple):
+    """A partition has the first `delivered` records of a write, and refuses some of the next ones.
+
+    reasons  by the index of the record in the write
+    """
+
+    delivered: int
+    code: int
+    reasons: Mapping[int, str]
 
 
 class BatchProducer(Sender):
@@ -23,7 +40,10 @@ class BatchProducer(Sender):
 
     def __init__(self, network: Network, settings: ProducerSettings) -> None:
         assert settings.idempotence, "without sequence numbers a failure would leave a gap"
-        super().__init__(network, settings, _raise_refusal, lambda topic, partition, batch: None, None, False)
+        super().__init__(network, settings, _raise_refusal, self._on_delivered, None, False)
+        self._delivered_counts = Counter[Key]()
+        self._refusals: dict[Key, RefusedRecords] = {}
+        self._refused_numbers: dict[Key, Number] = {}
 
     def next_number(self, key: Key) -> Number:
         """The number of a partition's next batch; waits for a producer id. Raises Failure."""
@@ -42,16 +62,56 @@ class BatchProducer(Sender):
         queue.set_producer(*number)
         self._active.pop(queue)
 
-    def write(self, batches: Mapping[Key, Sequence[Batch]]) -> None:
-        """Send batches, and wait until all are acknowledged. Raises Failure."""
+    def write(self, batches: Mapping[Key, Sequence[Batch]]) -> dict[Key, RefusedRecords]:
+        """Send batches, and wait until each partition has all of them or has refused records. Raises Failure.
+
+        The next write to a partition that has refused records continues the numbers of the delivered ones.
+        """
+        self._delivered_counts, self._refusals, self._refused_numbers = Counter(), {}, {}
         for row in zip_longest(*batches.values()):
             while self.held_bytes > BACKLOG_BYTES:
                 self.poll(FOREVER_MS)
             now_ms = self._network.now_ms()
             for key, batch in zip(batches, row, strict=True):
-                if batch is not None:
+                if batch is not None and key not in self._refusals:
                     self._queue_of(*key).append(batch, now_ms)
         self.flush()
+        if self._refusals:
+            # A batch that is still on its way must not meet the numbers of the next write.
+            self._network.wait_for_responses(self._settings.request_timeout_ms)
+        for key, number in self._refused_numbers.items():
+            del self._queues[key]
+            self.continue_at(key, number)
+        return self._refusals
+
+    def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
+        self._delivered_counts[topic, partition] += batch.count
+
+    def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
+        if queue.key in self._refusals:
+            self._discard(queue, batch)
+        elif result.error not in ABOUT_RECORDS or batch.may_be_in_log:
+            super()._on_error(queue, batch, result)
+        elif batch.encoded.count > 1 and not result.record_errors:
+            # The queue halves the batch, until the refused record is alone.
+            super()._on_error(queue, batch, result._replace(error=ErrorCode.MESSAGE_TOO_LARGE))
+        elif not queue.is_first(batch):
+            # It is sent again when the results of the earlier batches are known.
+            super()._on_error(queue, batch, result._replace(error=ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER))
+        else:
+            assert batch.number, "a batch is numbered when it is sent"
+            delivered, reason = self._delivered_counts[queue.key], result.message or error_message(result.error)
+            reasons = {delivered + index: message or reason for index, message in result.record_errors or [(0, None)]}
+            self._refusals[queue.key] = RefusedRecords(delivered, result.error, reasons)
+            self._refused_numbers[queue.key] = batch.number
+            self._discard(queue, batch)
+
+    def _discard(self, queue: PartitionQueue, answered: QueuedBatch) -> None:
+        """Forget a batch that is not in the log, and those of its queue that wait."""
+        queue.on_delivered([answered])
+        queue.remove_expired(float("inf"))
+        self._active.pop(queue, None)
+        self._has_new_results = True
 
 
 def _raise_refusal(failed: FailedRecords) -> None:

@@ -71,8 +71,8 @@ class OldMessageFormat(Exception):
     """The data contains messages from before Kafka 0.11: `message_sets` reads them."""
 
 
-def end_offset(data: memoryview) -> int | None:
-    """The offset after the last complete batch of a response; None: there is none. Raises OldMessageFormat, Corrupt."""
+def last_header(data: memoryview) -> Header | None:
+    """The header of the last complete batch of a response; None: there is none. Raises OldMessageFormat, Corrupt."""
     position, end, last_position = 0, len(data) - HEADER_SIZE, -1
     while position <= end:
         length, magic = _SIZE_AND_MAGIC(data, position)
@@ -87,7 +87,7 @@ def end_offset(data: memoryview) -> int | None:
         position > end and position + MAGIC_AT < len(data) and data[position + MAGIC_AT] < MAGIC
     ):  # an old message may be shorter than a batch header
         raise OldMessageFormat
-    return None if last_position < 0 else batch.header(data, last_position).next_offset
+    return None if last_position < 0 else batch.header(data, last_position)
 
 
 def first_timestamp(data: memoryview) -> int | None:

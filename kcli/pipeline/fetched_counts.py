@@ -68,7 +68,7 @@ def count_partition(
     check      compare each CRC
     receive    gets every record; None: records are counted without being created
 
-    The lengths of the batches have been checked by `decoding.end_offset`.
+    The lengths of the batches have been checked by `decoding.last_header`.
     """
     records_data, crc32c = row.records, bound_crc32c()
     visibility = VisibleBatches(row.aborted if committed else ())

@@ -6,18 +6,22 @@ two responses.
 
 With a client.rack, a leader may name a replica nearby (KIP-392). The fetcher reads from it until `metadata.max.age.ms`
 have passed or an error occurs. While there is no connection to it, it reads from the leader.
-Source: KIP-98 (read_committed), KIP-320 (leader epochs; a truncated log is reported as out of range), KIP-516.
+
+A new leader is first asked whether it has the records before the position. If it has lost some, or the topic was
+created again, reading continues at the first offset that may have another record; with auto.offset.reset=none it fails.
+Source: KIP-98 (read_committed), KIP-320 (leader epochs), KIP-516.
 """
 
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from kcli.errors import Failure, Refused, error_message
-from kcli.pipeline import fetch_request, message_sets
+from kcli.pipeline import fetch_request, message_sets, truncation
 from kcli.pipeline.api_versions import EARLIEST, FETCH, LATEST, TOPIC_IDS
 from kcli.pipeline.client_settings import FetchSettings
-from kcli.pipeline.decoding import FetchedBatch, OldMessageFormat, end_offset, split_batches
+from kcli.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat, last_header, split_batches
 from kcli.pipeline.fetch_request import NO_REPLICA, FetchedPartition, FetchLimits, FetchPosition
 from kcli.pipeline.fetched_counts import FetchedCount, Receive, count_partition
 from kcli.pipeline.meter import CLIENT
@@ -25,6 +29,7 @@ from kcli.pipeline.network import Network
 from kcli.pipeline.offset_lookup import RETRIABLE, FoundOffset, OffsetLookup, OffsetRequests, partition_failure
 from kcli.pipeline.partition_queue import STALE_METADATA
 from kcli.pipeline.topology import Topic
+from kcli.pipeline.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
 from kcli.pipeline.visible_batches import VisibleBatches
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import ZERO_UUID
@@ -47,13 +52,18 @@ class _PartitionState:
     """The position in a partition; negative offsets are EARLIEST or LATEST and have to be looked up."""
 
     __slots__ = (
+        "epoch_starts",
+        "fetched_epoch",
         "key",
+        "leader_epoch",
         "misses",
         "next_fetch",
         "position",
+        "position_epoch",
         "preferred_replica",
         "preferred_until_ms",
         "reported_error",
+        "topic",
         "wait_until_ms",
     )
 
@@ -66,6 +76,26 @@ class _PartitionState:
         self.reported_error = 0  # the error that has been reported to the user
         self.preferred_replica = NO_REPLICA  # the replica that the leader has named, valid until `preferred_until_ms`
         self.preferred_until_ms = 0.0
+        self.topic: Topic | None = None
+        # The leader epochs of the batches before `position` and before `next_fetch`
+        self.position_epoch = self.fetched_epoch = NO_EPOCH
+        # The last epoch whose leader is known to have the records before `next_fetch`
+        self.leader_epoch = NO_EPOCH
+        # For each epoch, the offset of the first fetch that has ended in it
+        self.epoch_starts: dict[int, int] = {}
+
+    def is_valid_for(self, topic: Topic, leader_epoch: int) -> bool:
+        """Whether `next_fetch` may be requested from this leader. The topic is kept, unless it is another one."""
+        if topic is not self.topic:
+            if self.topic and self.topic.id != topic.id and ZERO_UUID not in (self.topic.id, topic.id):
+                return False
+            self.topic = topic
+        return self.leader_epoch == NO_EPOCH or leader_epoch <= self.leader_epoch
+
+    @property
+    def fetch_position(self) -> LogPosition:
+        is_exact = self.fetched_epoch != NO_EPOCH
+        return LogPosition(self.next_fetch, self.fetched_epoch if is_exact else self.leader_epoch, is_exact)
 
 
 class _FetchedData(NamedTuple):
@@ -86,6 +116,8 @@ class Fetcher:
         self._offset_requests = OffsetRequests(network, settings.committed)
         self._failures: deque[Failure] = deque()
         self.skipped_offsets = Counter[Key]()  # by auto.offset.reset, since a position was out of range
+        # If this is a list, batches with a wrong CRC are added to it and passed over.
+        self.damaged: list[tuple[FetchedBatch, Corrupt]] | None = None
 
     # --- assignment
 
@@ -95,6 +127,13 @@ class Fetcher:
             self._partitions[key] = _PartitionState(key, start)
         self._knows_offsets = False
 
+    def continue_at(self, key: Key, position: LogPosition) -> None:
+        """Read a partition from a position that was found earlier; a newer leader has to confirm it."""
+        self.assign({key: position.offset})
+        state = self._partitions[key]
+        state.leader_epoch = position.epoch
+        state.position_epoch = state.fetched_epoch = position.epoch if position.is_exact else NO_EPOCH
+
     def drop(self, keys: Iterable[Key]) -> None:
         """Stop reading these partitions."""
         for key in keys:
@@ -103,6 +142,10 @@ class Fetcher:
     def position(self, key: Key) -> int:
         """The offset after the last returned record; negative: not known yet."""
         return self._partitions[key].position
+
+    def position_epoch(self, key: Key) -> int:
+        """The leader epoch of the batch before the position; NO_EPOCH: `poll` has not passed one."""
+        return self._partitions[key].position_epoch
 
     @property
     def has_positions(self) -> bool:
@@ -244,6 +287,7 @@ class Fetcher:
             return  # a large response takes many polls, and there may be thousands of partitions
         self._knows_offsets = True
         unknown: dict[Key, int] = {}
+        unconfirmed: list[_PartitionState] = []
         positions_by_node: dict[int, dict[Topic, list[FetchPosition]]] = {}
         for key, state in self._partitions.items():
             if state.next_fetch < 0:
@@ -256,6 +300,8 @@ class Fetcher:
                 self._back_off(state)
             elif state.next_fetch < 0:
                 unknown[key] = state.next_fetch
+            elif not state.is_valid_for(topic := topology.topics[key[0]].topic, leader.epoch):
+                unconfirmed.append(state)
             else:
                 node = (
                     leader.node
@@ -263,13 +309,58 @@ class Fetcher:
                     else self._node_to_fetch_from(state, leader.node, now_ms)
                 )
                 if node not in self._nodes_in_flight and node not in self._nodes_with_data:
-                    topic = topology.topics[key[0]].topic
                     positions = positions_by_node.setdefault(node, {}).setdefault(topic, [])
                     positions.append(FetchPosition(key[1], leader.epoch, state.next_fetch))
         for node, topics in positions_by_node.items():
             self._send_fetch(node, topics, now_ms)
         if unknown:
             self._request_positions(unknown, now_ms)
+        if unconfirmed:
+            self._validate_positions(unconfirmed, now_ms)
+
+    def _validate_positions(self, states: Sequence[_PartitionState], now_ms: float) -> None:
+        """Ask new leaders whether they have the records that were fetched."""
+        questions = {}
+        for state in states:
+            name, partition = state.key
+            view = self._network.topology.topics[name]
+            if state.topic != view.topic:
+                self._start_again(state, EARLIEST, Failure(f"Topic {name} was deleted and created again."))
+            else:
+                questions[state.key] = state, state.fetch_position, view.leaders[partition].epoch
+                state.wait_until_ms = now_ms + self._network.settings.request_timeout_ms
+        epochs = {key: position.epoch for key, (_, position, _) in questions.items()}
+        requested = truncation.request_epoch_ends(self._network, epochs, partial(self._on_epoch_ends, questions))
+        for key in questions.keys() - requested:
+            questions[key][0].wait_until_ms = 0
+
+    def _on_epoch_ends(
+        self, questions: Mapping[Key, tuple[_PartitionState, LogPosition, int]], ends: Mapping[Key, EpochEnd]
+    ) -> None:
+        """questions: each partition's state, the position that was asked about, and the epoch of its leader"""
+        for key, end in ends.items():
+            state, position, leader_epoch = questions[key]
+            state.wait_until_ms = 0
+            if self._partitions.get(key) is not state or state.next_fetch != position.offset:
+                continue
+            if end.error:
+                self._on_error(state, end.error)
+            elif truncation.is_truncated(position, end):
+                unknown_to_leader = (start for epoch, start in state.epoch_starts.items() if epoch > end.epoch)
+                offset = min(end.offset, state.position, *unknown_to_leader)
+                self._start_again(state, offset, LogTruncated(key, truncation.first_lost_offset(position, end)))
+            else:
+                state.leader_epoch, state.preferred_replica = leader_epoch, NO_REPLICA
+
+    def _start_again(self, state: _PartitionState, start: int, reason: Failure) -> None:
+        """Forget what was fetched of a log that has other records now."""
+        if self._settings.reset not in RESETS:
+            self._failures.append(reason)
+            self._back_off(state)
+            return
+        where = "its first offset" if start == EARLIEST else f"offset {start}"
+        self._network.notice(f"{reason.message} Reading of {state.key[0]}-{state.key[1]} continues at {where}.")
+        self.assign({state.key: start})
 
     def _node_to_fetch_from(self, state: _PartitionState, leader: int, now_ms: float) -> int:
         """The preferred replica of a partition if it can be reached, or else the leader."""
@@ -312,9 +403,7 @@ class Fetcher:
         max_version = TOPIC_IDS - 1 if any(topic.id == ZERO_UUID for topic in topics) else None
         settings, names = self._settings, {topic.id: topic.name for topic in topics}
         requested = {
-            (topic.name, position.partition): position.offset
-            for topic, positions in topics.items()
-            for position in positions
+            (topic.name, position.partition): position for topic, positions in topics.items() for position in positions
         }
         # With the rack, the leader would name the unreachable replica again and again.
         replica_is_unreachable = settings.rack and any(
@@ -346,14 +435,18 @@ class Fetcher:
             newest=max_version,
         )
 
-    def _on_fetched(self, node: int, rows: Iterable[FetchedPartition], requested: Mapping[Key, int]) -> None:
+    def _on_fetched(self, node: int, rows: Iterable[FetchedPartition], requested: Mapping[Key, FetchPosition]) -> None:
         """Keep the data of a response, and move on to the next offsets to request."""
         with_data = []
         for data in rows:
             key = data.topic, data.partition
-            state = self._partitions.get(key)
-            if state is None or state.next_fetch != requested.get(key):
+            state, request = self._partitions.get(key), requested.get(key)
+            if state is None or request is None or state.next_fetch != request.offset:
                 continue  # dropped, or assigned again, since the request
+            if not data.error and NO_EPOCH < request.epoch < state.leader_epoch:
+                # This is a former leader: its successor may lack the records.
+                self._on_error(state, ErrorCode.FENCED_LEADER_EPOCH)
+                continue
             if data.error and node == state.preferred_replica:
                 self._leave_replica(state)
                 continue
@@ -361,6 +454,7 @@ class Fetcher:
                 self._on_error(state, data.error)
                 continue
             state.misses = state.reported_error = 0
+            state.leader_epoch = request.epoch
             if data.preferred_replica not in (NO_REPLICA, node):
                 settings = self._network.settings
                 # A fetcher that returned to the leader earlier would be sent away again, and never read anything.
@@ -370,12 +464,15 @@ class Fetcher:
                     self._network.now_ms() + preferred_ms,
                 )
             try:
-                next_offset = end_offset(data.records)
+                last = last_header(data.records)
             except OldMessageFormat:
                 data = data._replace(records=message_sets.batches_of(data.records, f"{data.topic}-{data.partition}"))
-                next_offset = end_offset(data.records)
-            if next_offset is not None and next_offset > state.next_fetch:
-                state.next_fetch = next_offset
+                last = last_header(data.records)
+            if last is not None and last.next_offset > state.next_fetch:
+                if last.partition_leader_epoch != state.fetched_epoch:
+                    state.fetched_epoch = last.partition_leader_epoch
+                    state.epoch_starts[state.fetched_epoch] = state.next_fetch
+                state.next_fetch = last.next_offset
                 with_data.append((state, data))
         if with_data:
             self._responses.append(_FetchedData(node, with_data))
@@ -393,6 +490,7 @@ class Fetcher:
             message = f"Offset {state.next_fetch} of {topic}-{partition} is out of range"
             self._network.notice(f"{message}; continuing at the {self._settings.reset} one")
             state.next_fetch, self._knows_offsets = RESETS[self._settings.reset], False
+            state.leader_epoch = state.fetched_epoch = NO_EPOCH
         elif error == ErrorCode.OFFSET_OUT_OF_RANGE:
             self._failures.append(OffsetOutOfRange(state.key, state.next_fetch))
         elif error not in RETRIABLE:
@@ -412,11 +510,17 @@ class Fetcher:
         topic, partition, position, check = row.topic, row.partition, state.position, self._settings.check_crcs
         for head, data in split_batches(row.records):
             batch = FetchedBatch(topic, partition, head, data, position)
-            if check:
-                batch.verify()
             is_visible = not head.attributes & (CONTROL | TRANSACTIONAL) or visibility.is_visible(batch)
+            try:
+                if check:
+                    batch.verify()
+            except Corrupt as damage:
+                if self.damaged is None:
+                    raise
+                self.damaged.append((batch, damage))
+                is_visible = False
             if batch.end > position:
-                position = batch.end
+                position, state.position_epoch = batch.end, head.partition_leader_epoch
                 if is_visible or (self._settings.markers and head.is_control):
                     visible_batches.append(batch)
         state.position = position

@@ -56,7 +56,10 @@ Place = tuple[int, Address]  # a node, and its address in the metadata
 
 
 class Network:
-    """Connections to brokers by node id. Use it as a context manager."""
+    """Connections to brokers by node id. Use it as a context manager.
+
+    check_metadata  gets new metadata before it is used; `poll` raises what it raises
+    """
 
     def __init__(
         self,
@@ -67,8 +70,9 @@ class Network:
         rng: random.Random | None = None,
         notice: Callable[[str], None] = lambda text: None,
         metered: bool = False,
+        check_metadata: Callable[[MetadataResponse], None] = lambda metadata: None,
     ) -> None:
-        self._connection, self._clock = connection, clock
+        self._connection, self._clock, self._check_metadata = connection, clock, check_metadata
         self.settings = settings or NetworkSettings.of(connection.settings)
         self._checks_brokers = cluster_check.is_enabled(connection.settings)
         self._rng, self.notice = rng or random.Random(), notice
@@ -298,6 +302,7 @@ class Network:
             if not response.brokers:  # a broker that has just started has no metadata yet
                 self._metadata_is_stale = True
                 return
+            self._check_metadata(response)
             self.topology.update(response, whole=all_topics)
             self.changes += 1
             self._identify_seed()

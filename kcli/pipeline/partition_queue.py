@@ -166,6 +166,10 @@ class PartitionQueue:
             return self._queue[self._in_flight_count].size
         return self.current.size if self.current else 0
 
+    def is_first(self, batch: QueuedBatch) -> bool:
+        """Whether all earlier batches have left the queue."""
+        return self._queue[0] is batch
+
     @property
     def is_empty(self) -> bool:
         return not self._queue and self.current is None

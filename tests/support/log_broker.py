@@ -38,6 +38,12 @@ from kcli_protocol.messages.metadata import (
     MetadataResponsePartition,
     MetadataResponseTopic,
 )
+from kcli_protocol.messages.offset_for_leader_epoch import (
+    EpochEndOffset,
+    OffsetForLeaderEpochRequest,
+    OffsetForLeaderEpochResponse,
+    OffsetForLeaderTopicResult,
+)
 from kcli_protocol.messages.produce import (
     PartitionProduceResponse,
     ProduceRequest,
@@ -52,7 +58,7 @@ from tests.support.scripted import HANG_UP, KEYS, SILENCE, ScriptedBroker
 
 DROP, LOSE, MOVE, FORGET, STALL = "drop", "lose", "move", "forget", "stall"
 OUT_OF_RANGE, UNKNOWN_TOPIC, NOT_LEADER, MESSAGE_TOO_LARGE, INVALID_TOPIC = 1, 3, 6, 10, 17
-REBOOTSTRAP_REQUIRED = 129
+FENCED_LEADER_EPOCH, REBOOTSTRAP_REQUIRED = 74, 129
 EARLIEST, LATEST = -2, -1
 
 
@@ -94,6 +100,7 @@ class LogCluster:
         self.moved = False  # whether clients are sent away, to where they first asked
         self.nodes = [ScriptedBroker(self._answers(node), versions, slack_s=slack_s) for node in range(nodes)]
         self.advertised = [node.address for node in self.nodes]  # what metadata says of them
+        self.cluster_id = "c"
         self.racks: dict[int, str] = {}
         self._open = ExitStack()
 
@@ -120,6 +127,16 @@ class LogCluster:
             self.leaders[key] = (self.leaders[key] + 1) % len(self.nodes)
             self.epochs[key] += 1
 
+    def elect_unclean(self, key: tuple[str, int], end: int, batches: Iterable[bytes] = ()) -> None:
+        """Let the next node lead a partition with the records before `end`, and append batches there."""
+        with self.lock:
+            log = self.logs[key]
+            self.leaders[key] = (self.leaders[key] + 1) % len(self.nodes)
+            self.epochs[key] = log.epoch = self.epochs[key] + 1
+            log.truncate(end)
+            for data in batches:
+                log.append(data)
+
     def add_topic(self, name: str, partitions: int) -> None:
         self.ids[name] = UUID(int=len(self.ids) + 1)
         for index in range(partitions):
@@ -133,6 +150,7 @@ class LogCluster:
             "Produce": lambda request: self._produce(node, request),
             "Fetch": lambda request: self._fetch(node, request),
             "ListOffsets": lambda request: self._list_offsets(node, request),
+            "OffsetForLeaderEpoch": self._epoch_ends,
             "InitProducerId": lambda request: InitProducerIdResponse(
                 producer_id=next(self._producer_ids), producer_epoch=0
             ),
@@ -178,7 +196,7 @@ class LogCluster:
         brokers = tuple(
             MetadataResponseBroker(number, *at, self.racks.get(number)) for number, at in enumerate(self.advertised)
         )
-        return MetadataResponse(brokers=brokers, cluster_id="c", controller_id=0, topics=tuple(rows))
+        return MetadataResponse(brokers=brokers, cluster_id=self.cluster_id, controller_id=0, topics=tuple(rows))
 
     def _create_topics(self, request: CreateTopicsRequest) -> CreateTopicsResponse:
         for topic in request.topics:
@@ -234,6 +252,8 @@ class LogCluster:
                 near = self.near.get(key)
                 if not error and (log is None or node not in (self.leaders[key], near)):
                     error = NOT_LEADER if log else UNKNOWN_TOPIC
+                if not error and 0 <= row.current_leader_epoch < self.epochs[key]:
+                    error = FENCED_LEADER_EPOCH
                 if not error and log and not self.log_start[key] <= row.fetch_offset <= log.end:
                     error = OUT_OF_RANGE
                 answer = PartitionData(row.partition, error)
@@ -263,6 +283,16 @@ class LogCluster:
                 rows.append(ListOffsetsPartitionResponse(row.partition_index, 0, -1, offset))
             topics.append(ListOffsetsTopicResponse(topic.name, tuple(rows)))
         return ListOffsetsResponse(topics=tuple(topics))
+
+    def _epoch_ends(self, request: OffsetForLeaderEpochRequest) -> OffsetForLeaderEpochResponse:
+        topics = []
+        for topic in request.topics:
+            rows = [
+                EpochEndOffset(0, row.partition, *self.logs[topic.topic, row.partition].end_of_epoch(row.leader_epoch))
+                for row in topic.partitions
+            ]
+            topics.append(OffsetForLeaderTopicResult(topic.topic, rows))
+        return OffsetForLeaderEpochResponse(topics=topics)
 
     def _found(self, key: tuple[str, int], timestamp: int) -> int:
         log = self.logs[key]

@@ -22,7 +22,7 @@ class _Producer:
 class PartitionLog:
     def __init__(self) -> None:
         self.batches: list[tuple[int, bytes]] = []  # base offset, batch
-        self.end = 0
+        self.end = self.epoch = 0
         self.producers: dict[int, _Producer] = {}
 
     def append(self, data: bytes) -> tuple[int, int]:
@@ -46,7 +46,7 @@ class PartitionLog:
             producer.last = head.last_sequence
             producer.batches = [*producer.batches, (*rows, self.end)][-REMEMBERED:]
         stamped = bytearray(data)
-        batch.stamp(stamped, 0, self.end, 0)
+        batch.stamp(stamped, 0, self.end, self.epoch)
         self.batches.append((self.end, bytes(stamped)))
         self.end += head.last_offset_delta + 1
         return OK, self.batches[-1][0]
@@ -60,6 +60,17 @@ class PartitionLog:
                     break
                 batches.append(data)
         return b"".join(batches)
+
+    def truncate(self, offset: int) -> None:
+        """Remove the batches that begin at `offset` or later; one must begin there."""
+        self.batches, self.end = [(base, data) for base, data in self.batches if base < offset], offset
+        self.producers.clear()
+
+    def end_of_epoch(self, epoch: int) -> tuple[int, int]:
+        """The highest leader epoch up to this one that the log has, and the offset after its last record."""
+        epochs = [(batch.header(data).partition_leader_epoch, base) for base, data in self.batches]
+        highest = max((known for known, _ in epochs if known <= epoch), default=epoch)
+        return highest, next((base for known, base in epochs if known > epoch), self.end)
 
     def values(self) -> list[bytes | None]:
         return [record.value for _, data in self.batches for record in body.of_batch(data)]

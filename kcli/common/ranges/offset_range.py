@@ -11,14 +11,18 @@ Key = tuple[str, int]  # topic, partition
 class Bounds(NamedTuple):
     """The same choice for every partition. None: no limit.
 
-    since_ms  begin at the first record of this time or later
-    until_ms  end before the first record of this time or later
-    last      only the last records between the two, at most this many
+    since_ms      begin at the first record of this time or later
+    until_ms      end before the first record of this time or later
+    last          only the last records within the other bounds, at most this many
+    from_offset   begin at this offset at the earliest
+    until_offset  end before this offset at the latest
     """
 
     since_ms: int | None = None
     until_ms: int | None = None
     last: int | None = None
+    from_offset: int | None = None
+    until_offset: int | None = None
 
 
 EVERYTHING = Bounds()

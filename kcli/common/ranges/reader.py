@@ -1,15 +1,16 @@
 """Reads offset ranges, and returns their batches: those of each partition in order."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from kcli.common.ranges.leaderless import LeaderlessPartitions
 from kcli.common.ranges.offset_range import Key, OffsetRange, ReadProgress
 from kcli.errors import Failure, Unreachable, few_of
 from kcli.pipeline.api_versions import EARLIEST
 from kcli.pipeline.client_settings import FetchSettings
-from kcli.pipeline.decoding import FetchedBatch
+from kcli.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.pipeline.fetcher import Fetcher, OffsetOutOfRange
 from kcli.pipeline.network import FOREVER_MS, Network
+from kcli.pipeline.truncation import NO_EPOCH, LogPosition
 from kcli.transport.deadlines import in_seconds
 from kcli_protocol.errors import ErrorCode
 
@@ -30,6 +31,7 @@ class RangeReader:
 
     follow   whether to read on after the ends of the ranges, until `stop`
     rate     the most bytes a second
+    after    positions that were found earlier: reading fails if the logs have lost records before the ranges since
     deleted  the parts of the ranges that the cluster deleted before they were read
     """
 
@@ -41,6 +43,7 @@ class RangeReader:
         *,
         follow: bool = False,
         rate: int | None = None,
+        after: Mapping[Key, LogPosition] | None = None,
     ) -> None:
         if rate is not None:
             response_bytes = max(rate // RESPONSES_PER_SECOND, MIN_RESPONSE_BYTES)
@@ -50,7 +53,7 @@ class RangeReader:
         self._leaderless = LeaderlessPartitions(network, self._fetcher, tuple)
         self._ranges: dict[Key, OffsetRange] = {}
         self._unfinished: dict[Key, int] = {}  # with their positions after the last poll
-        self._topic_ids = {name: view.topic.id for name, view in network.topology.topics.items() if view.leaders}
+        self._log_positions: dict[Key, LogPosition] = {}
         self._checked_metadata_ms = network.metadata_at
         self._missing_topics: set[str] = set()
         self._records = self._bytes = 0
@@ -59,6 +62,14 @@ class RangeReader:
         self.deleted: list[OffsetRange] = []
         for offset_range in ranges:
             self.add(offset_range)
+        for key, position in (after or {}).items():
+            if (start := self._unfinished.get(key)) is not None and start <= position.offset:
+                self._fetcher.continue_at(key, position.moved_back(start))
+
+    def pass_over_damaged(self) -> list[tuple[FetchedBatch, Corrupt]]:
+        """Do not fail at batches with a wrong CRC; returns the list to which they are added."""
+        self._fetcher.damaged = []
+        return self._fetcher.damaged
 
     def add(self, offset_range: OffsetRange) -> None:
         """Read one more range; of a partition that is read already, this one instead."""
@@ -87,6 +98,10 @@ class RangeReader:
         """The offset before which `poll` has returned all records of a partition; at most the end of its range."""
         return self._unfinished.get(key, self._ranges[key].end)
 
+    def log_positions(self) -> dict[Key, LogPosition]:
+        """The positions of the partitions of which something was read, with their leader epochs."""
+        return {key: passed.moved_back(self.position(key)) for key, passed in self._log_positions.items()}
+
     def progress(self) -> ReadProgress:
         ranges = self._ranges.values()
         offsets_read = sum(self.position(offset_range.key) - offset_range.start for offset_range in ranges)
@@ -111,7 +126,7 @@ class RangeReader:
         except OffsetOutOfRange as failure:
             self._skip_deleted(failure)
             fetched = []
-        self._check_topic_ids()
+        self._notice_missing_topics()
         batches = [batch for batch in fetched if self._cut(batch)]
         size = sum(batch.head.size for batch in batches)
         self._records, self._bytes = self._records + sum(batch.count for batch in batches), self._bytes + size
@@ -135,6 +150,9 @@ class RangeReader:
         positions = {key: self._fetcher.position(key) for key in self._unfinished}
         if positions == self._unfinished:
             return False
+        for key, position in positions.items():
+            if position != self._unfinished[key] and (epoch := self._fetcher.position_epoch(key)) != NO_EPOCH:
+                self._log_positions[key] = LogPosition(position, epoch, is_exact=True)
         if not self._follow:
             self._fetcher.drop(key for key, position in positions.items() if position >= self._ranges[key].end)
             positions = {key: position for key, position in positions.items() if position < self._ranges[key].end}
@@ -147,7 +165,6 @@ class RangeReader:
         if key not in self._unfinished or failure.offset < self._unfinished[key]:
             return  # the response to a request that was repeated meanwhile
         position, first_offset = self._unfinished[key], self._fetcher.look_up_offsets({key: EARLIEST})[key].offset
-        self._check_topic_ids()
         if first_offset <= position:
             raise Failure(
                 f"{key[0]}-{key[1]} ends before offset {failure.offset}.",
@@ -159,8 +176,7 @@ class RangeReader:
             self._network.notice(f"The records of {self.deleted[-1]} were deleted before they could be read.")
         self._fetcher.assign({key: first_offset})
 
-    def _check_topic_ids(self) -> None:
-        """Raises Failure: offsets of a topic would refer to other records than at the start."""
+    def _notice_missing_topics(self) -> None:
         if self._network.metadata_at == self._checked_metadata_ms:
             return
         self._checked_metadata_ms = self._network.metadata_at
@@ -169,5 +185,3 @@ class RangeReader:
             if view.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION and name not in self._missing_topics:
                 self._missing_topics.add(name)
                 self._network.notice(f"Topic {name} seems to be deleted; waiting for it")
-            if not view.error and self._topic_ids.setdefault(name, view.topic.id) != view.topic.id:
-                raise Failure(f"Topic {name} was deleted and created again while it was read.")

@@ -6,18 +6,21 @@ from typing import Self
 from uuid import UUID
 
 from kcli.command_line import suggestions
+from kcli.common.ranges.identity import ClusterIdentity
 from kcli.common.ranges.last_records import LastRecords
-from kcli.common.ranges.leaderless import LeaderlessPartitions
+from kcli.common.ranges.leaderless import LeaderlessPartitions, partition_names
 from kcli.common.ranges.offset_range import EVERYTHING, Bounds, Estimate, Key, OffsetRange, ReadProgress, extrapolate
 from kcli.common.ranges.reader import RangeReader, without_waiting
 from kcli.connection import Connection
 from kcli.errors import Failure, Refused, Unreachable, few_of
-from kcli.pipeline import topic_suggestions
+from kcli.pipeline import topic_suggestions, truncation
 from kcli.pipeline.api_versions import EARLIEST, LATEST
 from kcli.pipeline.client_settings import FetchSettings
 from kcli.pipeline.fetcher import Fetcher
 from kcli.pipeline.network import Network
+from kcli.pipeline.offset_lookup import RETRIABLE, partition_failure
 from kcli.pipeline.topology import TopicView
+from kcli.pipeline.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
 from kcli_protocol.errors import ErrorCode
 
 SAMPLES, SAMPLE_BYTES = 3, 1 << 16  # an estimate reads this much at so many places of a range
@@ -31,15 +34,24 @@ class UnknownTopic(Failure):
 class RangeSource:
     """Use it as a context manager, in one thread. Every method raises Failure, at the latest after a time-out.
 
+    They raise Replaced as soon as the cluster or one of its topics has another id than at first.
+
     committed  whether to leave out the records of aborted and open transactions
     notice     gets lines for the user: lost connections, partitions without a leader, deleted records
+    identity   that of an earlier RangeSource, whose cluster and topics this one must have
     """
 
     def __init__(
-        self, connection: Connection, *, committed: bool, notice: Callable[[str], None] = lambda text: None
+        self,
+        connection: Connection,
+        *,
+        committed: bool,
+        notice: Callable[[str], None] = lambda text: None,
+        identity: ClusterIdentity | None = None,
     ) -> None:
         self._settings = FetchSettings.of(connection.settings)._replace(committed=committed)
-        self.network = Network(connection, notice=notice)
+        self.identity = identity or ClusterIdentity(connection.named)
+        self.network = Network(connection, notice=notice, check_metadata=self.identity.check)
         self._topics: set[str] = set()
 
     def __enter__(self) -> Self:
@@ -68,13 +80,59 @@ class RangeSource:
         """The id of a topic that `partitions` was called for; ZERO_UUID before Kafka 2.8."""
         return self.network.topology.topics[topic].topic.id
 
+    def check_identity(self, topics: Iterable[str] | None = None) -> None:
+        """Ask now whether the cluster and these topics are still the same; None: all topics that were used."""
+        self._describe(sorted(self._topics if topics is None else set(topics)))
+
+    def log_positions(self, offsets: Mapping[Key, int]) -> dict[Key, LogPosition]:
+        """Offsets that were just looked up, with the present leader epochs: for `check_positions` and `read`."""
+        leaders = {key: self.network.topology.topics[key[0]].leaders.get(key[1]) for key in offsets}
+        return {key: LogPosition(offsets[key], leader.epoch if leader else NO_EPOCH) for key, leader in leaders.items()}
+
+    def check_positions(self, positions: Mapping[Key, LogPosition]) -> None:
+        """Raises LogTruncated: a log has lost records before its position."""
+        # The leaders refuse this look-up until the metadata has their epochs.
+        ends = self.log_positions(self.offsets(dict.fromkeys(positions, LATEST), committed=False))
+        epochs = {key: former.epoch for key, former in positions.items() if ends[key].epoch > former.epoch != NO_EPOCH}
+        epoch_ends = self._epoch_ends(epochs)
+        for key, position in sorted(positions.items()):
+            end = epoch_ends.get(key)
+            if end and truncation.is_truncated(position, end):
+                raise LogTruncated(key, truncation.first_lost_offset(position, end))
+            # If a new leader has confirmed the position, only its high watermark is behind.
+            if ends[key].offset < position.offset and not (end and end.offset >= position.offset):
+                raise LogTruncated(key, ends[key].offset)
+
+    def _epoch_ends(self, epochs: Mapping[Key, int]) -> dict[Key, EpochEnd]:
+        network, ends, in_flight = self.network, dict[Key, EpochEnd](), set[Key]()
+        deadline_ms, retry_ms = network.now_ms() + self._settings.api_ms, 0.0
+        while missing := [key for key in epochs if key not in ends or ends[key].error in RETRIABLE]:
+            if network.now_ms() >= deadline_ms:
+                raise Unreachable(f"The leaders of {partition_names(missing)} have not answered in time.")
+            if network.now_ms() >= retry_ms and in_flight <= ends.keys():
+                for key in missing:
+                    ends.pop(key, None)
+                in_flight = set(
+                    truncation.request_epoch_ends(network, {key: epochs[key] for key in missing}, ends.update)
+                )
+                retry_ms = network.now_ms() + network.settings.retry_backoff_ms
+            network.poll(network.settings.retry_backoff_ms)
+        for key, end in ends.items():
+            if end.error:
+                raise partition_failure(end.error, key)
+        return ends
+
     def resolve(self, keys: Sequence[Key], bounds: Bounds = EVERYTHING) -> list[OffsetRange]:
         """The range of each partition, as the logs are now. An empty range starts where later records will."""
         ends = self.offsets(dict.fromkeys(keys, LATEST))
         if bounds.until_ms is not None:
             ends = _not_after(self.offsets(dict.fromkeys(keys, bounds.until_ms)), ends)
+        if bounds.until_offset is not None:
+            ends = _not_after(dict.fromkeys(keys, bounds.until_offset), ends)
         first = EARLIEST if bounds.since_ms is None else bounds.since_ms
         starts = _not_after(self.offsets(dict.fromkeys(keys, first)), ends)
+        if bounds.from_offset is not None:
+            starts = _not_after({key: max(start, bounds.from_offset) for key, start in starts.items()}, ends)
         ranges = [OffsetRange(*key, starts[key], ends[key]) for key in keys]
         return ranges if bounds.last is None else self._last_records(ranges, bounds.last)
 
@@ -121,11 +179,18 @@ class RangeSource:
         return {key: extrapolate(sample, sample.offsets) for key, sample in samples.items()}
 
     def read(
-        self, ranges: Sequence[OffsetRange], *, follow: bool = False, rate: int | None = None, markers: bool = False
+        self,
+        ranges: Sequence[OffsetRange],
+        *,
+        follow: bool = False,
+        rate: int | None = None,
+        markers: bool = False,
+        after: Mapping[Key, LogPosition] | None = None,
     ) -> RangeReader:
         """Start to read ranges, at most one for each partition. markers: also return those of transactions."""
         self._keep_metadata_of(offset_range.key for offset_range in ranges)
-        return RangeReader(self.network, self._settings._replace(markers=markers), ranges, follow=follow, rate=rate)
+        settings = self._settings._replace(markers=markers)
+        return RangeReader(self.network, settings, ranges, follow=follow, rate=rate, after=after)
 
     def limit_fetches(self, partition_bytes: int) -> None:
         """Let later readers request at most this much of a partition at a time: for short ranges of many."""

@@ -5,12 +5,13 @@ from typing import NamedTuple
 
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.ranges.source import RangeSource
-from kcli.errors import Failure, Setup
+from kcli.errors import Refused, Setup
 from kcli.pipeline.api_versions import LATEST
-from kcli.pipeline.batch_producer import BatchProducer, Number
+from kcli.pipeline.batch_producer import BatchProducer, Number, RefusedRecords
 from kcli.pipeline.client_settings import ProducerSettings
 from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.encoding import Batch
+from kcli.pipeline.truncation import NO_EPOCH, LogPosition, LogTruncated
 from kcli_protocol.records.batch import MAX_SEQUENCE
 
 
@@ -64,20 +65,41 @@ def producer_settings(settings: Mapping[str, str]) -> ProducerSettings:
 
 
 class TargetWriter:
-    """`cluster` must not be read_committed: the open transactions of others would hide the ends of logs."""
+    """`cluster` must not be read_committed: the open transactions of others would hide the ends of logs.
+
+    Each step raises Replaced if the cluster or a topic is another one than at first, and LogTruncated if a partition
+    has lost what was written to it.
+
+    written  for each partition, a position behind the last write; a run may begin with those of an earlier one
+    """
 
     def __init__(self, cluster: RangeSource, settings: ProducerSettings) -> None:
         self._cluster = cluster
         self._producer = BatchProducer(cluster.network, settings)
+        self.written: dict[Key, LogPosition] = {}
+
+    def check(self, keys: Collection[Key]) -> None:
+        """Ask whether these partitions are still the same, and have what was written. Raises Failure."""
+        self._cluster.check_identity(topic for topic, _ in keys)
+        self._cluster.check_positions({key: self.written[key] for key in keys if key in self.written})
 
     def starts(self, keys: Collection[Key]) -> dict[Key, WriteStart]:
         """Where the next write to these partitions starts; to be saved before it. Raises Failure."""
+        self.check(keys)
         ends = self._cluster.offsets(dict.fromkeys(keys, LATEST))
         return {key: WriteStart(*self._producer.next_number(key), ends[key]) for key in keys}
 
     def write(self, batches: Mapping[Key, Sequence[Batch]]) -> None:
         """Returns when all batches are acknowledged. Raises Failure: some of them may have arrived."""
-        self._producer.write(batches)
+        for (topic, partition), refused in self.write_until_refused(batches).items():
+            raise Refused(refused.code, f"Cannot write to {topic}-{partition}: {refused.reasons[min(refused.reasons)]}")
+
+    def write_until_refused(self, batches: Mapping[Key, Sequence[Batch]]) -> dict[Key, RefusedRecords]:
+        """As `write`, but a partition that refuses records only ends its own part; the next write may continue it."""
+        refusals = self._producer.write(batches)
+        self.check(batches)
+        self.written |= self._cluster.log_positions(self._cluster.offsets(dict.fromkeys(batches, LATEST)))
+        return refusals
 
     def continue_write(self, key: Key, arrived: Arrived) -> None:
         """Number the next batches as the interrupted write did.
@@ -90,10 +112,9 @@ class TargetWriter:
     def read_back(self, starts: Mapping[Key, WriteStart]) -> dict[Key, Arrived]:
         """Raises Failure."""
         ends = self._cluster.offsets(dict.fromkeys(starts, LATEST))
-        for (topic, partition), start in starts.items():
-            if ends[topic, partition] < start.offset:
-                message = f"{topic}-{partition} has lost records: it ended at {start.offset}, and now ends at "
-                raise Failure(f"{message}{ends[topic, partition]}.")
+        for key, start in starts.items():
+            if ends[key] < start.offset:
+                raise LogTruncated(key, ends[key])
         arrived = {key: Arrived(start) for key, start in starts.items()}
         reader = self._cluster.read([OffsetRange(*key, start.offset, ends[key]) for key, start in starts.items()])
         for batch in reader:
@@ -101,4 +122,9 @@ class TargetWriter:
         for deleted in reader.deleted:
             batches = arrived[deleted.key].batches
             arrived[deleted.key].is_known = bool(batches) and batches[-1][1].end > deleted.end
+        for key, partition in arrived.items():
+            if partition.batches and key in self.written:
+                head = partition.batches[-1][1].head
+                if head.next_offset == self.written[key].offset and head.partition_leader_epoch != NO_EPOCH:
+                    self.written[key] = LogPosition(head.next_offset, head.partition_leader_epoch, is_exact=True)
         return arrived

@@ -41,6 +41,9 @@ def offsets_read(source: RangeSource, ranges: list[OffsetRange]) -> list[int]:
         (Bounds(since_ms=1047, last=10), 47, 50),
         (Bounds(since_ms=9000), 50, 50),
         (Bounds(last=0), 50, 50),
+        (Bounds(from_offset=7, until_offset=23), 7, 23),
+        (Bounds(since_ms=1009, last=30, from_offset=7, until_offset=99), 20, 50),
+        (Bounds(from_offset=99), 50, 50),
     ],
 )
 def test_bounds_become_offsets_and_exactly_these_are_read(bounds: Bounds, start: int, end: int) -> None:
@@ -97,9 +100,8 @@ def test_a_topic_that_is_created_again_ends_the_reading() -> None:
     with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
         reader = source.read(source.resolve([T0]), follow=True)
         cluster.ids["t"] = UUID(int=99)
-        source.partitions(["t"])
         with pytest.raises(Failure, match="Topic t was deleted and created again"):
-            reader.poll(0)
+            list(reader)
 
 
 def test_following_reads_beyond_the_end_until_it_is_stopped() -> None:

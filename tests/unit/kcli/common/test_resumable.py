@@ -3,13 +3,17 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from uuid import UUID
 
 import pytest
 
+from kcli.common.ranges.identity import Replaced
 from kcli.common.resumable.run_journal import RunJournal
 from kcli.common.resumable.target_writer import TargetWriter, WriteStart, producer_settings
 from kcli.errors import Failure, Setup
 from kcli.pipeline.encoding import encode_values
+from kcli.pipeline.truncation import LogTruncated
+from kcli_protocol.errors import ErrorCode
 from tests.support.log_broker import LOSE, LogCluster
 from tests.unit.kcli.common.test_ranges import opened
 from tests.unit.kcli.pipeline.test_fetcher import QUICK, T0, batch
@@ -58,6 +62,49 @@ def test_the_count_is_known_while_the_last_batch_is_there(log_start: int, count:
         cluster.log_start[T0] = log_start
         arrived = writer.read_back(starts)[T0]
         assert (arrived.count, arrived.is_known) == (count, is_known)
+
+
+def test_nothing_is_written_to_another_topic_of_the_same_name() -> None:
+    with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
+        writer.starts([T0])
+        cluster.ids["t"] = UUID(int=99)
+        with pytest.raises(Replaced, match="Topic t was deleted and created again"):
+            writer.write({T0: BATCHES})
+        assert cluster.values() == []
+
+
+def test_another_cluster_at_the_same_address_is_noticed() -> None:
+    with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
+        writer.starts([T0])
+        cluster.cluster_id = "other"
+        with pytest.raises(Replaced, match="its id is other, and was c"):
+            writer.starts([T0])
+
+
+@pytest.mark.parametrize("later_batches", [0, 5])
+def test_lost_writes_are_noticed_also_if_the_log_has_grown_again(later_batches: int) -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, process(cluster) as writer:
+        writer.starts([T0])
+        writer.write({T0: BATCHES})
+        cluster.elect_unclean(T0, 8)
+        writer.starts([T0])
+        cluster.elect_unclean(T0, 4, [batch(VALUES)] * later_batches)
+        with pytest.raises(LogTruncated, match="t-0 has lost its records from offset 4 on"):
+            writer.starts([T0])
+
+
+def test_a_refused_record_ends_only_its_partition_and_the_next_write_continues_the_numbers() -> None:
+    mixed = encode_values([b"2", bytes(500), b"3"], [1, 500, 1], 1000, 0, None)
+    other = ("t", 1)
+    with LogCluster({"t": 2}, max_message_bytes=200) as cluster, process(cluster) as writer:
+        starts = writer.starts([T0, other])
+        refusals = writer.write_until_refused({T0: [BATCHES[0], mixed, *BATCHES[2:]], other: BATCHES})
+        assert {key: (refused.delivered, refused.code, *refused.reasons) for key, refused in refusals.items()} == {
+            T0: (3, ErrorCode.MESSAGE_TOO_LARGE, 3)
+        }
+        writer.write({T0: [encode_values([b"3"], [1], 1000, 0, None), *BATCHES[2:]]})
+        assert cluster.values() == VALUES * 2
+        assert writer.read_back(starts)[T0].count == 8
 
 
 def test_settings_without_idempotence_are_refused() -> None:

@@ -108,4 +108,4 @@ def test_a_flipped_bit_is_noticed() -> None:
 @pytest.mark.parametrize("data", [messages(0, NONE)[:27], messages(1, GZIP), messages(0, NONE)])
 def test_whoever_looks_for_the_end_is_told_of_them(data: bytes) -> None:
     with pytest.raises(OldMessageFormat):
-        decoding.end_offset(memoryview(data))
+        decoding.last_header(memoryview(data))
