@@ -183,12 +183,16 @@ def is_printed_record(line: bytes) -> bool:
 
 
 class StartOffset(NamedTuple):
-    """Where to start: at an `offset`, with the `last` records, at a time (`when`), or at earliest or latest."""
+    """Where to start: at an `offset`, with the `last` records, at a time (`when`), or at earliest or latest.
+
+    at_least  at this offset in partitions that have it; in others at their first record, or at their end
+    """
 
     word: str | None = None
     offset: int | None = None
     last: int | None = None
     when: str | None = None
+    at_least: int | None = None
 
     @property
     def of_kafka(self) -> bool:

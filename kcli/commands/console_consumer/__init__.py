@@ -1,7 +1,7 @@
 """kcli console-consumer: print the records of a topic (bin/kafka-console-consumer.sh).
 
 Without --group partitions are read directly, without a consumer group. Beyond Kafka: --output json, --format, the last
-N records, --since and --until, filters by key, header and text; keys and values with a schema are decoded.
+N records, ranges of times and offsets, filters by key, header and text; keys and values with a schema are decoded.
 """
 
 import re
@@ -11,7 +11,7 @@ from typing import Any
 import click
 
 from kcli.command_line import options
-from kcli.command_line.options import INT, Given
+from kcli.command_line.options import INT, LONG, Given
 from kcli.commands.console_consumer.direct_reader import DirectReader
 from kcli.commands.console_consumer.printer import STDOUT
 from kcli.commands.console_consumer.read_range import ReadRange
@@ -45,13 +45,15 @@ EXAMPLES = """
     kcli console-consumer --topic orders --offset -5 --format '%T %p/%o %k %h %s\\n'
     kcli console-consumer --topic orders --offset -5 --value-schema order.proto --value-type shop.Order
     kcli console-consumer --topic orders --partition 0 --offset 1000 --max-messages 1
+    kcli console-consumer --topic orders --partition 0 --from-offset 1000 --until-offset 1010
 """
 DEPRECATED = {
     "property": "formatter-property",
     "consumer-property": "command-property",
     "consumer.config": "command-config",
 }
-BEFORE_THE_GROUP = ("offset", "since", "until")  # options that need a reader without a group
+# Options that need a reader without a group.
+BEFORE_THE_GROUP = ("offset", "since", "until", "from_offset", "until_offset")
 NUMBER_FORMATS, TEXT_FORMATS = ("int", "long", "double"), (None, "auto", "text", "bytes", "uuid")  # of keys
 GROUP_ADVICE = "A group starts at its committed offsets, and reads on without an end."
 
@@ -64,7 +66,7 @@ def check_options(given: Given) -> None:
         raise Usage("The topic is required when partition is specified.")
     if given.has("from-beginning") and given.has("offset"):
         raise Usage("Options from-beginning and offset cannot be specified together.")
-    given.exclude(("since", "from-beginning", "offset"))
+    given.exclude(("since", "from-beginning", "offset", "from-offset"))
     offset = given.values("offset")
     if offset and not given.has("partition") and plan.parse_start_offset(offset[0]).of_kafka:
         raise Usage("The partition is required when offset is specified.")
@@ -81,6 +83,15 @@ def check_options(given: Given) -> None:
             )
 
 
+def _check_offsets(first: int | None, end: int | None) -> None:
+    """Raises Setup: --from-offset and --until-offset are no range."""
+    for option, offset in (("--from-offset", first), ("--until-offset", end)):
+        if offset is not None and offset < 0:
+            raise Setup(f"{option} {offset} is not an offset", f"For the last records: --offset {offset}")
+    if first is not None and end is not None and first >= end:
+        raise Setup(f"--from-offset {first} is not before --until-offset {end}", "No record can be between them.")
+
+
 def _group(given: Mapping[str, Any]) -> str | None:
     """The group to join, if any. Raises Usage: options contradict each other."""
     pairs = (*given["consumer_property"], *given["command_property"])
@@ -89,7 +100,7 @@ def _group(given: Mapping[str, Any]) -> str | None:
         raise Usage("Options group and partition cannot be specified together.")
     for option in BEFORE_THE_GROUP:
         if group is not None and given[option] is not None:
-            raise Usage(f"Options group and {option} cannot be specified together.", GROUP_ADVICE)
+            raise Usage(f"Options group and {option.replace('_', '-')} cannot be specified together.", GROUP_ADVICE)
     return group
 
 
@@ -118,6 +129,13 @@ def _group(given: Mapping[str, Any]) -> str | None:
     metavar="TIME",
     help="Stop before the first record of this time or later; latest: at the end of the log as it was at the start.",
 )
+@click.option("--from-offset", type=LONG, metavar="N", help="Start at this offset or the next one, in each partition.")
+@click.option(
+    "--until-offset",
+    type=LONG,
+    metavar="N",
+    help="Stop before this offset in each partition, or at its end. Alone, it reads from the first record.",
+)
 @shared.ends
 @click.option("--isolation-level", metavar="LEVEL", help="read_committed or read_uncommitted (default).")
 @range_options.filters
@@ -134,6 +152,7 @@ def _group(given: Mapping[str, Any]) -> str | None:
 @click.option("--enable-systest-events", is_flag=True, help="Print shutdown_complete at the end.")
 def command(**given: Any) -> int:
     """Print the records of a topic."""
+    _check_offsets(given["from_offset"], given["until_offset"])
     group = _group(given)
     connection = options.connect_to(
         given["bootstrap_server"],
@@ -178,7 +197,7 @@ def _task(given: Mapping[str, Any], connection: Connection, group: str | None) -
         create=flag("allow.auto.create.topics", False),
     )
     max_records, timeout_ms = shared.limits(given)
-    until, until_end = given["until"], given["until"] is not None
+    until, until_end = given["until"], given["until"] is not None or given["until_offset"] is not None
     formatter = formatter_options.create_formatter(given, connection)
     conditions = (given["key"], given["key_regex"], given["grep"], given["header"])
     return ReadTask(
@@ -188,6 +207,7 @@ def _task(given: Mapping[str, Any], connection: Connection, group: str | None) -
             _start(given, settings),
             until_end=until_end,
             until_time=None if until is None or until.strip().lower() == plan.LATEST else until,
+            until_offset=given["until_offset"],
             committed=settings.committed,
             key=_key_bytes(given),
         ),
@@ -229,7 +249,7 @@ def _settings(settings: Mapping[str, str], given: Mapping[str, Any]) -> dict[str
         )
     if given["from_beginning"]:
         merged["auto.offset.reset"] = "earliest"
-    if given["since"] is not None or (given["offset"] or "").startswith(("@", "-")):
+    if given["since"] is not None or given["from_offset"] is not None or (given["offset"] or "").startswith(("@", "-")):
         merged.setdefault("auto.offset.reset", "earliest")  # after records were deleted, the rest is still read
     return merged
 
@@ -244,6 +264,8 @@ def _start(given: Mapping[str, Any], settings: FetchSettings) -> plan.StartOffse
         )
     if given["offset"] is not None:
         return plan.parse_start_offset(given["offset"])
+    if given["from_offset"] is not None or given["until_offset"] is not None:
+        return plan.StartOffset(at_least=given["from_offset"] or 0)
     if given["partition"] is not None:  # then Kafka's tool ignores auto.offset.reset
         return plan.StartOffset(word=plan.EARLIEST if given["from_beginning"] else plan.LATEST)
     return plan.StartOffset(word=plan.EARLIEST if settings.reset == "earliest" else plan.LATEST)

@@ -27,10 +27,11 @@ KEY_PARTITION_WAIT_MS = 1_000.0  # for the offsets of a key's partition, before 
 class ReadRange:
     """Raises Setup for an invalid time.
 
-    until_end   whether to stop at the end of the log as it was at the start
-    until_time  stop there before the first record of this time or later
-    committed   whether records of open transactions are left out
-    key         the bytes of the key that is searched
+    until_end     whether to stop at the end of the log as it was at the start
+    until_time    stop there before the first record of this time or later
+    until_offset  stop there before this offset
+    committed     whether records of open transactions are left out
+    key           the bytes of the key that is searched
     """
 
     def __init__(
@@ -39,13 +40,15 @@ class ReadRange:
         *,
         until_end: bool,
         until_time: str | None = None,
+        until_offset: int | None = None,
         committed: bool = False,
         key: bytes | None = None,
     ) -> None:
         self._start = start
-        self._end_ms = None if until_time is None else parse_time(until_time)
+        self._end_ms = None if until_time is None else parse_time(until_time, offset_option="--until-offset")
+        self._until_offset = until_offset
         self._until_end, self._committed = until_end, committed
-        self._time_ms = parse_time(start.when) if start.when else 0
+        self._time_ms = parse_time(start.when, offset_option="--from-offset") if start.when else 0
         if self._end_ms is not None and self._time_ms > self._end_ms:
             raise Setup(f"The start {start.when} is after --until {until_time}", "No record can be between them.")
         self._key = key if until_end else None
@@ -70,10 +73,11 @@ class ReadRange:
     def starts(self, fetcher: Fetcher, keys: Sequence[Key]) -> dict[Key, int]:
         """The start offsets, if they need no lookup; otherwise start the lookups, which `look_up` completes."""
         start = self._start
-        times = {LATEST} if self._until_end or start.last is not None else set[int]()
+        needs_both_ends = start.last is not None or start.at_least is not None
+        times = {LATEST} if self._until_end or needs_both_ends else set[int]()
         if self._end_ms is not None:
             times.add(self._end_ms)
-        times |= {EARLIEST} if start.last is not None else {self._time_ms} if start.when is not None else set()
+        times |= {EARLIEST} if needs_both_ends else {self._time_ms} if start.when is not None else set()
         if not times:
             place = EARLIEST if start.word == plan.EARLIEST else LATEST
             return dict.fromkeys(keys, place if start.offset is None else start.offset)
@@ -123,12 +127,15 @@ class ReadRange:
     def _end_offset(self, key: Key) -> int:
         end = self._offset(LATEST, key)
         offset = end if self._end_ms is None else self._offset(self._end_ms, key)
-        return offset if offset >= 0 else end
+        end = offset if offset >= 0 else end
+        return end if self._until_offset is None else min(end, self._until_offset)
 
     def _start_offset(self, key: Key) -> int:
         start = self._start
         if start.offset is not None:
             return start.offset
+        if start.at_least is not None:
+            return min(max(start.at_least, self._offset(EARLIEST, key)), self._offset(LATEST, key))
         if start.when is not None:
             offset = self._offset(self._time_ms, key)
             return offset if offset >= 0 else LATEST

@@ -30,6 +30,13 @@ from tests.support.waiting import until
         ("--offset @1970-01-01T00:00:01.019+00:00 --until latest", [19]),
         ("--offset @1970-01-01T00:00:02Z --until latest", []),
         ("--since 1970-01-01T00:00:01.012Z --until latest", range(12, 20)),
+        ("--from-offset 12 --until-offset 15", range(12, 15)),
+        ("--from-offset 17 --until-offset 500", range(17, 20)),
+        ("--from-offset 17 --max-messages 2", [17, 18]),
+        ("--from-offset 500 --until latest", []),
+        ("--until-offset 3", range(3)),
+        ("--until-offset 0", []),
+        ("--partition 0 --offset 5 --until-offset 6", [5]),
         ("--from-beginning --until now", range(20)),
         ("--since latest --until latest", []),
         ("--from-beginning --timeout-ms 300", range(20)),
@@ -49,6 +56,7 @@ def test_a_number_is_read_as_milliseconds_with_a_warning_if_that_is_in_1970(kcli
     assert (out.split(), code) == ([b"12", b"13", b"14"], 0)
     until_warning, since_warning, _ = err.splitlines()
     assert since_warning.startswith("Warning: 1012 means 1970-01-01T00:00:01.012Z: ")
+    assert (since_warning.split()[-2], until_warning.split()[-2]) == ("--from-offset", "--until-offset")
     assert until_warning.startswith("Warning: 1015 means 1970-01-01T00:00:01.015Z: ")
 
 
