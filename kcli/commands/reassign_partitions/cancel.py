@@ -1,5 +1,7 @@
 """--cancel, kcli reassign stop: cancel the reassignments of a plan that are still in progress, or all."""
 
+from collections.abc import Iterable
+
 import click
 
 from kcli.client import Admin
@@ -11,6 +13,7 @@ from kcli.common.reassignments.log_dir_moves import move_log_dirs
 from kcli.common.reassignments.output import print_text, with_kafka_errors
 from kcli.common.reassignments.plan.partition_status import log_dir_statuses
 from kcli.common.reassignments.throttles import clear_throttles
+from kcli.model import Reassignment
 from kcli.model.moves import ReassignmentPlan, TargetReplicas
 from kcli.report import Report
 
@@ -23,7 +26,9 @@ def cancel(
     timeout_ms   how long moves between log directories may take to end
     controllers  whether `admin` is connected to controllers
     """
-    data, error = _cancel_reassignments(admin, plan, controllers=controllers)
+    keys = {target.key for target in plan.targets}
+    moves = [move for move in admin.list_partition_reassignments() if (move.topic, move.partition) in keys]
+    data, error = _cancel_reassignments(admin, plan, moves, controllers=controllers)
     if error:
         return Report(error, data, failed=True)
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
@@ -40,16 +45,19 @@ def cancel(
         print_text(render.NO_MOVES if not preserve_throttles else f"{render.NO_MOVES}\n")
     if preserve_throttles:
         return Report("", data)
-    cleared = clear_throttles(admin, plan, controllers=controllers)
+    replicas = {broker for move in moves for broker in move.replicas}
+    cleared = clear_throttles(admin, plan, controllers=controllers, replicas=replicas)
     return Report("", {**data, "clearedThrottles": cleared.data}, cleared.remaining)
 
 
-def _cancel_reassignments(admin: Admin, plan: ReassignmentPlan, *, controllers: bool) -> tuple[dict[str, object], str]:
+def _cancel_reassignments(
+    admin: Admin, plan: ReassignmentPlan, moves: Iterable[Reassignment], *, controllers: bool
+) -> tuple[dict[str, object], str]:
     """Returns the data of the report, and the text about refused partitions, if there are any."""
     keys = {target.key for target in plan.targets}
     active = {
         (move.topic, move.partition)
-        for move in admin.list_partition_reassignments()
+        for move in moves
         if (move.topic, move.partition) in keys and (move.adding or move.removing)
     }
     responses = admin.alter_partition_reassignments(dict.fromkeys(sorted(active))) if active else {}
@@ -90,7 +98,7 @@ def stop(admin: Admin, yes: bool) -> Report:
     subject = confirmation.Subject(admin, {move.topic for move in moves})
     confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
     plan = ReassignmentPlan(targets)
-    data, error = _cancel_reassignments(admin, plan, controllers=False)
+    data, error = _cancel_reassignments(admin, plan, admin.list_partition_reassignments(), controllers=False)
     if error:
         return Report(error, data, failed=True)
     cleared = clear_throttles(admin, plan)

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.client import Admin
+from kcli.command_line import suggestions
 from kcli.command_line.printing import print_safely
 from kcli.common.reassignments import queries, render
 from kcli.common.reassignments.journal import JOURNAL, record
@@ -85,7 +86,12 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
         "logDirMoves": [] if refused else render.log_dir_moves_data(plan.directories),
     }
     if refused:
-        return Report(f"{render.not_started(refused)}\n", data, failed=True)
+        advice = None
+        if started := responses.keys() - refused.keys():
+            rollback = suggestions.suggest_command("reassign", "rollback", *filter(None, [entry]))
+            is_throttled = max(options.throttle, options.log_dir_throttle) >= 0
+            advice = render.partly_started(started, throttled=is_throttled, rollback_command=rollback)
+        return Report(f"{render.not_started(refused)}\n", data, failed=True, advice=advice)
     print_text(render.started([*responses]))
     if plan.directories:
         move_log_dirs(admin, plan.directories, options.timeout_ms)

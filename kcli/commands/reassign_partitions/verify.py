@@ -62,7 +62,7 @@ def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Repo
     cleared = ClearedThrottles()
     if not status.moves and all(replica.settled for replica in status.replicas) and not options.preserve_throttles:
         cleared = clear_throttles(admin, plan)
-        warn_of_throttles(admin)
+        warn_of_throttles(admin, cleared.places)
     data = {
         "action": "verify",
         "state": "done" if status.is_done else "in progress" if status.is_moving else "failed",
@@ -72,7 +72,8 @@ def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Repo
         "clearedThrottles": cleared.data,
     }
     exit_code = SUCCESS if status.is_done or not options.strict else IN_PROGRESS if status.is_moving else FAILED
-    return Report("", data, cleared.remaining, exit_code=exit_code)
+    missing = [(row.topic, row.partition) for row in status.partitions if not row.replicas]
+    return Report("", data, (*render.missing_partitions(missing), *cleared.remaining), exit_code=exit_code)
 
 
 def list_reassignments(admin: Admin, *, controllers: bool) -> Report:

@@ -109,6 +109,17 @@ def not_started(refused: Refusals) -> str:
     return f"Error reassigning partition(s):\n{_refusals(refused)}"
 
 
+def partly_started(keys: Collection[TopicPartition], *, throttled: bool, rollback_command: str) -> str:
+    """What a plan has changed although some of its partitions were refused."""
+    throttles = " The throttles stay until --verify finds that nothing moves." if throttled else ""
+    shown = few_of([name(key) for key in sorted(keys)])
+    return f"The rest of the plan has started: {shown}.{throttles}\nTo take it back: {rollback_command}"
+
+
+def missing_partitions(keys: Collection[TopicPartition]) -> tuple[str, ...]:
+    return (f"These partitions of the plan do not exist: {few_of([name(key) for key in keys])}",) if keys else ()
+
+
 def cancelled(keys: Collection[TopicPartition]) -> str:
     if not keys:
         return "None of the specified partition reassignments are active.\n"

@@ -17,6 +17,8 @@ from kcli.plan.throttles import Routes
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
+NOWHERE = LeftoverThrottles((), ())
+
 
 def parse_rate(option: str, text: str) -> int:
     """Read bytes per second. Raises Failure: like Kafka's tool, after the connection has been opened."""
@@ -53,7 +55,7 @@ def set_throttles(admin: Admin, routes: Routes, bytes_per_s: int, alive: Collect
 class ClearedThrottles(NamedTuple):
     """places: where throttles were cleared. remaining: a line for each throttle that could not be cleared"""
 
-    places: LeftoverThrottles = LeftoverThrottles((), ())
+    places: LeftoverThrottles = NOWHERE
     remaining: tuple[str, ...] = ()
 
     @property
@@ -63,23 +65,28 @@ class ClearedThrottles(NamedTuple):
         return {"brokers": list(brokers), "topics": list(topics)} if brokers or topics else None
 
 
-def clear_throttles(admin: Admin, plan: ReassignmentPlan, *, controllers: bool = False) -> ClearedThrottles:
+def clear_throttles(
+    admin: Admin, plan: ReassignmentPlan, *, controllers: bool = False, replicas: Collection[int] = ()
+) -> ClearedThrottles:
     """Clear the throttles of all brokers and of the plan's topics, and print that, like Kafka's tool. Raises Refused.
 
-    controllers  whether `admin` is connected to controllers
+    controllers  whether `admin` is connected to controllers. They list no brokers, but change the settings of any,
+                 alive or not: those of the plan, and `replicas`, from which its partitions were to move
     """
-    alive = {broker.id for broker in admin.describe_cluster(controllers=controllers).brokers}
-    brokers = alive | {broker for target in plan.targets for broker in target.replicas}
+    reachable = {node.id for node in admin.describe_cluster(controllers=controllers).brokers}
+    brokers = reachable | {broker for target in plan.targets for broker in target.replicas}
+    if controllers:
+        brokers = reachable = brokers | {*replicas}
     topics = sorted({target.topic for target in plan.targets})
     throttled = set[int]()
     if topics and not controllers:
         resources = [ConfigResource("topic", name) for name in topics]
         throttled = throttles.throttled_brokers(admin.describe_configs(resources, throttles.TOPIC_SETTINGS))
     print_text(render.clearing_brokers(brokers))
-    cleared = _clear(admin, alive, ())
+    cleared = _clear(admin, reachable, ())
     print_text(render.clearing_topics(topics))
     change_settings(admin, throttles.clear_throttles((), topics)[1])
-    for broker in sorted((brokers | throttled) - alive):  # its settings will be in force again when it is back
+    for broker in sorted((brokers | throttled) - reachable):  # its settings will be in force again when it is back
         print_safely(render.throttle_of_dead_broker(broker, _unthrottle_command()), err=True)
     return cleared._replace(places=LeftoverThrottles(cleared.places.brokers, tuple(topics)))
 
@@ -122,6 +129,8 @@ def uncleared_throttle(place: str, reason: str) -> str:
 
 
 def _unthrottle_command() -> str:
+    if "--bootstrap-controller" in suggestions.cluster_options():
+        return "kcli reassign unthrottle --bootstrap-server HOST:PORT"
     return suggestions.suggest_command("reassign", "unthrottle")
 
 
@@ -133,9 +142,16 @@ def find_throttles(admin: Admin) -> LeftoverThrottles:
     return throttles.find_leftover({**of_topics, **admin.describe_configs(brokers, throttles.BROKER_SETTINGS)})
 
 
-def warn_of_throttles(admin: Admin) -> None:
-    """On a cluster without reassignments: print which throttles are set, and how to clear them."""
-    for line in render.leftover_throttles(find_throttles(admin), _unthrottle_command()):
+def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> None:
+    """On a cluster without reassignments: print which throttles are set, and how to clear them.
+
+    cleared  where they have just been cleared, which a broker may not know yet
+    """
+    brokers, topics = find_throttles(admin)
+    leftover = LeftoverThrottles(
+        tuple(sorted({*brokers} - {*cleared.brokers})), tuple(sorted({*topics} - {*cleared.topics}))
+    )
+    for line in render.leftover_throttles(leftover, _unthrottle_command()):
         print_safely(line, err=True)
 
 

@@ -143,3 +143,43 @@ def test_entries_of_the_same_second_have_different_ids(world: World, tmp_path: P
     assert [row["began"] for row in entries] == sorted(row["began"] for row in entries)
     newest = entries[-1]["former"]["partitions"][0]["replicas"]
     assert newest == [1, 2], "a replica that a move is only adding was not there before"
+
+
+def test_a_cancellation_at_a_controller_clears_the_throttles_of_the_brokers(world, tmp_path, monkeypatch) -> None:
+    (tmp_path / "plan.json").write_text(
+        json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 3]}]})
+    )
+    run_json(f"--execute {PLAN_OPTION} --throttle 1000", world, tmp_path)
+    cluster = world.describe_cluster()
+    quorum = cluster._replace(controller=100, brokers=(cluster.brokers[0]._replace(id=100),))
+    with monkeypatch.context() as patch:
+        patch.setattr(world, "describe_cluster", lambda controllers=False: quorum)
+        patch.setitem(world.brokers, 100, quorum.brokers[0])
+        data, code = run_json(f"--cancel {PLAN_OPTION} --bootstrap-controller c:9093", world, tmp_path)
+    assert (data["clearedThrottles"], code) == ({"brokers": [1, 2, 3, 100], "topics": ["orders"]}, 0)
+    assert run(["reassign", "--list"], world, tmp_path)[1] == ""
+
+
+def test_verify_does_not_warn_of_the_throttles_that_it_has_cleared(script, tmp_path, monkeypatch) -> None:
+    world = script.world
+    (tmp_path / "plan.json").write_text(
+        json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 3]}]})
+    )
+    run_json(f"--execute {PLAN_OPTION} --throttle 1000", world, tmp_path)
+    script("finish")
+    # The controller accepts the change, and the brokers have not learnt of it yet.
+    monkeypatch.setattr(world, "incremental_alter_configs", dict.fromkeys)
+    assert run(["reassign", "--verify", *PLAN_OPTION.split()], world, tmp_path)[1:] == ("", 0)
+
+
+def test_a_plan_that_is_partly_refused_says_what_has_started(world, tmp_path) -> None:
+    rows = [
+        {"topic": "orders", "partition": 0, "replicas": [1, 3]},
+        {"topic": "orders", "partition": 1, "replicas": [1]},
+    ]
+    (tmp_path / "plan.json").write_text(json.dumps({"partitions": rows}))
+    line = f"reassign --execute {PLAN_OPTION} --disallow-replication-factor-change --throttle 1000"
+    _, err, code = run(line.split(), world, tmp_path)
+    assert err.startswith("The rest of the plan has started: orders-0. The throttles stay until --verify ")
+    assert "\nTo take it back: kcli reassign rollback " in err
+    assert code == 1
