@@ -14,6 +14,15 @@ def print_safely(text: str, *, nl: bool = True, err: bool = False) -> None:
     click.echo(text, nl=nl, err=err, color=True)  # a name may contain what looks like a colour: keep it in a pipe
 
 
+def terminal_columns() -> int | None:
+    """The width of the terminal that shows standard output. None: a program reads it, and lines stay as they are."""
+    if not sys.stdout.isatty():
+        return None
+    import shutil  # slow to import
+
+    return shutil.get_terminal_size().columns
+
+
 def _escape_line(line: str) -> str:
     if line.replace("\t", "").isprintable():
         return line

@@ -1,11 +1,13 @@
 """kcli context: name clusters, and choose the one that commands use by default."""
 
 import os
+from collections.abc import Sequence
+from itertools import zip_longest
 
 import click
 
 from kcli.command_line import options
-from kcli.command_line.printing import print_safely
+from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.connection import contexts, registry_settings
 from kcli.connection.contexts import Contexts
 from kcli.connection.properties import parse_addresses
@@ -34,6 +36,8 @@ def list_() -> Report:
     saved = contexts.load()
     names = sorted(saved.named)
     lines = [f"{'*' if name == saved.current else ' '} {name}\t{_settings_text(saved, name)}\n" for name in names]
+    if terminal_columns() is not None:
+        lines = aligned(lines)
     data = [{"context": name, "current": name == saved.current, "settings": saved.named[name]} for name in names]
     return Report("".join(lines), {"contexts": data})
 
@@ -131,6 +135,13 @@ def _save(known: Contexts, name: str) -> Report:
     place = ", ".join(known.named[name][key] for key in contexts.KEYS if key in known.named[name])
     word = "the current one." if is_current else f"not the current one: {shell_commands.line(('context', 'use', name))}"
     return Report(f"Context {name} is {place}. It is {word}\n", {"current": known.current})
+
+
+def aligned(lines: Sequence[str]) -> list[str]:
+    """Lines with tabs between their fields, in columns."""
+    rows = [line.rstrip("\n").split("\t") for line in lines]
+    widths = [max(map(len, column)) for column in zip_longest(*rows, fillvalue="")]
+    return ["  ".join(map(str.ljust, row, widths)).rstrip() + "\n" for row in rows]
 
 
 def _settings_text(known: Contexts, name: str) -> str:

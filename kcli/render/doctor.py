@@ -23,6 +23,7 @@ from kcli.model.health import (
 from kcli.render.shell_commands import line
 from kcli.render.timestamps import format_utc
 from kcli.render.units import count_of, format_duration, format_size
+from kcli.render.wrapping import wrap_command, wrap_sentence
 from kcli.report import printable
 
 INDENT = " " * (max(map(len, SEVERITIES)) + 2)
@@ -80,22 +81,27 @@ def _format_value(value: str | int, mark: Callable[[str], str]) -> str:
 
 
 def text(
-    findings: Sequence[Finding], snapshot: Snapshot, checks: Collection[str], cluster_options: Sequence[str]
+    findings: Sequence[Finding],
+    snapshot: Snapshot,
+    checks: Collection[str],
+    cluster_options: Sequence[str],
+    columns: int | None = None,
 ) -> str:
-    lines = [line for finding in findings for line in finding_lines(finding, cluster_options)]
-    return "".join(f"{line}\n" for line in (*lines, summary(findings, snapshot, checks)))
+    lines = [line for finding in findings for line in finding_lines(finding, cluster_options, columns)]
+    return "".join(f"{line}\n" for line in (*lines, *wrap_sentence(summary(findings, snapshot, checks), columns)))
 
 
-def finding_lines(finding: Finding, cluster_options: Sequence[str]) -> list[str]:
+def finding_lines(finding: Finding, cluster_options: Sequence[str], columns: int | None = None) -> list[str]:
+    """columns: the width of the terminal; None: the lines are not wrapped"""
     message = format_message(finding.message, finding.facts)
-    details = [format_message(finding.advice, finding.facts)] if finding.advice else []
-    details += command_lines(finding, cluster_options)
+    lines = wrap_sentence(f"{finding.severity:{len(INDENT) - 2}}  {finding.check}: {message}", columns, INDENT)
+    if finding.advice:
+        lines += wrap_sentence(INDENT + format_message(finding.advice, finding.facts), columns, INDENT)
+    for command in command_lines(finding, cluster_options):
+        lines += wrap_command(command, columns, INDENT)
     if omitted := len(finding.commands[MAX_COMMANDS:]):
-        details.append(f"and {omitted} more such commands")
-    return [
-        f"{finding.severity:{len(INDENT) - 2}}  {finding.check}: {message}",
-        *(INDENT + detail for detail in details),
-    ]
+        lines.append(f"{INDENT}and {omitted} more such commands")
+    return lines
 
 
 def command_lines(finding: Finding, cluster_options: Sequence[str]) -> list[str]:
@@ -122,10 +128,11 @@ def summary(findings: Sequence[Finding], snapshot: Snapshot, checks: Collection[
     return f"{by_severity}; {scope}." + (f" --fix can fix {fixable} of {len(findings)}." if fixable else "")
 
 
-def listing(checks: Mapping[str, str]) -> str:
+def listing(checks: Mapping[str, str], columns: int | None = None) -> str:
     """A table of the checks, with a sentence about each."""
     width = max(map(len, checks))
-    return "".join(f"{name:{width}}  {about}\n" for name, about in checks.items())
+    rows = [f"{name:{width}}  {about}" for name, about in checks.items()]
+    return "".join(f"{line}\n" for row in rows for line in wrap_sentence(row, columns, " " * (width + 2)))
 
 
 def unknown(snapshot: Snapshot) -> tuple[str, ...]:

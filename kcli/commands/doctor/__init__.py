@@ -11,6 +11,7 @@ import click
 
 from kcli.command_line import options, suggestions
 from kcli.command_line.options import Given
+from kcli.command_line.printing import terminal_columns
 from kcli.commands.doctor import fixes
 from kcli.common.health.snapshot import take_snapshot
 from kcli.connection import Connection
@@ -82,7 +83,9 @@ def command(
     chosen = [name for name in plan.CHECKS if (name in checks or not checks) and name not in skip]
     if listing:
         about = {name: plan.CHECKS[name].about for name in chosen}
-        return Report(render.listing(about), [{"check": name, "about": text} for name, text in about.items()])
+        return Report(
+            render.listing(about, terminal_columns()), [{"check": name, "about": text} for name, text in about.items()]
+        )
     if fix and not yes:
         fixes.require_terminal()
     snapshot = _take_snapshot(connection, chosen, interval)
@@ -94,7 +97,7 @@ def command(
     affected_checks = plan.checks_affected(snapshot, chosen)
     has_problems = any(finding.severity != NOTE for finding in findings)
     return Report(
-        render.text(findings, snapshot, chosen, cluster_options),
+        render.text(findings, snapshot, chosen, cluster_options, terminal_columns()),
         render.data(findings, snapshot, chosen, affected_checks, cluster_options),
         render.unknown(snapshot),
         exit_code=PROBLEMS_FOUND if has_problems else 0,

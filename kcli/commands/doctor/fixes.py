@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import click
 
 from kcli.command_line import suggestions
-from kcli.command_line.printing import print_safely
+from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.common.confirmation import ask
 from kcli.errors import SUCCESS, Failure, Usage
 from kcli.model.health import Finding
@@ -25,7 +25,7 @@ def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, ye
     for finding in findings:
         if not finding.fixable:
             continue
-        print_safely("\n".join(finding_lines(finding, cluster_options)))
+        print_safely("\n".join(finding_lines(finding, cluster_options, terminal_columns())))
         if yes or ask("Run this?", err=False):
             count += 1
             for words in finding.commands:

@@ -6,6 +6,7 @@ from typing import Any
 import click
 
 from kcli.command_line import options
+from kcli.command_line.printing import terminal_columns
 from kcli.commands.perf import render
 from kcli.commands.perf.plan import compare_runs
 from kcli.errors import Setup
@@ -40,7 +41,10 @@ def compare(first: str, second: str) -> Report:
         "cautions": list(comparison.cautions),
     }
     return Report(
-        render.comparison(comparison.rows, comparison.differences, comparison.cautions, (first, second)), data
+        render.comparison(
+            comparison.rows, comparison.differences, comparison.cautions, (first, second), terminal_columns()
+        ),
+        data,
     )
 
 

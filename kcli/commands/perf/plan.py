@@ -13,6 +13,8 @@ LATENCIES = {"avg": "avg", "p50": "50th", "p95": "95th", "p99": "99th", "p999": 
 MIN_LATENCY_RATIO = 1.5  # below it, latencies count as equal
 MAX_SPEED_DIFFERENCE = 0.15  # of the machines' CRC-32C speeds, without a caution
 
+UNCERTAIN = "too few intervals to say"
+
 
 class ComparedMeasure(NamedTuple):
     """One measure of both runs. ratio: second to first; noise: of both runs together, as a fraction"""
@@ -49,9 +51,7 @@ def compare_runs(first: Mapping[str, Any], second: Mapping[str, Any]) -> Compari
 def _rate(name: str, first: float | None, second: float | None, noise: float | None) -> ComparedMeasure:
     ratio = _ratio(first, second)
     if ratio is None or noise is None:
-        return ComparedMeasure(
-            name, first, second, ratio, noise, "too few intervals to say" if ratio is not None else ""
-        )
+        return ComparedMeasure(name, first, second, ratio, noise, UNCERTAIN if ratio is not None else "")
     verdict = "within the noise" if abs(ratio - 1) <= noise else "faster" if ratio > 1 else "slower"
     return ComparedMeasure(name, first, second, ratio, noise, verdict)
 

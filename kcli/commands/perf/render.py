@@ -4,10 +4,14 @@ from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import Any
 
+from kcli.commands.perf.plan import UNCERTAIN
 from kcli.render.perf import decimal
+from kcli.render.wrapping import wrap_sentence
 
 WIDTH, HEIGHT = 60, 12
 BLOCKS = " ▁▂▃▄▅▆▇█"
+# The name, the values of both runs, their ratio, the noise, and the verdict.
+Measure = tuple[str, float | None, float | None, float | None, float | None, str]
 
 
 def table(rows: Sequence[Sequence[str]], headings: Sequence[str]) -> str:
@@ -26,12 +30,28 @@ def number(value: float | None) -> str:
 
 
 def comparison(
-    rows: Sequence[tuple[str, float | None, float | None, float | None, float | None, str]],
+    rows: Sequence[Measure],
     differences: Sequence[tuple[str, str, str]],
     cautions: Sequence[str],
     names: tuple[str, str],
+    columns: int | None = None,
 ) -> str:
-    """The table of `kcli perf compare`."""
+    """The table of `kcli perf compare`. If it is wider than `columns`, long names and verdicts go into notes."""
+    text = _comparison_tables(rows, differences, names)
+    notes = list(cautions)
+    if columns is not None and max(map(len, text.splitlines())) > columns:
+        short_rows = [(*row[:-1], "?" if row[-1] == UNCERTAIN else row[-1]) for row in rows]
+        text = f"first: {names[0]}\nsecond: {names[1]}\n\n"
+        text += _comparison_tables(short_rows, differences, ("first", "second"))
+        notes += [f"?: {UNCERTAIN}."] if any(row[-1] == UNCERTAIN for row in rows) else []
+    return (
+        text + "".join(f"\n{line}" for note in notes for line in wrap_sentence(note, columns)) + ("\n" if notes else "")
+    )
+
+
+def _comparison_tables(
+    rows: Sequence[Measure], differences: Sequence[tuple[str, str, str]], names: tuple[str, str]
+) -> str:
     body = [
         (
             measure,
@@ -46,7 +66,7 @@ def comparison(
     text = table(body, ("", *names, "ratio", "noise", "second is"))
     if differences:
         text += "\nWhat differs:\n" + table(differences, ("", *names))
-    return text + "".join(f"\n{caution}" for caution in cautions) + ("\n" if cautions else "")
+    return text
 
 
 def sweep(rows: Sequence[Mapping[str, Any]]) -> str:

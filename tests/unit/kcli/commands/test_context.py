@@ -9,6 +9,7 @@ import pytest
 
 from kcli import formats
 from kcli.command_line import options
+from kcli.commands.context import aligned
 from kcli.pipeline import known_settings
 from kcli_protocol.properties import parse_to_dict
 from tests.support.world import run
@@ -50,3 +51,8 @@ def test_the_files_in_the_docs_are_valid() -> None:
         for file in files
         if (found := known_settings.unknown_settings(parse_to_dict(file), formats.broker_settings))
     ]
+
+
+def test_the_list_is_aligned_for_a_terminal() -> None:
+    lines = ["* a\ta:1\t/a.properties\n", "  production-europe\tbroker:1\n"]
+    assert aligned(lines) == ["* a                  a:1       /a.properties\n", "  production-europe  broker:1\n"]

@@ -38,3 +38,16 @@ def test_bars() -> None:
         render.bars({"p50": 1.0, "max": 2.0}, "Latency") == f"Latency\n  p50  {'█' * 30} 1.00\n  max  {'█' * 60} 2.00\n"
     )
     assert render.bars({}, "none") == "none\n"
+
+
+def test_a_comparison_fits_the_terminal() -> None:
+    rows = [("records/s", 40182.4, 131029.0, 3.2608, None, "too few intervals to say")]
+    assert render.comparison(rows, [], [], ("runs/before-the-change.json", "runs/after-the-change.json"), 80) == (
+        "first: runs/before-the-change.json\n"
+        "second: runs/after-the-change.json\n"
+        "\n"
+        "             first    second    ratio    noise    second is\n"
+        "records/s   40,182   131,029    3.26x        -            ?\n"
+        "\n"
+        "?: too few intervals to say.\n"
+    )
