@@ -102,14 +102,20 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
 
     from_files   a word `@FILE` is replaced by the lines of the file
     abbreviated  the sub-commands for which the beginning of the name is enough; None: all
+    misleading   abbreviations that users may take for another command, each with a note for them
     """
 
     command_class = Tool
 
     def __init__(
-        self, *args: Any, from_files: bool = False, abbreviated: Sequence[str] | None = None, **rest: Any
+        self,
+        *args: Any,
+        from_files: bool = False,
+        abbreviated: Sequence[str] | None = None,
+        misleading: Mapping[str, str] = {},
+        **rest: Any,
     ) -> None:
-        self.from_files, self.abbreviated = from_files, abbreviated
+        self.from_files, self.abbreviated, self.misleading = from_files, abbreviated, misleading
         super().__init__(*args, **rest)
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -130,6 +136,8 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         candidates = names if self.abbreviated is None else self.abbreviated
         matches = sorted(name for name in candidates if typed and name.startswith(typed))
         if len(matches) == 1:
+            if typed in self.misleading:
+                click.echo(self.misleading[typed], err=True)
             return matches[0]
         if matches:
             raise Usage(f"ambiguous command: {typed} could match {', '.join(matches)}")

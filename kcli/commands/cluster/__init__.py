@@ -22,9 +22,10 @@ EXAMPLES = """
     kcli cluster cluster-id --bootstrap-server localhost:9092
 """
 KAFKA_COMMANDS = ("cluster-id", "list-endpoints", "api-versions", "unregister", "unregister-controller")
+LIST_NOTE = "list is short for list-endpoints: the brokers of the cluster that other commands use, not local clusters."
 
 
-@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, abbreviated=KAFKA_COMMANDS)
+@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, abbreviated=KAFKA_COMMANDS, misleading={"list": LIST_NOTE})
 def command() -> None:
     """Run a local cluster; or query any cluster (cluster-id, list-endpoints, api-versions), and unregister its nodes.
 

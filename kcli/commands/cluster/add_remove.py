@@ -42,7 +42,11 @@ def add(count: int, rack: str | None, port: int | None, path: str | None, config
         brokers = membership.add_brokers(cluster, count, port, settings)
         if is_running:
             local.start_nodes(brokers)
-    state = "is up" if is_running else "will start with the others (kcli cluster up)"
+    state = (
+        "is up"
+        if is_running
+        else f"will start with the others in {cluster.path} (kcli cluster up{local.dir_option(cluster)})"
+    )
     lines = [
         f"Node {folder.node} {state}: {node_settings.bootstrap_servers([local.read_node(folder)])}\n"
         for folder in brokers

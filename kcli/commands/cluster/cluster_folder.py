@@ -85,4 +85,11 @@ def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
     """The report of a command that changed nodes: a text, or the new state as data, with further fields."""
     rows = local.node_rows(cluster)
     bootstrap = node_settings.bootstrap_servers([row.node for row in rows])
-    return Report(text, status_text.status_data(rows, cluster.path, bootstrap, cluster.partition_text()) | more_data)
+    data = status_text.status_data(rows, cluster.path, bootstrap, cluster.partition_text()) | more_data
+    return Report(text, data, advice=_note_on_default_cluster(cluster, bootstrap, text))
+
+
+def _note_on_default_cluster(cluster: LocalCluster, bootstrap: str, text: str) -> str | None:
+    """Which cluster a command without --dir has changed, if other commands use another and `text` lacks that."""
+    other = other_target(bootstrap) if click.get_current_context().params.get("path") is None else ""
+    return f"This is the local cluster in {cluster.path}. {other.rstrip()}" if other and other not in text else None

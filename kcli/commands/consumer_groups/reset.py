@@ -4,7 +4,7 @@ Beyond Kafka: at a terminal it shows what each partition would skip or read agai
 the journal, from which `kcli consumer-groups undo` restores them.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.client import Admin
@@ -13,7 +13,7 @@ from kcli.common import confirmation
 from kcli.common.groups import lookup, reset_scope
 from kcli.common.groups.commit_offsets import commit_resets
 from kcli.common.groups.reset_scenario import Offsets, ResetScenario
-from kcli.errors import Refused
+from kcli.errors import Failure, Refused
 from kcli.model.groups import EMPTY, OffsetReset
 from kcli.model.moves import TopicPartition
 from kcli.model.offsets import EARLIEST
@@ -25,6 +25,8 @@ from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
 Resets = Mapping[str, Sequence[OffsetReset]]
+# Returns the new offsets of groups with these committed ones, and adds to the failures.
+ChooseOffsets = Callable[[Mapping[str, Offsets], lookup.Failed], dict[str, plan.Plan]]
 
 
 def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **given: Any) -> Report:
@@ -32,16 +34,22 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, given["group"], failed, all_groups=given["all_groups"])
     plans_of_file = scenario.read_file(names)
-    notes, inactive = _inactive_groups(admin, names, failed)
+    states, inactive = _inactive_groups(admin, names, failed)
+    notes = [render.active_group_error(name, state) for name, state in states.items()]
+
+    def choose_offsets(committed: Mapping[str, Offsets], failed: lookup.Failed) -> dict[str, plan.Plan]:
+        if plans_of_file is None:
+            partitions = _partitions(admin, given["topic"], committed, failed, all_topics=given["all_topics"])
+        else:
+            partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
+        if not given["all_topics"]:
+            reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
+        return scenario.offsets(admin, partitions, committed, failed)
+
     committed = lookup.committed_offsets(admin, inactive, failed)
-    if plans_of_file is None:
-        partitions = _partitions(admin, given["topic"], committed, failed, all_topics=given["all_topics"])
-    else:
+    if plans_of_file is not None:
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
-        partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
-    if not given["all_topics"]:
-        reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
-    new_offsets = scenario.offsets(admin, partitions, committed, failed)
+    new_offsets = choose_offsets(committed, failed)
     without_record = scenario.without_record
     notes += [
         render.no_record_warnings(key for key in without_record if key in new_offsets[name]) for name in committed
@@ -56,10 +64,13 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
         subject = confirmation.Subject(admin, {row.topic for rows in plans.values() for row in rows}, plans.keys())
         confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes, subject=subject)
         plans, failures = commit_resets(admin, plans, committed, "reset-offsets")
-    elif confirmation.is_interactive():
+    elif any(plans.values()) and confirmation.is_interactive():
         confirmation.show_plan(preview)
+    if states and not execute:
+        confirmation.show_plan(_preview_when_stopped(admin, tuple(states), choose_offsets))
     several = given["all_groups"] or len(names) > 1
-    refused_groups: Resets = dict.fromkeys(names, ())  # Kafka prints the heading for them, too
+    # Kafka prints the heading also if all groups were refused, and scripts may rely on it.
+    refused_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())
     text = offset_files.format_csv(plans, with_group=several) if export else render.table({**refused_groups, **plans})
     data = {
         "action": "reset-offsets",
@@ -71,6 +82,19 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
     return Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
 
 
+def _preview_when_stopped(admin: Admin, names: Sequence[str], choose_offsets: ChooseOffsets) -> list[str]:
+    """What the reset would do to groups that still have members, so that it can be judged before they are stopped."""
+    failed: lookup.Failed = {}
+    try:
+        committed = lookup.committed_offsets(admin, names, failed)
+        new_offsets = choose_offsets(committed, failed)
+    except Failure as failure:
+        return [f"Without members, the reset would fail: {failure.message}"]
+    plans = {name: plan.offset_resets(new_offsets[name], committed[name]) for name in committed}
+    preview = render.reset_preview(plans).splitlines() if any(plans.values()) else []
+    return [*unknown.error_lines(failed), *(["If the members were stopped now:", *preview] if preview else [])]
+
+
 def _skipped_records(admin: Admin, without_record: Sequence[TopicPartition], plans: Resets) -> tuple[str, ...]:
     """The unread records that groups would skip, since no record is as late as the requested time."""
     if not without_record:
@@ -79,9 +103,11 @@ def _skipped_records(admin: Admin, without_record: Sequence[TopicPartition], pla
     return render.skipped_record_notes(plan.skipped_records(plans, starts))
 
 
-def _inactive_groups(admin: Admin, names: Sequence[str], failed: lookup.Failed) -> tuple[list[str], tuple[str, ...]]:
-    """Kafka's notes about groups with members, and the groups without members, including new ones."""
-    notes, inactive = [], []
+def _inactive_groups(
+    admin: Admin, names: Sequence[str], failed: lookup.Failed
+) -> tuple[dict[str, str], tuple[str, ...]]:
+    """The states of the groups with members, and the groups without members, including new ones."""
+    states, inactive = {}, []
     answers = admin.describe_groups(names) if names else {}
     for name in names:
         answer = answers[name]
@@ -95,8 +121,8 @@ def _inactive_groups(admin: Admin, names: Sequence[str], failed: lookup.Failed) 
         elif answer.state == EMPTY:
             inactive.append(name)
         else:
-            notes.append(render.active_group_error(name, answer.state))
-    return notes, tuple(inactive)
+            states[name] = answer.state
+    return states, tuple(inactive)
 
 
 def _partitions(

@@ -70,7 +70,7 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
         if not failures:
             refused_topics = {name: delete_topics(admin, topics) for name, topics in internal.items()}
         notes += [_refused_topics(name, refusals) for name, refusals in refused_topics.items() if refusals]
-    elif confirmation.is_interactive():
+    elif any(plans.values()) and confirmation.is_interactive():
         confirmation.show_plan(preview)
     several = given["all_groups"] or len(names) > 1
     text = offset_files.format_csv(plans, with_group=several) if export else streams_groups.plan(plans)

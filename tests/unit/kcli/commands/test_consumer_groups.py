@@ -176,3 +176,21 @@ def test_names_are_escaped_on_a_terminal_but_not_in_a_pipe(world: World, tmp_pat
         told(f"--describe --group {name}", world, tmp_path)
     assert "Consumer group '\\x1b[31mprod\\x1b[0m' has no active members." in screen.getvalue()
     assert "\x1b" not in screen.getvalue()
+
+
+def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_path, monkeypatch) -> None:
+    world.committed["busy"] = {("t", 0): CommittedOffset(5)}
+    monkeypatch.setattr("sys.stdin", Terminal(""))
+    line = "--reset-offsets --group busy --topic t:0 --shift-by 1"
+    out, err, code = told(f"{line} --dry-run", world, tmp_path)
+    assert err == (
+        "If the members were stopped now:\n"
+        "busy  t-0: 5 -> 6, skips 1 record(s)\n"
+        "1 partition(s): 1 record(s) would be skipped, 0 read again.\n"
+    )
+    assert (
+        out.strip()
+        == "Error: Assignments can only be reset if the group 'busy' is inactive, but the current state is Stable."
+    )
+    assert told(f"{line} --execute", world, tmp_path) == (out, "", code)
+    assert (code, world.committed["busy"]) == (1, {("t", 0): CommittedOffset(5)})
