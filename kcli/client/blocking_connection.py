@@ -60,6 +60,8 @@ class BlockingConnection:
         )  # the second: when a quota lets the broker read again
         self._client_id = sockets.client_id(settings)
         self._correlation = 0
+        # Only until the broker has answered another request than ApiVersions.
+        self._login_advice = sockets.login_advice(settings)
         self._socket, lifetime_ms = sockets.open_session(address, settings, connect_s)
         self._login_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
         try:
@@ -76,6 +78,7 @@ class BlockingConnection:
         except BaseException:
             self.close()
             raise
+        self._login_advice = None
 
     def close(self) -> None:
         self._socket.close()
@@ -179,7 +182,11 @@ class BlockingConnection:
         except OSError as error:
             if key == api.API_VERSIONS:
                 raise sockets.early_end(self.address, error, name) from error
-            raise error_class(f"The broker at {self.named} closed the connection during {name}") from error
+            raise error_class(
+                f"The broker at {self.named} closed the connection during {name}", self._login_advice
+            ) from error
+        if key != api.API_VERSIONS:
+            self._login_advice = None
         self._last_used_s = self._clock()
         return responses
 

@@ -22,6 +22,7 @@ from kcli import errors
 from kcli.client import response_values
 from kcli.client.blocking_connection import BlockingConnection, ConnectionBroken, NoResponse, Ports, RequestNotSent
 from kcli.connection import Address, Connection
+from kcli.connection.properties import advice_on_value
 from kcli.errors import NO_BROKER, Failure, HungUp, Setup, Unreachable
 from kcli.model import Cluster, Topic
 from kcli.transport import cluster_check, parallel
@@ -287,5 +288,5 @@ def _milliseconds(settings: Mapping[str, str], name: str, default: int) -> int:
     if text is None:
         return default
     if not text.strip().isdigit():
-        raise Setup(f"Invalid value {text} for configuration {name}: Not a number of type INT")
+        raise Setup(f"Invalid value {text} for configuration {name}: Not a number of type INT", advice_on_value(text))
     return int(text)

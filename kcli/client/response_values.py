@@ -25,6 +25,8 @@ def error_of(row: Any) -> Refused | None:
         from kcli.names import new_settings  # only for a refusal
 
         refused.advice = new_settings.advice_on_refusal(refused.message)
+    elif row.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
+        refused.advice = "This user or client id has used up its controller_mutation_rate. Try again later."
     return refused
 
 
@@ -59,6 +61,8 @@ def _topics(rows: Iterable[Any], partitions: Callable[[Iterable[Any]], list[Part
     for row in rows:
         if row.error_code in UNKNOWN_TOPIC:
             continue
+        if row.error_code == ErrorCode.INVALID_TOPIC_EXCEPTION:
+            raise Refused(row.error_code, advice=f"'{row.name}' is not the name of a topic.")
         raise_error(row)
         partitions_of_topic = partitions(row.partitions)
         partitions_of_topic.sort()

@@ -13,6 +13,8 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from functools import partial
 from typing import TypeVar
 
+import click
+
 from kcli.client.blocking_connection import ConnectionBroken, NoResponse, RequestNotSent
 from kcli.client.broker_connections import ANY, BrokerConnections, NoSuchBroker
 from kcli.errors import Refused, Unreachable
@@ -40,6 +42,12 @@ class RetryingRequests(BrokerConnections):
     _given_up: frozenset[Hashable] = (
         frozenset()
     )  # keys whose retries have ended: the next call does not wait for them again
+    _waits_for_quota = True
+    _quota_reported = False
+
+    def fail_over_quota(self) -> None:
+        """See kcli.client.admin_interface.Admin."""
+        self._waits_for_quota = False
 
     def request_each(
         self,
@@ -75,9 +83,17 @@ class RetryingRequests(BrokerConnections):
             ]
             if not pending:
                 break
+            self._report_quota(results[key] for key in pending)
             self.ports.sleep(pause_s)
             pause_s = min(max(2 * pause_s, SHORTEST_PAUSE_S), LONGEST_PAUSE_S)
         return self._final_results(results, retry_times)
+
+    def _report_quota(self, results: Iterable[object]) -> None:
+        """Tell the user once that changes wait for the client's quota."""
+        if not self._quota_reported and any(map(_is_over_quota, results)):
+            self._quota_reported = True
+            message = "This client has used up its quota of changes (controller_mutation_rate)."
+            click.echo(f"{message} Waiting for up to {self.call_ms / 1000:g} s.", err=True)
 
     def _one_round(
         self,
@@ -125,6 +141,8 @@ class RetryingRequests(BrokerConnections):
 
     def _retry_time_s(self, key: Hashable, result: object, retry_times: RetryTimes, unreachable_s: float) -> float:
         """For how long after the first request a result like this one is retried."""
+        if _is_over_quota(result) and not self._waits_for_quota:
+            return 0.0
         retry_s: float | None = 0.0
         if isinstance(result, Refused):
             retry_s = retry_times.get(result.code, 0.0)
@@ -153,6 +171,10 @@ class RetryingRequests(BrokerConnections):
         given_up = {key for key, result in final.items() if isinstance(result, Refused) and result.code in retry_times}
         self._given_up = (self._given_up - final.keys()) | given_up | unreachable.keys()
         return final
+
+
+def _is_over_quota(result: object) -> bool:
+    return isinstance(result, Refused) and result.code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
 
 
 def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = lambda _: 1) -> Iterator[list[Key]]:

@@ -22,6 +22,7 @@ from kcli.names import spelling
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
+PAIR_ADVICE = "A client setting needs --command-property before it."
 GROUP_COMMANDS = ("consumer-groups", "groups", "lag")  # a plain word is taken for a group here, else for a topic
 FILE, FOLDER = "FILE", "DIR"  # the metavars of options that take one
 PAIR = "KEY=VALUE"  # the metavar of options that take one or more: --command-property acks=1 linger.ms=10
@@ -127,6 +128,7 @@ class KafkaCommand(click.Command):
     examples       lines of the help
     purpose        what Kafka's tool prints if it is called without arguments
     abbreviations  options may be abbreviated, as in the tools that use argparse4j
+    ignores_pairs  plain words like name=value are ignored with a warning: Kafka's system tests append such words
     version        what --version prints
     connects       whether --bootstrap-server names the cluster of this call: then --context is added
     """
@@ -141,6 +143,7 @@ class KafkaCommand(click.Command):
         examples: str = "",
         purpose: str | None = None,
         abbreviations: bool = False,
+        ignores_pairs: bool = False,
         version: str = KAFKA_VERSION,
         connects: bool = True,
         **rest: Any,
@@ -152,6 +155,7 @@ class KafkaCommand(click.Command):
         self.examples = examples
         self.purpose = purpose
         self.abbreviations = abbreviations
+        self.ignores_pairs = ignores_pairs
         super().__init__(*args, **rest)
         flags = [click.Option([f"--{name}"], is_flag=True, help=text) for name, text in self.actions.items()]
         self.params[:0] = flags
@@ -256,6 +260,8 @@ class KafkaCommand(click.Command):
             elif previous and previous.multiple and previous.metavar == PAIR and "=" in token:
                 given.add(long_name(previous), token)
                 normalized.append(f"--{long_name(previous)}={token}")
+            elif self.ignores_pairs and "=" in token:
+                click.echo(f"'{properties.hide_secrets(token)}' is ignored. {PAIR_ADVICE}", err=True)
             else:
                 words.append(token)
         if words and not any(isinstance(param, click.Argument) for param in self.params):
@@ -280,6 +286,8 @@ class KafkaCommand(click.Command):
 
     def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option]) -> str | None:
         """Advice for a plain word: it may be a mistyped action, or a topic or group without its option."""
+        if "=" in word:
+            return PAIR_ADVICE if "--command-property" in by_spelling and "--config" not in by_spelling else None
         subjects = ("group", "topic") if self.name in GROUP_COMMANDS else ("topic", "group")
         subject = next((name for name in subjects if f"--{name}" in by_spelling), None)
         return spelling.did_you_mean(word, self.actions) or (f"Did you mean --{subject} {word}?" if subject else None)

@@ -110,8 +110,6 @@ def check_options(given: Given) -> None:
 def _check_numbers(given: Mapping[str, Any]) -> None:
     if given["num_records"] <= 0:
         raise Usage("--num-records should be greater than zero.")
-    if given["warmup_records"] < 0:
-        raise Usage("--warmup-records should not be negative.")
     if given["warmup_records"] >= given["num_records"]:
         raise Usage(
             "The value for --warmup-records must be strictly fewer than the number of records in the test, "
@@ -237,6 +235,8 @@ def _throughput(text: str) -> float:
 @options.output
 def command(print_metrics: bool, **given: Any) -> Report:
     """Write records as fast as possible, or at a given rate, and report rates and latencies."""
+    # As in Kafka's tool, a negative number means no warm-up.
+    given["warmup_records"] = max(given["warmup_records"], 0)
     _check_numbers(given)
     _check_kcli_options(given)
     connection = _connection(given)

@@ -38,7 +38,7 @@ def check_options(given: Given) -> None:
     perf_consumers.warn_of_old_names(given)
 
 
-@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE)
+@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE, ignores_pairs=True)
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @perf_consumers.topic
 @perf_consumers.records

@@ -154,6 +154,7 @@ def command(admin: Admin, action: str, **given: Any) -> Report:
         "alter": alter,
         "delete": delete,
     }
+    admin.fail_over_quota()
     return bodies[action](admin, **given)
 
 

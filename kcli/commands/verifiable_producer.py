@@ -15,7 +15,7 @@ from kcli.command_line.options import INT, LONG, Given
 from kcli.common.consoles.notices import warn
 from kcli.common.verifiable import now_ms
 from kcli.connection import Connection, properties
-from kcli.errors import FAILED, SUCCESS, Failure, Usage
+from kcli.errors import FAILED, SUCCESS, Failure, Refused, Usage
 from kcli.pipeline import decoding
 from kcli.pipeline.client_settings import ProducerSettings
 from kcli.pipeline.encoding import Batch
@@ -135,12 +135,25 @@ class _ProducerRun:
                 producer.poll(pace.next_ms(elapsed, number) - elapsed)
             key = None if self._keys is None else b"%d" % (number % self._keys if self._keys > 0 else number)
             timestamp_ms = self._create_ms if self._create_ms >= 0 else None
-            producer.send(self._topic, key, f"{self._prefix}{number}".encode(), timestamp_ms=timestamp_ms)
-            self._sent += 1
+            self._send_record(producer, key, f"{self._prefix}{number}".encode(), timestamp_ms)
             if timestamp_ms is not None:  # like Kafka's tool: each record adds the elapsed time once more
                 self._create_ms += now_ms() - start_time_ms
             if number % POLL_INTERVAL == 0:
                 producer.poll(0)
+
+    def _send_record(self, producer: Producer, key: bytes | None, value: bytes, timestamp_ms: int | None) -> None:
+        """Report a record whose topic is invalid or forbidden.
+
+        Raises Refused for the last such record; without a limit of records, for the first.
+        """
+        try:
+            producer.send(self._topic, key, value, timestamp_ms=timestamp_ms)
+        except Refused as refused:
+            self._write_lines(render.not_sent(now_ms(), self._topic, key, value, refused.code, refused.message))
+            if self._sent + 1 >= self._max_records:
+                self._sent += 1
+                raise
+        self._sent += 1
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         self._acknowledged += batch.count

@@ -21,6 +21,7 @@ BACKSLASHES = r"Write a backslash twice, as in C:\\keys, and four digits after \
 
 # Settings with secret values contain one of these in their names.
 SECRET = re.compile(r"password|passphrase|secret|jaas\.config|keystore\.key|auth\.(?:user\.info|token)", re.IGNORECASE)
+QUOTES = "\"'\u201c\u201e\u2018"
 HIDDEN = "(hidden)"
 MOST_SHOWN = 200  # characters of an invalid address
 _SHOWN = re.compile(
@@ -103,6 +104,17 @@ def read_secret(value: str) -> str:
     return data.decode(json.detect_encoding(data), "surrogateescape").rstrip("\r\n")
 
 
+def advice_on_value(value: str) -> str | None:
+    """What to do about an invalid value that is written as in other formats than a properties file."""
+    if value.strip().startswith(tuple(QUOTES)):
+        return "Write values without quotes."
+    if "#" in value:
+        return "A comment needs a line of its own."
+    return (
+        "Write one setting on each line, with nothing after its value." if value.strip().endswith((";", ",")) else None
+    )
+
+
 def hide_url_passwords(text: str) -> str:
     """Hide the passwords in addresses such as https://ann:secret@registry."""
     return re.sub(r"(?<=://)([^/:@]*):[^/]*@", r"\1:...@", text)
@@ -121,10 +133,8 @@ def parse_addresses(text: str, setting: str = "bootstrap.servers") -> tuple[Addr
     for entry in filter(None, (part.strip() for part in text.split(","))):
         match = re.fullmatch(r"(?:[A-Za-z_]\w*://)?(\[[0-9a-fA-F:.%]+\]|[^\s:/\[\]]+):([0-9]+)", entry)
         if not match:
-            advice = " Write values without quotes." if entry[0] in "\"'" else ""
-            raise Setup(
-                f"Invalid url in {setting}: {_cut(entry)}", f"Write it as HOST:PORT, e.g. localhost:9092.{advice}"
-            )
+            advice = ("Write it as HOST:PORT, e.g. localhost:9092.", advice_on_value(entry))
+            raise Setup(f"Invalid url in {setting}: {_cut(entry)}", " ".join(filter(None, advice)))
         host, digits = match[1].strip("[]"), match[2].lstrip("0") or "0"
         port = int(digits[:6])  # more than six are too many in any case, and Python reads no more than 4,300
         if not 0 < port < 65536:

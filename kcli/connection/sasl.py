@@ -4,6 +4,7 @@ import os
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kcli.connection.properties import advice_on_value
 from kcli.errors import Setup
 from kcli_security import jaas, login, oauthbearer, scram
 from kcli_security.scram import Conversation
@@ -57,9 +58,8 @@ def log_in(settings: Mapping[str, str], host: str) -> LogIn:
             f"Set sasl.mechanism to one of {', '.join((*login.MECHANISMS, MSK))}.",
         )
     if mechanism not in login.MECHANISMS:
-        raise Setup(
-            f"sasl.mechanism: {mechanism} is not supported", f"Choose from {', '.join((*login.MECHANISMS, MSK))}."
-        )
+        advice = advice_on_value(mechanism) or f"Choose from {', '.join((*login.MECHANISMS, MSK))}."
+        raise Setup(f"sasl.mechanism: {mechanism} is not supported", advice)
     for key in PLUGINS:
         if settings.get(key) and not (key == HANDLER and mechanism == oauthbearer.MECHANISM):
             raise Setup(f"{key} is not supported", "Write name and password into sasl.jaas.config.")

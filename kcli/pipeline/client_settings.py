@@ -6,6 +6,7 @@ Settings with an effect that this client does not support are refused by name, n
 from collections.abc import Mapping
 from typing import NamedTuple, Self
 
+from kcli.connection.properties import advice_on_value
 from kcli.errors import Failure
 from kcli_protocol.records.batch import CODECS, GZIP, LZ4, ZSTD
 
@@ -81,7 +82,7 @@ def offset_reset(properties: TypedSettings) -> str:
 
 
 def _invalid(name: str, value: str, why: str) -> Failure:
-    return Failure(f"Invalid value {value} for configuration {name}: {why}")
+    return Failure(f"Invalid value {value} for configuration {name}: {why}", advice_on_value(value))
 
 
 def refuse_unsupported(texts: Mapping[str, str]) -> None:

@@ -1,7 +1,7 @@
 """Plans of new offsets as CSV files: topic,partition,offset for one group; group,topic,partition,offset for several.
 
-Spreadsheets and editors write CSV differently. Byte order marks, semicolons or tabs, spaces, a header and empty lines
-are accepted. Anything else is refused, with its line and its text.
+Spreadsheets and editors write CSV differently. Byte order marks, semicolons or tabs, spaces, a header, empty lines
+and numbers like 5.00 are accepted. Anything else is refused, with its line and its text.
 """
 
 import csv
@@ -18,7 +18,11 @@ MAX_UNQUOTED = 24  # characters: a longer field is quoted, as in Kafka's tool
 COLUMNS = {3: "topic,partition,offset", 4: "group,topic,partition,offset"}
 HEADINGS = frozenset({"offset", "new-offset"})
 SEPARATORS = ",;\t"
-DIGITS = re.compile(r"[0-9]{1,40}")  # Python parses no more than 4,300
+# Python parses no more than 4,300 digits. Three zeros after a point or a comma may be thousands, so two are the limit.
+WHOLE_NUMBER = re.compile(r"([0-9]{1,40})(?:[.,]00?)?|(0)(?:[.,]0+)?[eE]\+0+")
+SCIENTIFIC = re.compile(r"[0-9.,]+[eE]\+?[0-9]+")
+GROUPED_DIGITS = re.compile(r"[0-9]{1,3}(?:[,.'\u2019\s][0-9]{3})+")
+FORMAT_ADVICE = "Format the column as a number without decimals and separators, and save the file again."
 MAX_SHOWN = 100  # characters of a wrong field
 LINE_END = re.compile(r"\r\n|\n|\r")
 Plan = dict[TopicPartition, int]
@@ -101,7 +105,8 @@ def _detect_columns(line: str, place: str, widths: Sequence[int]) -> tuple[str, 
         if counts[-1] in widths:
             return separator, counts[-1]
     expected = " or ".join(COLUMNS[width] for width in widths)
-    raise Failure(f"{place}: it has {max(counts)} column(s), and {expected} is expected")
+    advice = "If this line is a title, delete it." if max(counts) == 1 else None
+    raise Failure(f"{place}: it has {max(counts)} column(s), and {expected} is expected", advice)
 
 
 def _trim(fields: list[str]) -> list[str]:
@@ -113,7 +118,13 @@ def _trim(fields: list[str]) -> list[str]:
 
 
 def _parse_number(text: str, place: str, column: int, name: str, bits: int) -> int:
-    if not DIGITS.fullmatch(text) or int(text) >= 1 << bits:
-        shown = text if len(text) <= MAX_SHOWN else f"{text[:MAX_SHOWN]}..."
-        raise Failure(f"{place}, column {column} ({name}): '{shown}' is not a number from 0 to {(1 << bits) - 1}")
-    return int(text)
+    match = WHOLE_NUMBER.fullmatch(text)
+    if match and (number := int(match[1] or match[2])) < 1 << bits:
+        return number
+    shown = text if len(text) <= MAX_SHOWN else f"{text[:MAX_SHOWN]}..."
+    advice = None
+    if SCIENTIFIC.fullmatch(shown):
+        advice = f"A spreadsheet has rounded it. {FORMAT_ADVICE}"
+    elif GROUPED_DIGITS.fullmatch(shown):
+        advice = f"It has separators of thousands. {FORMAT_ADVICE}"
+    raise Failure(f"{place}, column {column} ({name}): '{shown}' is not a number from 0 to {(1 << bits) - 1}", advice)

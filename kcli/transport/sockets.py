@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kcli.connection import Address
+from kcli.connection.properties import advice_on_value
 from kcli.errors import Failure, HungUp, Setup, Unreachable
 from kcli.transport import request_trace
 from kcli.transport.deadlines import Deadline, receive, send
@@ -48,7 +49,7 @@ def open_session(address: Address, settings: Mapping[str, str], timeout_s: float
     """
     protocol = settings.get("security.protocol", "PLAINTEXT").upper()
     if protocol not in PROTOCOLS:
-        raise Setup(f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}")
+        raise Setup(f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}", advice_on_value(protocol))
     if protocol == "PLAINTEXT":
         session = _session(protocol, address, settings, timeout_s)
     else:
@@ -103,6 +104,14 @@ def early_end(address: Address, error: OSError, during: str) -> Failure:
         f"The broker at {broker} closed the connection during {during}",
         "Check the port and security.protocol: ZooKeeper rejects Kafka clients, a TLS port those without TLS.",
     )
+
+
+def login_advice(settings: Mapping[str, str]) -> str | None:
+    """Advice if a broker answers ApiVersions and hangs up at the next request, as a port with SASL does."""
+    protocol = settings.get("security.protocol", "PLAINTEXT").upper()
+    if protocol.startswith("SASL"):
+        return None
+    return f"This port may need a login: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
 
 
 def _log_in(settings: Mapping[str, str], address: Address) -> "LogIn":

@@ -217,6 +217,9 @@ class World(
             return Refused(NO_ANSWER, f"Broker {one.name} is not in the cluster, or not alive")
         return None
 
+    def fail_over_quota(self) -> None:
+        """This cluster never waits."""
+
     def cluster_id(self) -> str | None:
         return self.describe_cluster().id
 

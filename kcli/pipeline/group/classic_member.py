@@ -336,7 +336,7 @@ class ClassicMember:
             ]
             command = ("consumer-groups", "--group", self._settings.group, "--reset-offsets", *topics)
             advice = "To start at their earliest records:"
-            return Fail(Failure(message, advice, command=(*command, "--to-earliest", "--execute")))
+            return Fail(Failure(message, advice, command=(*command, "--to-earliest", "--execute")), keys)
         self._committed |= committed
         return StartReading({key: committed.get(key, start or 0) for key in sorted(keys)})
 

@@ -79,7 +79,10 @@ class ExplainDelay(NamedTuple):
 
 
 class Fail(NamedTuple):
+    """`unreadable`: partitions that were assigned, and have no offset at which to start."""
+
     failure: Failure
+    unreadable: frozenset[Key] = frozenset()
 
 
 Request = (

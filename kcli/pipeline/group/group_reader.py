@@ -326,7 +326,10 @@ class GroupReader:
                     else:
                         self._explain = effect
                         self._keep_metadata(frozenset({coordinator_errors.OFFSETS_TOPIC}))
-                case Fail(failure):
+                case Fail(failure, unreadable):
+                    if unreadable:
+                        self._listener.assigned(unreadable)
+                        self._listener.revoked(unreadable)
                     raise failure
                 case _:
                     self._requests.send(effect)

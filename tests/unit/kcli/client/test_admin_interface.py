@@ -10,7 +10,7 @@ from kcli import client
 from kcli.client import admin_interface, kafka_admin
 from kcli.connection import Connection
 
-KEPT = {"within"}  # what the connection itself does
+KEPT = {"within", "fail_over_quota"}  # what the connection itself does
 CALLS = [name for name, value in vars(admin_interface.Admin).items() if inspect.isfunction(value) and name[0] != "_"]
 
 

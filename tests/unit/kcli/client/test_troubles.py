@@ -242,3 +242,43 @@ def test_kafka_python_is_whole_after_it_was_loaded_in_part() -> None:
     import kafka
 
     assert kafka.KafkaConsumer.__name__ == "KafkaConsumer"
+
+
+def test_a_port_that_hangs_up_after_the_versions_may_need_a_login() -> None:
+    with ScriptedBroker({"Metadata": HANG_UP}) as broker, admin(broker) as kafka, pytest.raises(Unreachable) as raised:
+        kafka.list_topics()
+    assert raised.value.advice.startswith("This port may need a login: set security.protocol=SASL_PLAINTEXT,")
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "advice"),
+    [
+        ("security.protocol", '"SASL_SSL"', "Write values without quotes."),
+        ("security.protocol", "SSL # for production", "A comment needs a line of its own."),
+        ("request.timeout.ms", "5000;", "Write one setting on each line, with nothing after its value."),
+    ],
+)
+def test_a_value_in_the_syntax_of_another_format_is_explained(name: str, value: str, advice: str) -> None:
+    with ScriptedBroker({}) as broker, pytest.raises(Setup) as raised:
+        client.connect(Connection((broker.address,), {name: value})).list_topics()
+    assert raised.value.advice == advice
+
+
+def test_a_change_over_the_quota_waits_and_says_so_unless_it_is_to_fail(capsys) -> None:
+    codes = [89, 0, 89, 0]
+
+    def delete(_):
+        return deleting.DeleteTopicsResponse(responses=[deleting.DeletableTopicResult("a", error_code=codes.pop(0))])
+
+    with ScriptedBroker({"DeleteTopics": delete}) as broker, admin(broker) as kafka:
+        assert kafka.delete_topics(["a"]) == {"a": None}
+        assert "(controller_mutation_rate). Waiting for up to " in capsys.readouterr().err
+        kafka.fail_over_quota()
+        assert kafka.delete_topics(["a"])["a"].name == "THROTTLING_QUOTA_EXCEEDED"
+
+
+def test_an_invalid_topic_is_named() -> None:
+    response = metadata.MetadataResponse(topics=[metadata.MetadataResponseTopic(error_code=17, name="bad name")])
+    with ScriptedBroker({"Metadata": response}) as broker, admin(broker) as kafka, pytest.raises(Refused) as raised:
+        kafka.describe_topics(["bad name"])
+    assert raised.value.advice == "'bad name' is not the name of a topic."

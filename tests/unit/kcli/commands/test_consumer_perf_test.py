@@ -141,3 +141,9 @@ def test_invalid_options_are_reported_in_two_lines(kcli: Kcli, options: str, mes
     out, err, code = perf(kcli, options)
     assert err.startswith(message)
     assert (out, len(err.splitlines()) <= 2, code) == ([], True, 1)
+
+
+def test_a_setting_without_its_option_is_ignored_as_by_kafkas_tool(kcli: Kcli) -> None:
+    fill(kcli.cluster, *numbers(10))
+    _, err, code = perf(kcli, "--topic t --num-records 10 fetch.min.bytes=1")
+    assert (err, code) == ("'fetch.min.bytes=1' is ignored. A client setting needs --command-property before it.\n", 0)

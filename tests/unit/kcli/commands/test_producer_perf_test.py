@@ -184,7 +184,6 @@ def test_unknown_settings_are_reported(kcli: Kcli) -> None:
         ("--num-records 5 --keys -1", "--keys is a number from 0 to 1048576."),
         ("--num-records 5 --keys 3 --key-distribution range --record-key-range 3", "--keys and --record-key-range"),
         ("--num-records 5 --headers 1 --header-size -5", "--header-size is a number from 0 to 1048576."),
-        ("--num-records 5 --warmup-records -1", "--warmup-records should not be negative."),
         ("--num-records 5 --record-size 9 --record-size-max 8", "--record-size-max goes with --record-size"),
         ("--num-records 5 --command-property acks=2", "Invalid value 2 for configuration acks"),
         ("--num-records 5 --payload-file nowhere", "File does not exist or empty file provided."),
@@ -217,3 +216,8 @@ def test_metrics_belong_to_the_run(kcli: Kcli, producers: int) -> None:
     assert metrics[f"producer-topic-metrics:record-send-total:{client}, topic=t}}"] == "500.000"
     assert metrics[f"producer-metrics:connection-close-total:{client}}}"] == "0.000"
     assert code == 0
+
+
+def test_a_negative_warm_up_is_none(kcli: Kcli) -> None:
+    out, _, code = perf(kcli, "--num-records 10 --record-size 10 --warmup-records -1")
+    assert (LINE.match(out)[1], len(out.splitlines()), code) == ("10", 1, 0)

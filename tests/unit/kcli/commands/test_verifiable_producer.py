@@ -77,3 +77,11 @@ def test_a_closed_output_ends_the_run_silently(kcli: Kcli) -> None:
         assert b"startup_complete" in process.stdout.readline()
         process.stdout.close()
         assert (process.wait(SECONDS), process.stderr.read()) == (0, b"")
+
+
+def test_each_record_for_an_invalid_topic_is_printed_as_an_error(kcli: Kcli) -> None:
+    out, err, code = kcli("verifiable-producer --max-messages 2", b"", "--topic", "bad name")
+    events = [json.loads(line) for line in out.splitlines()]
+    errors = [(event["value"], event["exception"]) for event in events if event["name"] == "producer_send_error"]
+    assert errors == [(value, "class org.apache.kafka.common.errors.InvalidTopicException") for value in "01"]
+    assert (events[-1]["sent"], err, code) == (2, "Invalid topics: [bad name]\n", 1)

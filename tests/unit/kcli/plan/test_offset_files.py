@@ -90,3 +90,24 @@ def test_an_empty_file_is_refused(text: str) -> None:
 def test_an_unsupported_encoding_is_refused_with_the_line() -> None:
     with pytest.raises(Failure, match="f, line 2: it is not UTF-8 text"):
         offset_files.decode_text("g,t,0,1\nBüro,t,0,1".encode("latin-1"), "f")
+
+
+@pytest.mark.parametrize(("text", "offset"), [("5.0", 5), ("5,00", 5), ("0E+00", 0), ("0.00E+00", 0)])
+def test_a_whole_number_from_a_spreadsheet_is_accepted(text: str, offset: int) -> None:
+    assert offset_files.parse_csv(f"t;0.0;{text}", "f", ["g"]) == {"g": {ONE: offset}}
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        ("t;0;1.23457E+11", "A spreadsheet has rounded it."),
+        ("t;0;1E+03", "A spreadsheet has rounded it."),
+        ("t;0;1.000", "It has separators of thousands."),
+        ('t,0,"1,200"', "It has separators of thousands."),
+        ("Offsets of billing,,\nt,0,1", "If this line is a title, delete it."),
+    ],
+)
+def test_what_a_spreadsheet_has_made_uncertain_is_refused_with_its_cause(text: str, advice: str) -> None:
+    with pytest.raises(Failure) as raised:
+        offset_files.parse_csv(text, "f", ["g"])
+    assert raised.value.advice.startswith(advice)
