@@ -33,14 +33,33 @@ FORMATTER_PROPERTIES = (
 )
 
 
+class PrintedPart(NamedTuple):
+    """What a printed line says about a key or value, beside its decoded form.
+
+    data       its bytes; None: it is null, or the line lacks them
+    has_frame  whether these bytes, or the record's headers, name a schema
+    message    the full name of its Protobuf message
+    """
+
+    data: bytes | None
+    has_frame: bool
+    message: str | None
+
+
 class ParsedRecord(NamedTuple):
-    """A record to send. partition, timestamp_ms: None: the producer chooses"""
+    """A record to send. partition, timestamp_ms: None: the producer chooses
+
+    printed   by "key" and "value", for those that will be encoded anew
+    warnings  for the user; a parser gives each kind once
+    """
 
     key: bytes | None
     value: bytes | None
     headers: Headers
     partition: int | None = None
     timestamp_ms: int | None = None
+    printed: Mapping[str, PrintedPart] = {}
+    warnings: tuple[str, ...] = ()
 
 
 class RecordParser:

@@ -8,22 +8,25 @@ used, not their decoded form, unless the producer encodes anew.
 """
 
 import binascii
+import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
 from kcli.errors import Failure
 from kcli.model import exact_json
 from kcli.model.json_value import JsonValue
-from kcli.plan.console import Headers, ParsedRecord
+from kcli.plan.console import Headers, ParsedRecord, PrintedPart
 from kcli.plan.line_splitter import LineSplitter
+from kcli.plan.timestamps import doubtful_number
 
-# Fields that the consumer prints, and that say nothing about the new record.
+# Fields that the consumer prints, and that do not become part of the new record.
 IGNORED = frozenset({"topic", "offset", "timestamp_type", "delivery_count", "key_schema", "value_schema"})
 _CONTENTS = [f"{part}{ending}" for part in ("key", "value") for ending in ("", "_base64", "_decoded")]
 FIELDS = frozenset({"partition", "timestamp", "headers", *_CONTENTS})
 SKIP_ADVICE = "--skip-message-on-error leaves such lines out."
 _NO_TIMESTAMP = -1
 _MAX_INT, _MAX_LONG = (1 << 31) - 1, (1 << 63) - 1
+_MAX_EXACT_FLOAT = 1 << 53
 
 
 class JsonRecordParser:
@@ -38,11 +41,15 @@ class JsonRecordParser:
     def __init__(self, *, keeps_partitions: bool = True, encoded: Collection[str] = ()) -> None:
         self.splitter = LineSplitter(None)
         self._keeps_partitions, self._encoded = keeps_partitions, encoded
+        self._has_doubted_timestamp = False
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """None: the line is empty. Raises Failure: it is no record."""
         if not line.strip():
             return None
+        if line.lstrip().startswith(b"["):
+            advice = "Each line is one record. For an array of records: jq -c '.[]' FILE | kcli console-producer ..."
+            raise Failure(f"Line {number} is not a JSON object, but begins an array", advice)
         try:
             fields = exact_json.loads(line)
         except ValueError as error:
@@ -56,13 +63,24 @@ class JsonRecordParser:
             raise _invalid(number, f"has the unknown field '{unknown[0]}'")
         if not fields.keys() & {"value", "value_base64", "value_decoded"}:
             raise _invalid(number, 'has no value: write "value": null for a record without one')
+        timestamp_ms = _timestamp(fields, number)
         return ParsedRecord(
             self._part(fields, "key", number),
             self._part(fields, "value", number),
             _headers(fields.get("headers"), number),
             _number(fields, "partition", _MAX_INT, number) if self._keeps_partitions else None,
-            _timestamp(fields, number),
+            timestamp_ms,
+            {name: _printed_part(fields, name, number) for name in self._encoded if f"{name}_decoded" in fields},
+            () if timestamp_ms is None or _is_printed(fields) else self._timestamp_warnings(timestamp_ms, number),
         )
+
+    def _timestamp_warnings(self, timestamp_ms: int, number: int) -> tuple[str, ...]:
+        doubt = None if self._has_doubted_timestamp else doubtful_number(timestamp_ms)
+        if doubt is None:
+            return ()
+        self._has_doubted_timestamp = True
+        advice = "The topic's retention may soon delete such records. A time in seconds needs three more zeros."
+        return (f"Warning: in line {number}, the timestamp {doubt.message}\n{advice}",)
 
     def _part(self, fields: Mapping[str, JsonValue], name: str, number: int) -> bytes | None:
         decoded = f"{name}_decoded"
@@ -76,6 +94,14 @@ class JsonRecordParser:
         if isinstance(fields.get(name), str) and not _is_printed(fields):  # a printed one has the JSON in its text
             return exact_json.dumps(fields[name])
         return _content(fields, name, number)
+
+
+def _printed_part(fields: Mapping[str, Any], name: str, number: int) -> PrintedPart:
+    schema = fields.get(f"{name}_schema")
+    message = schema.get("message") if isinstance(schema, dict) else None
+    return PrintedPart(
+        _content(fields, name, number), schema is not None, message if isinstance(message, str) else None
+    )
 
 
 def _is_printed(fields: Mapping[str, object]) -> bool:
@@ -93,6 +119,10 @@ def _number(fields: Mapping[str, Any], name: str, largest: int, number: int) -> 
     content = fields.get(name)
     if content is None:
         return None
+    # Spreadsheets and JavaScript write whole numbers as 3.0, or as texts.
+    is_whole_float = isinstance(content, float) and content.is_integer() and content < _MAX_EXACT_FLOAT
+    if is_whole_float or (isinstance(content, str) and re.fullmatch(r" *[0-9]{1,19} *", content)):
+        content = int(content)
     if type(content) is not int or not 0 <= content <= largest:
         raise _invalid(number, f"has a {name} that is not a number from 0 to {largest}")
     return content

@@ -10,6 +10,10 @@ from typing import NamedTuple, Protocol
 
 from kcli.errors import Setup
 
+# A text with the end of a field's name is a piece of JSON. It is found with and without blanks between its tokens.
+_FIELD_NAME_END = re.compile(r'"\s*:')
+_JSON_GAP = re.compile(r'(?<=":)\s*|(?<=")\s+(?=:)|(?<=" :)\s*|(?<=[{\[,])\s*(?="[^"]*"\s*:)')
+
 
 class Record(Protocol):
     @property
@@ -31,11 +35,11 @@ class Decoder(Protocol):
     """What a filter needs of `kcli.serialization.decoder.RecordDecoder`."""
 
     def key(
-        self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]], topic: str
+        self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]], topic: str, *, is_shown: bool
     ) -> DecodedPart | None: ...
 
     def value(
-        self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]], topic: str
+        self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]], topic: str, *, is_shown: bool
     ) -> DecodedPart | None: ...
 
     def may_decode_batch(self, records: bytes) -> bool: ...
@@ -45,7 +49,7 @@ class Text(NamedTuple):
     """A text to find.
 
     ignores_case  whether the data is searched in lower case, which Python knows only for the ASCII in bytes
-    pattern       for a text with other letters whose case is ignored
+    pattern       for a text with other letters whose case is ignored, and for a piece of JSON
     """
 
     content: bytes
@@ -96,7 +100,7 @@ class RecordFilter(NamedTuple):
     def _has_key(self, record: Record, topic: str) -> bool:
         if record.key is None or self._is_key(record.key):
             return record.key is not None
-        decoded = self.decoder.key(record.key, record.headers, topic) if self.decoder else None
+        decoded = self.decoder.key(record.key, record.headers, topic, is_shown=False) if self.decoder else None
         if decoded is None:
             return False
         return self._is_key(decoded.text) or (isinstance(decoded.value, str) and self._is_key(decoded.value.encode()))
@@ -106,14 +110,12 @@ class RecordFilter(NamedTuple):
 
     def _has_texts(self, record: Record, topic: str) -> bool:
         fields = [field for field in (record.key, record.value) if field is not None]
-        for name, value in record.headers:
-            fields.append(name.encode("utf-8", "surrogateescape"))
-            if value is not None:
-                fields.append(value)
+        if record.headers:
+            fields += header_fields(record)
         missing = [text for text in self.texts if not any(map(text.is_in, fields))]
         if missing and self.decoder:
             for decode, data in ((self.decoder.value, record.value), (self.decoder.key, record.key)):
-                if missing and (decoded := decode(data, record.headers, topic)):
+                if missing and (decoded := decode(data, record.headers, topic, is_shown=False)):
                     missing = [text for text in missing if not text.is_in(decoded.text)]
         return not missing
 
@@ -129,6 +131,12 @@ class RecordFilter(NamedTuple):
         if not texts:
             return None
         return texts[0].positions(records) if all(text.is_in(records) for text in texts[1:]) else iter(())
+
+
+def header_fields(record: Record) -> list[bytes]:
+    """The names and values of the headers, as they are searched."""
+    names = [name.encode("utf-8", "surrogateescape") for name, _ in record.headers]
+    return names + [value for _, value in record.headers if value is not None]
 
 
 def record_filter(
@@ -157,10 +165,13 @@ def record_filter(
 
 
 def _text(text: str, *, ignore_case: bool) -> Text:
-    if not ignore_case:
-        return Text(text.encode())
-    pattern = None if text.isascii() else re.compile(b"".join(map(_any_case, text)))
-    return Text(text.encode().lower(), ignores_case=True, pattern=pattern)
+    def literal(piece: str) -> bytes:
+        return b"".join(map(_any_case, piece)) if ignore_case else re.escape(piece.encode())
+
+    pieces = _JSON_GAP.split(text) if _FIELD_NAME_END.search(text) else [text]
+    needs_pattern = len(pieces) > 1 or (ignore_case and not text.isascii())
+    pattern = re.compile(rb"\s*".join(map(literal, filter(None, pieces)))) if needs_pattern else None
+    return Text(text.encode().lower() if ignore_case else text.encode(), ignore_case, pattern)
 
 
 def _any_case(character: str) -> bytes:

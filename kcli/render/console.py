@@ -107,8 +107,9 @@ class Formatter:
     values_only = False  # whether only values are printed, so that `values` can be used, which is faster
     schema_header = b""  # values with a header of this name need `records`; empty: none do
     parts: Collection[str] = ()  # which of "key" and "value" are printed in their decoded form
+    prints_headers = False
 
-    def decoded(self, records: Sequence[Record], topic: str = "") -> Sequence[Record]:
+    def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
         """The records as `records` needs them. Call it once for each: it counts what cannot be decoded."""
         return records
 
@@ -118,6 +119,11 @@ class Formatter:
     def values(self, values: Sequence[bytes | None]) -> bytes | None:
         """None: one of them needs `records`."""
         raise NotImplementedError
+
+    def count_values(
+        self, values: Sequence[bytes | None], topic: str, partition: int, records: Callable[[], Sequence[Record]]
+    ) -> None:
+        """Call it for the values that `values` has printed. records: makes their records, which takes time"""
 
     def problems(self) -> list[str]:
         """Lines for the end of the run, about records that could not be decoded."""
@@ -145,6 +151,7 @@ class Text(Formatter):
         shown = ("timestamp", "partition", "offset", "delivery", "epoch", "headers", "key")
         self._shown = [name for name in shown if is_printed(name)] + (["value"] if is_printed("value", "true") else [])
         self.parts = [name for name in ("key", "value") if name in self._shown]
+        self.prints_headers = "headers" in self._shown
         self._separator = text("key.separator", "\t")
         self._end = text("line.separator", "\n")
         self._header_separator = text("headers.separator", ",")
@@ -230,6 +237,7 @@ class Json(Formatter):
     """
 
     parts = ("key", "value")
+    prints_headers = True
 
     def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
         import orjson  # slow to import, and only needed here

@@ -46,6 +46,7 @@ class Template(Formatter):
             end = match.end()
         self._pieces.append(text[end:].encode())
         self.parts = {_DECODED[match[1]] for match in _PARTS.finditer(text) if match[1] in _DECODED}
+        self.prints_headers = any(match[1] == "h" for match in _PARTS.finditer(text))
 
     def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
         return b"".join(

@@ -14,6 +14,7 @@ KEY, VALUE = "key", "value"
 # Gets what is odd about a key or value that can still be shown. The text can follow "1 value has".
 Remark = Callable[[str], None]
 INVALID_TEXT = "a text that is not UTF-8; its invalid bytes are shown as U+FFFD"
+UNKNOWN_FIELDS = "fields that the schema lacks; they are left out"
 
 
 class Notation(enum.Enum):

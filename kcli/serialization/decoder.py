@@ -10,7 +10,18 @@ from kcli.connection.registry_settings import URL
 from kcli.errors import Failure
 from kcli.pipeline.decoding import has_leading_zero
 from kcli.registry import SchemaSource
-from kcli.serialization import KEY, VALUE, Codec, Headers, JsonValue, Notation, Undecodable, formats, framing
+from kcli.serialization import (
+    KEY,
+    VALUE,
+    Headers,
+    JsonValue,
+    Notation,
+    Undecodable,
+    formats,
+    framing,
+    ignore_remark,
+    named_formats,
+)
 from kcli.serialization.formats import Format
 from kcli.serialization.schema_cache import SchemaCache, SchemaFacts
 
@@ -54,14 +65,18 @@ class RecordDecoder:
         self._outages: list[Failure] = []
         self._schemas = SchemaCache(find_source, notation, on_outage or self._outages.append)
         self._formats = {KEY: key_format, VALUE: value_format}
-        self._codecs = {part: formats.local_codec(chosen, notation) for part, chosen in self._formats.items()}
+        self._readers = {
+            part: named_formats.reader(chosen, part, notation, find_source) for part, chosen in self._formats.items()
+        }
+        self._remarks = Counter[tuple[str, str]]()
+        self._remarkers = {part: functools.partial(self._add_remark, part) for part in self._formats}
         self._failures = {KEY: Counter[str](), VALUE: Counter[str]()}
 
     @property
     def is_active(self) -> bool:
         """Whether any record could be decoded. The first call may look for the registry of a local cluster."""
         uses_registry = any(chosen.uses_registry for chosen in self._formats.values())
-        return any(self._codecs.values()) or (uses_registry and self.has_registry)
+        return any(self._readers.values()) or (uses_registry and self.has_registry)
 
     @property
     def has_registry(self) -> bool:
@@ -73,7 +88,7 @@ class RecordDecoder:
 
     def has_named_format(self, part: str) -> bool:
         """Whether all keys, or all values, are expected to be decodable."""
-        return self._formats[part].name not in (formats.AUTOMATIC, formats.BYTES)
+        return self._readers[part] is not None or self._formats[part].name not in (formats.AUTOMATIC, formats.BYTES)
 
     def may_decode_batch(self, records: bytes) -> bool:
         """Whether the records of a batch, as decompressed bytes, may have a key or value to decode."""
@@ -81,35 +96,50 @@ class RecordDecoder:
             return True
         return self.is_active and (framing.HEADER_ENDING in records or has_leading_zero(records))
 
-    def key(self, data: bytes | None, headers: Headers = (), topic: str = "") -> Decoded | None:
-        """None: it is null, has no schema, or cannot be decoded. The topic decides in which context an id counts."""
-        return None if data is None else self._decode(KEY, data, headers, topic)
+    def key(
+        self, data: bytes | None, headers: Headers = (), topic: str = "", *, is_shown: bool = True
+    ) -> Decoded | None:
+        """As `value`."""
+        return None if data is None else self._decode(KEY, data, headers, topic, is_shown)
 
-    def value(self, data: bytes | None, headers: Headers = (), topic: str = "") -> Decoded | None:
-        """None: it is null, has no schema, or cannot be decoded. The topic decides in which context an id counts."""
-        return None if data is None else self._decode(VALUE, data, headers, topic)
+    def value(
+        self, data: bytes | None, headers: Headers = (), topic: str = "", *, is_shown: bool = True
+    ) -> Decoded | None:
+        """None: it is null, has no schema, or cannot be decoded.
+
+        topic     decides in which context an id counts
+        is_shown  False: it is only searched, so its odd fields are not counted
+        """
+        return None if data is None else self._decode(VALUE, data, headers, topic, is_shown)
 
     def problems(self) -> list[str]:
-        """Sentences for the end of a run: how many keys and values could not be decoded, and why."""
+        """Sentences for the end of a run: how many keys and values could not be decoded, or only in part, and why."""
         lines = [line for failure in self._outages for line in failure.lines]
         for part, reasons in self._failures.items():
             for reason, count in reasons.most_common():
                 subject = f"1 {part} was" if count == 1 else f"{count:,} {part}s were"
                 lines.append(f"{subject} not decoded: {reason.rstrip('.')}.")
+        for (part, remark), count in self._remarks.items():
+            lines.append(f"1 {part} has {remark}." if count == 1 else f"{count:,} {part}s have {remark}.")
         return lines
 
-    def _decode(self, part: str, data: bytes, headers: Headers, topic: str) -> Decoded | None:
+    def _add_remark(self, part: str, remark: str) -> None:
+        self._remarks[part, remark] += 1
+
+    def _decode(self, part: str, data: bytes, headers: Headers, topic: str, is_shown: bool) -> Decoded | None:
+        remark = self._remarkers[part] if is_shown else ignore_remark
         try:
-            codec = self._codecs[part]
-            if codec is not None:
-                return _in_named_format(self._formats[part].name, codec, data)
+            if (read := self._readers[part]) is not None:
+                value, schema = read(data, headers, remark)
+                is_text = self._formats[part].name in formats.TEXTS
+                return Decoded(value, str(value).encode() if is_text else _dumps()(value), schema)
             frame = framing.frame_of(data, headers, part)
             if frame is None and self.has_named_format(part):
                 raise Undecodable("it names no schema of the registry")
             if frame is None or not self._formats[part].uses_registry or not self.has_registry:
                 return None
             reading, payload = self._schemas.reading(frame, part, topic)
-            value = reading.codec.decode(payload)
+            value = reading.codec.decode(payload, remark)
             return Decoded(value, _dumps()(value), reading.schema)
         except (Undecodable, RecursionError) as error:
             reasons = self._failures[part]
@@ -137,18 +167,6 @@ def record_decoder(
     if URL in connection.settings:
         find_source()  # invalid settings are reported before the first record
     return RecordDecoder(find_source, key_format, value_format, notation=notation, on_outage=on_outage)
-
-
-def _in_named_format(name: str, codec: Codec, data: bytes) -> Decoded:
-    try:
-        value = codec.decode(data)
-    except Undecodable:
-        # The user may have the file of a schema, and no access to the registry that the records name.
-        frame = framing.frame_of(data, (), VALUE) if name in formats.SCHEMA_TYPES else None
-        if frame is None:
-            raise
-        value = codec.decode(frame.protobuf_parts()[1] if name == "protobuf" else frame.body)
-    return Decoded(value, str(value).encode() if name in formats.TEXTS else _dumps()(value), {})
 
 
 @functools.cache

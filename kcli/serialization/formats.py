@@ -1,7 +1,8 @@
 """The formats that a user can name for keys and values, and the codecs of schemas in files and in a registry."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -27,27 +28,40 @@ class Format(NamedTuple):
     name          one of NAMES. AUTOMATIC: that of the schema that a record names; BYTES: nothing is converted
     schema_file   for avro, protobuf and json; None: the registry has the schema, or JSON has none
     message_type  the name of a Protobuf message; None: the first of its file
+    subject       instead of a file: SUBJECT, SUBJECT@VERSION or an id, whose schema reads records that name none
     """
 
     name: str = AUTOMATIC
     schema_file: str | None = None
     message_type: str | None = None
+    subject: str | None = None
 
     @property
     def uses_registry(self) -> bool:
-        return self.schema_file is None and self.name in (AUTOMATIC, "avro", "protobuf")
+        """Whether each record names its schema in the registry."""
+        return self.schema_file is None and self.subject is None and self.name in (AUTOMATIC, "avro", "protobuf")
+
+
+@contextmanager
+def using_schema(name: str) -> Iterator[None]:
+    """Turns InvalidSchema into a message for the user. name: of the file or subject"""
+    try:
+        yield
+    except InvalidSchema as error:
+        raise Setup(f"Cannot use the schema {name}: {error}") from error
 
 
 def local_codec(chosen: Format, notation: Notation) -> Codec | None:
-    """The codec of a format that needs no registry; None for the others, and for BYTES. Raises Setup."""
+    """The codec of a format that needs no registry; None for the others, and for BYTES. Raises Setup.
+
+    A .proto file has a codec for each message: use `protobuf_file` for it.
+    """
     if chosen.uses_registry or chosen.name == BYTES:
         return None
     if chosen.schema_file is None:
         return _plain_codec(chosen.name)
-    try:
-        return _file_codec(chosen.name, chosen.schema_file, chosen.message_type, notation)
-    except InvalidSchema as error:
-        raise Setup(f"Cannot use the schema {chosen.schema_file}: {error}") from error
+    with using_schema(chosen.schema_file):
+        return _file_codec(chosen.name, chosen.schema_file, notation)
 
 
 def registered_codec(source: SchemaSource, schema: Schema, notation: Notation) -> Codec:
@@ -71,17 +85,19 @@ def protobuf_schema(source: SchemaSource, schema: Schema, notation: Notation) ->
     return ProtobufSchema(compile_for_records(schema.text, _referenced_texts(source, schema)), notation)
 
 
-def _file_codec(name: str, path: str, message_type: str | None, notation: Notation) -> Codec:
+def protobuf_file(path: str, message_type: str | None, notation: Notation) -> "ProtobufSchema":
+    """The messages of a file. In a descriptor set, message_type chooses the file. Raises InvalidSchema."""
+    from kcli.serialization.protobuf_codec import ProtobufSchema
+    from kcli_schemas.proto_compiler import compile_file
+
+    return ProtobufSchema(compile_file(path), notation)
+
+
+def _file_codec(name: str, path: str, notation: Notation) -> Codec:
     if name == "avro":
         from kcli.serialization.avro_codec import AvroCodec
 
         return AvroCodec(read_schema_file(path), (), notation, is_framed=False)
-    if name == "protobuf":
-        from kcli.serialization.protobuf_codec import ProtobufSchema
-        from kcli_schemas.proto_compiler import compile_file
-
-        schema = ProtobufSchema(compile_file(path), notation)
-        return schema.codec_at(schema.indexes_of(message_type))
     from kcli.serialization.json_codec import JsonSchemaCodec
 
     return JsonSchemaCodec(read_schema_file(path), partial(_text_beside, path))

@@ -43,6 +43,11 @@ def frame_of(data: bytes, headers: Headers, part: str) -> Frame | None:
     for name, content in reversed(headers):
         if name == HEADERS[part] and content and (named := _header_frame(content, data)):
             return named
+    return prefix_frame(data)
+
+
+def prefix_frame(data: bytes) -> Frame | None:
+    """None: the data does not begin with the id of a schema."""
     if data[:1] != ID_MAGIC or len(data) < ID_PREFIX_BYTES:
         return None
     schema_id = int.from_bytes(data[1:ID_PREFIX_BYTES], signed=True)

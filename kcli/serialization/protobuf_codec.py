@@ -8,7 +8,16 @@ from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
 from google.protobuf.message import DecodeError, Message
 
 from kcli.errors import few_of
-from kcli.serialization import INVALID_TEXT, JsonValue, Notation, Remark, Undecodable, ignore_remark, protobuf_json
+from kcli.serialization import (
+    INVALID_TEXT,
+    UNKNOWN_FIELDS,
+    JsonValue,
+    Notation,
+    Remark,
+    Undecodable,
+    ignore_remark,
+    protobuf_json,
+)
 from kcli.serialization.protobuf_texts import with_valid_texts
 from kcli_schemas import InvalidSchema
 from kcli_schemas.proto_compiler import CompiledProto
@@ -32,7 +41,7 @@ class ProtobufCodec:
         if has_invalid_text:
             remark(INVALID_TEXT)
         if self._has_unknown_fields(message, payload):
-            remark(f"fields that the schema of {self.name} lacks; they are not shown")
+            remark(UNKNOWN_FIELDS)
         return value
 
     def _parse(self, payload: bytes) -> tuple[Message, bool]:
@@ -65,6 +74,7 @@ class ProtobufSchema:
         self._names = dict(_indexed(scope, file.message_type, compiled.implied_entries))
         # Serializers other than Java's also count the entries of maps that the text of the schema does not have.
         self._names_by_descriptor = dict(_indexed(scope, file.message_type, ()))
+        self._codecs: dict[str, ProtobufCodec] = {}
 
     def codec_at(self, indexes: Indexes) -> ProtobufCodec:
         """Raises Undecodable."""
@@ -91,7 +101,9 @@ class ProtobufSchema:
         return self._names.values()
 
     def _codec(self, name: str) -> ProtobufCodec:
-        return ProtobufCodec(self._compiled.pool.FindMessageTypeByName(name), self._notation)
+        if name not in self._codecs:
+            self._codecs[name] = ProtobufCodec(self._compiled.pool.FindMessageTypeByName(name), self._notation)
+        return self._codecs[name]
 
 
 def _file_with_messages(compiled: CompiledProto) -> FileDescriptorProto:

@@ -116,7 +116,10 @@ def test_avro_in_both_directions(shop):
     shop.send((key, value, []), (None, b"plain", []), (None, b"\0\0\0\x77\x77?", []), (key, None, []))
     out, err, code = shop.kcli(f"console-consumer {ALL}")
     assert (out, code) == (f"{PRINTED_ORDER}\nplain\n\0\0\0ww?\nnull\n", 0)
-    assert err.splitlines()[1:] == ["1 value was not decoded: the schema registry has no schema 30583."]
+    assert err.splitlines()[1:] == [
+        "1 value was not decoded: the schema registry has no schema 30583.",
+        f"1 of 3 values has no schema: {shop.topic}-0, offset 1.",
+    ]
 
     printed = shop.kcli(f"console-consumer {ALL} --key ann --grep 4711 --grep 12.50 -f", "%k %S %s")[0]
     assert printed == f'"ann" {len(value)} {PRINTED_ORDER}'
@@ -175,6 +178,24 @@ def test_printed_json_has_decoded_values_and_is_copied_or_encoded_anew(shop):
     original, copy, changed = shop.records()
     assert replace(copy, offset=0) == original
     assert (AvroDeserializer(shop.registry)(changed.value, shop.context())["id"], list(changed.headers)) == (1, [])
+
+
+def test_a_subject_reads_values_without_an_id(shop):
+    shop.registry.register_schema(f"{shop.topic}-value", Schema(json.dumps(CUSTOMER), "AVRO"))
+    shop.send((None, b"\x06ann", [("order", b"4711")]))
+    out, err, _ = shop.kcli(f"console-consumer {ALL} --schema topic --grep 4711 --grep", '"name": "ann"')
+    assert out == '{"name":"ann"}\n'
+    assert err.endswith(
+        "1 record matches. The text is in a header of 1 record; to print that, too: -f '%k %h %s\\n'.\n"
+    )
+
+
+def test_a_value_without_a_schema_is_named_also_in_a_batch_of_its_own(shop):
+    shop.send((None, None, []), (None, b'"bob"', []))
+    shop.send((None, AvroSerializer(shop.registry, '"string"')("ann", shop.context()), []))
+    out, err, code = shop.kcli(f"console-consumer {ALL}")
+    assert (out, code) == ('null\n"bob"\n"ann"\n', 0)
+    assert err.splitlines()[1:] == [f"1 of 2 values has no schema: {shop.topic}-0, offset 1."]
 
 
 def test_confluents_scripts(shop):

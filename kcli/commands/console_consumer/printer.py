@@ -9,8 +9,8 @@ from kcli.common.consoles.runs import UnprintableRecord
 from kcli.errors import Failure
 from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.stop_signals import write_all
-from kcli.plan.record_filter import RecordFilter
-from kcli.render.console import Formatter, Record
+from kcli.plan.record_filter import RecordFilter, header_fields
+from kcli.render.console import Formatter, Record, original
 
 STDOUT = 1
 FLUSH_BYTES = 1 << 18
@@ -40,7 +40,8 @@ class Printer:
         if self._formatter.values_only and self._filter.selects_all and self._print_values(batch):
             return
         matching = self._matching_records(batch)
-        records = self._formatter.decoded(matching[: self.remaining], batch.topic)
+        records = self._formatter.decoded(matching[: self.remaining], batch.topic, batch.partition)
+        self._count_hidden_matches(records)
         next_offset = batch.end if len(matching) <= len(records) else records[-1].offset + 1
         try:
             text = self._formatter.records(batch.topic, batch.partition, batch.head.has_append_time, records)
@@ -52,11 +53,15 @@ class Printer:
     def _print_values(self, batch: FetchedBatch) -> bool:
         """The fast way, without objects for records. Returns False if a value has to be decoded."""
         values = batch.values_without_header(self._formatter.schema_header)
-        text = None if values is None else self._formatter.values(values[: self.remaining])
-        if values is None or text is None:
+        if values is None:
             return False
+        printed = values[: self.remaining]
+        text = self._formatter.values(printed)
+        if text is None:
+            return False
+        self._formatter.count_values(printed, batch.topic, batch.partition, lambda: batch.records()[: len(printed)])
         next_offset = batch.end if len(values) <= self.remaining else batch.records()[self.remaining].offset
-        self._add(batch, text, next_offset, min(len(values), self.remaining), None)
+        self._add(batch, text, next_offset, len(printed), None)
         return True
 
     def _matching_records(self, batch: FetchedBatch) -> Sequence[Record]:
@@ -66,6 +71,20 @@ class Printer:
         return [
             record for record in batch.records_at(self._filter.positions) if self._filter.selects(record, batch.topic)
         ]
+
+    def _count_hidden_matches(self, records: Sequence[Record]) -> None:
+        """Count the records that have a searched text only in a part that is not printed beside their value."""
+        parts, prints_headers = self._formatter.parts, self._formatter.prints_headers
+        if not self._filter.texts or "value" not in parts or ("key" in parts and prints_headers):
+            return
+        for record in records:
+            shown = [getattr(form, part) or b"" for form in (record, original(record)) for part in parts]
+            headers = header_fields(record)
+            hidden = [text for text in self._filter.texts if not any(map(text.is_in, shown))]
+            if any(not any(map(text.is_in, headers)) for text in hidden):
+                self.searched.hidden_matches["the key"] += 1
+            elif hidden and not prints_headers:
+                self.searched.hidden_matches["a header"] += 1
 
     def write(self) -> None:
         """Write what has been printed."""

@@ -1,5 +1,6 @@
 """What a search has covered, so that the user can rely on its result."""
 
+from collections import Counter
 from collections.abc import Collection, Mapping
 from math import inf
 from typing import NamedTuple
@@ -29,7 +30,10 @@ class Coverage(NamedTuple):
 
 
 class SearchedRecords:
+    """hidden_matches: how many records match in a part that is not printed, by the name of that part"""
+
     def __init__(self) -> None:
+        self.hidden_matches = Counter[str]()
         self._count = 0
         self._partitions = set[Key]()
         self._first_ms, self._last_ms = inf, -inf
@@ -55,6 +59,11 @@ class SearchedRecords:
             first, last = (format_utc(int(ms), "seconds") for ms in (self._first_ms, self._last_ms))
             searched += f", written from {first} to {last}"
         sentences = [f"{searched}: {count_of(matches, 'record')} {'matches' if matches == 1 else 'match'}."]
+        if self.hidden_matches:
+            places = " and ".join(
+                f"in {part} of {count_of(count, 'record')}" for part, count in self.hidden_matches.items()
+            )
+            sentences.append(f"The text is {places}; to print that, too: -f '%k %h %s\\n'.")
         if coverage.first:
             names = partition_names(sorted(coverage.first))
             sentences.append(f"Read first, because the default partitioner puts this key there: {names}.")

@@ -131,6 +131,7 @@ def check_options(given: Given) -> None:
 )
 @format_options.declare(
     automatic="bytes, as they are typed",
+    value_schema="The file with the schema of the values, if no registry has it: .avsc, .proto, .json.",
     key_schema="As --schema or --value-schema, for keys. A line then begins with its key and a tab.",
 )
 @click.option("--skip-message-on-error", is_flag=True, help="Leave out invalid lines, and continue.")

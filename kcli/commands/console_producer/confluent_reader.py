@@ -12,7 +12,7 @@ from kcli.plan.console import is_true
 from kcli.registry import AVRO, JSON, PROTOBUF, Schema
 from kcli.registry.client import RegistryClient
 from kcli.registry.references import referenced_schemas
-from kcli.serialization import KEY, VALUE, Notation, framing, json_values
+from kcli.serialization import KEY, VALUE, Notation, json_values
 from kcli.serialization.encoder import Encoder, format_encoder, schema_encoder
 from kcli.serialization.formats import Format
 from kcli.serialization.plain_codecs import NumberCodec
@@ -60,7 +60,7 @@ class ConfluentReader:
         registered = self._registry.lookup(subject, self._registry.schema_by_id(schema_id, subject))
         if registered is None or registered.guid is None:
             raise Setup(f"The schema registry reports no GUID for schema {schema_id}, which a header needs")
-        return encoder._replace(prefix=b"", header=framing.header_value(registered.guid, encoder.indexes))
+        return encoder.with_header(registered.guid)
 
     def _schema(self, part: str) -> Schema:
         schema_id, text, path = (self._properties.get(f"{part}.schema{ending}") for ending in (".id", "", ".file"))

@@ -2,19 +2,21 @@
 
 import os
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from kcli.common.consoles import format_options
+from kcli.common.consoles.format_options import OWN_SUBJECT
 from kcli.connection import Connection
 from kcli.errors import Failure, Setup, Usage
-from kcli.plan.console import LineParser, ParsedRecord
+from kcli.plan.console import LineParser, ParsedRecord, PrintedPart
 from kcli.plan.json_records import SKIP_ADVICE
 from kcli.registry import discovery
-from kcli.serialization import KEY, VALUE, InvalidValue, formats, framing
+from kcli.serialization import KEY, VALUE, Headers, InvalidValue, Undecodable, formats, framing
 from kcli.serialization.encoder import Encoder, UnknownSchema, format_encoder, schema_encoder
 
-OWN_SUBJECT = "topic"  # as the name of a schema: TOPIC-value, or TOPIC-key
 NULL = b"null"
+_NOT_PRINTED = PrintedPart(None, has_frame=False, message=None)
 
 
 class EncodingParser:
@@ -26,29 +28,77 @@ class EncodingParser:
         self.splitter = parser.splitter
         self._parser, self._encoders = parser, encoders
         self._replaced_headers = {framing.HEADERS[part] for part in encoders}
+        self._warned, self._warnings = set[str](), list[str]()
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """None: the line is empty. Raises Failure: it is invalid."""
         record = self._parser.parse(line, number) if line.strip() else None
         if record is None:
             return None
-        key, value = self._encode(KEY, record.key, number), self._encode(VALUE, record.value, number)
         headers = [header for header in record.headers if header[0] not in self._replaced_headers]
-        for part, data in ((KEY, key), (VALUE, value)):
-            if data is not None and part in self._encoders and (schema_header := self._encoders[part].header):
-                headers.append((framing.HEADERS[part], schema_header))
-        return record._replace(key=key, value=value, headers=tuple(headers))
+        key, value = self._encode(KEY, record, number, headers), self._encode(VALUE, record, number, headers)
+        if key is not None and value is None and KEY in self._encoders:
+            self._check_tombstone(key, record.printed.get(KEY, _NOT_PRINTED), number)
+        warnings, self._warnings = (*record.warnings, *self._warnings), []
+        return record._replace(key=key, value=value, headers=tuple(headers), warnings=warnings)
 
-    def _encode(self, part: str, text: bytes | None, number: int) -> bytes | None:
-        encoder = self._encoders.get(part)
+    def _encode(
+        self, part: str, record: ParsedRecord, number: int, headers: list[tuple[str, bytes | None]]
+    ) -> bytes | None:
+        """If a header names the schema, it is added to `headers`."""
+        encoder, text = self._encoders.get(part), record.key if part == KEY else record.value
         if encoder is None or text is None:
             return text
-        if not encoder.is_text and text.strip() == NULL:  # as the consumer prints a key or value that is missing
+        printed = record.printed.get(part, _NOT_PRINTED)
+        # The consumer prints null for a key or value that is missing, and for the bytes of an encoded null.
+        is_null = not encoder.is_text and text.strip() == NULL
+        if is_null and printed.data is None:
             return None
         try:
-            return encoder.encode_text(text)
+            if printed.message is not None and encoder.for_message:
+                encoder = encoder.for_message(printed.message)
+            original = _original_payload(part, printed, record.headers)
+            remark = partial(self._warn_of_part, number, part)
+            data = encoder.encode_text(text) if original is None else encoder.encode_printed(text, original, remark)
         except InvalidValue as error:
+            if is_null:
+                # The schema has no null, so the user has written it to delete the key.
+                return None
             raise Failure(f"Line {number}: {error.describe(part)}", SKIP_ADVICE) from error
+        if encoder.header:
+            headers.append((framing.HEADERS[part], encoder.header))
+        return data
+
+    def _check_tombstone(self, key: bytes, printed: PrintedPart, number: int) -> None:
+        """A key includes the id of its schema, so a tombstone deletes only the records of one version."""
+        version = self._encoders[KEY].version or 1
+        if version > 1 and key != printed.data:
+            self._warn_once(
+                number,
+                f"the key of this tombstone has version {version} of its schema, so it does not delete records whose "
+                "keys have an earlier one.\nFor those, write it again with --key-schema SUBJECT@VERSION.",
+            )
+
+    def _warn_of_part(self, number: int, part: str, remark: str) -> None:
+        self._warn_once(number, f"the {part} has {remark}.")
+
+    def _warn_once(self, number: int, text: str) -> None:
+        if text not in self._warned:
+            self._warned.add(text)
+            self._warnings.append(f"Warning: in line {number}, {text}")
+
+
+def _original_payload(part: str, printed: PrintedPart, headers: Headers) -> bytes | None:
+    """The bytes from which a line was printed, without their frame. None: the line does not have them."""
+    if printed.data is None or not printed.has_frame:
+        return printed.data
+    frame = framing.frame_of(printed.data, headers, part)
+    if frame is None:
+        return None
+    try:
+        return frame.body if printed.message is None else frame.protobuf_parts()[1]
+    except Undecodable:
+        return None
 
 
 def encoders_of(given: Mapping[str, Any], topic: str, connection: Connection) -> dict[str, Encoder]:
@@ -64,6 +114,8 @@ def encoders_of(given: Mapping[str, Any], topic: str, connection: Connection) ->
             encoders[part] = _registered_encoder(part, name, given[f"{part}_type"], topic, connection)
             continue
         chosen = format_options.chosen_format(part, given)
+        if chosen.subject is not None:
+            raise Usage(f"There is no file {given['value_schema']}", "For a subject of the registry, use --schema.")
         if chosen.name != formats.AUTOMATIC and chosen.uses_registry:
             options = "--schema SUBJECT, or --value-schema FILE" if part == VALUE else "--key-schema SUBJECT or FILE"
             raise Usage(f"--{part}-format {chosen.name} needs a schema", f"Add {options}.")

@@ -194,6 +194,8 @@ class LineSender:
             if record is None:
                 self._read -= 1
                 continue
+            for warning in record.warnings:
+                self._warn(warning)
             self._check_partition(producer, record.partition)
             producer.send(
                 self._topic,

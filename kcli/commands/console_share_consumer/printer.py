@@ -58,7 +58,7 @@ class SharePrinter:
             position = f"{rows.key[0]}-{rows.key[1]} at offset {record.offset}"
             try:
                 text = self._formatter.records(
-                    *rows.key, rows.append_time, self._formatter.decoded([record], rows.key[0])
+                    *rows.key, rows.append_time, self._formatter.decoded([record], *rows.key)
                 )
             except Failure as failure:
                 self.count += 1  # Kafka's tool counts it, too

@@ -1,11 +1,13 @@
 """A formatter that decodes keys and values before another formatter prints them."""
 
 import sys
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
+from operator import attrgetter, countOf
 from typing import NamedTuple
 
+from kcli.common.consoles.schema_census import SchemaCensus
 from kcli.render.console import DecodedRecord, Formatter, Record
-from kcli.serialization import KEY, VALUE, framing
+from kcli.serialization import KEY, VALUE, framing, other_frames
 from kcli.serialization.decoder import Decoded, RecordDecoder
 
 NO_REGISTRY = (
@@ -29,6 +31,9 @@ class DecodingFormatter(Formatter):
         self._parts: Collection[str] = [part for part in formatter.parts if decoder.may_decode_part(part)]
         self._decodes_all = schema_ids is not None or any(map(decoder.has_named_format, self._parts))
         self._lacks_registry = False
+        self._census = SchemaCensus()
+        self._first_plain_value: bytes | None = None
+        self.parts, self.prints_headers = formatter.parts, formatter.prints_headers
         self.values_only = formatter.values_only and not self._decodes_all
         self.schema_header = framing.HEADERS[VALUE].encode() if self._parts else b""
 
@@ -42,14 +47,53 @@ class DecodingFormatter(Formatter):
             return None if has_frames and self._has_registry() else text
         return text
 
-    def decoded(self, records: Sequence[Record], topic: str = "") -> Sequence[Record]:
+    def count_values(
+        self, values: Sequence[bytes | None], topic: str, partition: int, records: Callable[[], Sequence[Record]]
+    ) -> None:
+        if VALUE in self._parts:
+            # `all` is several times as fast as `count`.
+            count = len(values) if all(values) else len(values) - values.count(None)
+            self._count_plain(topic, partition, VALUE, count, records)
+
+    def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
         if self._decodes_all or (self._parts and any(map(self._names_schema, records)) and self._has_registry()):
-            return [self._decoded_record(record, topic) for record in records]
+            decoded = [self._decoded_record(record, topic) for record in records]
+            for part in self._parts:
+                if not self.decoder.has_named_format(part):
+                    self._count_decoded(topic, partition, part, decoded)
+            return decoded
+        for part in self._parts:
+            count = len(records) - countOf(map(attrgetter(part), records), None)
+            self._count_plain(topic, partition, part, count, lambda: records)
         return records
 
     def problems(self) -> list[str]:
         hints = [NO_REGISTRY] if self._lacks_registry and sys.stdout.isatty() else []
-        return [*self.decoder.problems(), *hints]
+        if frame := other_frames.frame_of(self._first_plain_value or b""):
+            hints.append(f"The values begin like those of {frame.name}. To decode them: --value-schema FILE")
+        return [*self.decoder.problems(), *self._census.sentences(), *hints]
+
+    def _count_decoded(self, topic: str, partition: int, part: str, records: Sequence[DecodedRecord]) -> None:
+        data_of, decoded_of = attrgetter(part), attrgetter(f"decoded_{part}")
+        rest = [record.original for record in records if decoded_of(record) is None]
+        not_null = [record for record in rest if data_of(record) is not None]
+        plain = [record for record in not_null if framing.frame_of(data_of(record), record.headers, part) is None]
+        self._census.add_framed(topic, part, len(records) - len(rest), len(not_null) - len(plain))
+        self._count_plain(topic, partition, part, len(plain), lambda: plain)
+
+    def _count_plain(
+        self, topic: str, partition: int, part: str, count: int, records: Callable[[], Sequence[Record]]
+    ) -> None:
+        """records: the `count` records whose key or value names no schema, and maybe some in which it is null"""
+        if count and part == VALUE and self._first_plain_value is None:
+            self._first_plain_value = next(record.value for record in records() if record.value is not None)
+        self._census.add_plain(
+            topic,
+            partition,
+            part,
+            count,
+            lambda: (record.offset for record in records() if getattr(record, part) is not None),
+        )
 
     def _names_schema(self, record: Record) -> bool:
         if not (record.headers or (record.value and not record.value[0]) or (record.key and not record.key[0])):

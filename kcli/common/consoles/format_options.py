@@ -13,18 +13,16 @@ from kcli.serialization import KEY, VALUE, formats
 from kcli.serialization.formats import Format
 
 CONFLUENTS_DEFAULT_URL = "http://localhost:8081"
+# As the name of a schema, this means TOPIC-value, or TOPIC-key.
+OWN_SUBJECT = "topic"
 
 
-def declare(*, automatic: str, key_schema: str) -> Decorator:
-    """automatic: what happens without a format; key_schema: the help of that option"""
+def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
+    """automatic: what happens without a format; value_schema, key_schema: the help of these options"""
     names, others = click.Choice(formats.NAMES), ", ".join(formats.NAMES[1:])
     return together(
         click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),
-        click.option(
-            "--value-schema",
-            metavar="FILE",
-            help="The schema of the values, if no registry has it: .avsc, .proto, .json.",
-        ),
+        click.option("--value-schema", metavar="SCHEMA", help=value_schema),
         click.option("--value-type", metavar="MESSAGE", help="The Protobuf message of the values. Default: the first."),
         click.option("--key-format", type=names, metavar="FORMAT", help="As --value-format, for keys."),
         click.option("--key-schema", metavar="SCHEMA", help=key_schema),
@@ -35,6 +33,10 @@ def declare(*, automatic: str, key_schema: str) -> Decorator:
 def chosen_format(part: str, given: Mapping[str, Any]) -> Format:
     """The format that the options name for keys or values. Raises Usage."""
     name, file, message_type = (given[f"{part}_{option}"] for option in ("format", "schema", "type"))
+    if file is not None and name in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES) and _is_subject(file):
+        subject, at, version = file.partition("@")
+        own_subject = f"{given['topic']}-{part}" if subject == OWN_SUBJECT and given["topic"] else subject
+        return Format(message_type=message_type, subject=f"{own_subject}{at}{version}")
     if file is not None and name in (None, formats.AUTOMATIC):
         name = formats.BY_FILE_ENDING.get(os.path.splitext(file)[1].lower())
         if name is None:
@@ -44,6 +46,12 @@ def chosen_format(part: str, given: Mapping[str, Any]) -> Format:
     if message_type is not None and (name != "protobuf" or file is None):
         raise Usage(f"--{part}-type names a message of a .proto file", f"Add --{part}-schema FILE.proto.")
     return Format(name or formats.AUTOMATIC, file, message_type)
+
+
+def _is_subject(name: str) -> bool:
+    """Whether the name of a schema is not that of a file, nor a mistyped one."""
+    is_path = os.sep in name or os.path.splitext(name)[1].lower() in formats.BY_FILE_ENDING
+    return not is_path and not os.path.isfile(name)
 
 
 def take_registry_settings(connection: Connection, properties: dict[str, str]) -> Connection:

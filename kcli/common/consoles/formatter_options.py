@@ -23,6 +23,7 @@ KNOWN_PROPERTIES = (*plan.FORMATTER_PROPERTIES, PRINT_IDS, ID_SEPARATOR, PROTO_N
 def create_formatter(given: Mapping[str, Any], connection: Connection) -> DecodingFormatter:
     """Raises Usage, Setup."""
     texts = _properties(given)
+    given = {**given, "value_schema": given["schema"] or given["value_schema"]}
     connection = format_options.take_registry_settings(connection, texts)
     is_confluents = given["formatter"] in confluent_scripts.FORMATTERS
     notation = Notation.READABLE
@@ -33,7 +34,7 @@ def create_formatter(given: Mapping[str, Any], connection: Connection) -> Decodi
     has_deserializers = isinstance(formatter, render.Text)
     chosen = {part: _format(part, given, texts if has_deserializers else {}) for part in (KEY, VALUE)}
     decoder = record_decoder(connection, chosen[KEY], chosen[VALUE], notation=notation, on_outage=_report_outage)
-    for part, (name, schema_file, _) in chosen.items():
+    for part, (name, schema_file, *_) in chosen.items():
         if name in ("avro", "protobuf") and schema_file is None and not decoder.has_registry:
             advice = f"Add --{part}-schema FILE, or name a registry: kcli context set NAME --schema-registry URL."
             raise Setup(f"--{part}-format {name} needs a schema, and no schema registry is known", advice)
@@ -57,7 +58,7 @@ def _format(part: str, given: Mapping[str, Any], texts: Mapping[str, str]) -> Fo
     chosen = format_options.chosen_format(part, given)
     if not texts.get(f"{part}.deserializer"):
         return chosen
-    if chosen.name not in (formats.AUTOMATIC, formats.BYTES):
+    if chosen.subject is not None or chosen.name not in (formats.AUTOMATIC, formats.BYTES):
         raise Setup(f"--{part}-format and {part}.deserializer each name a format", "Leave one of them out.")
     return Format(formats.BYTES)
 

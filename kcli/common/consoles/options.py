@@ -67,13 +67,17 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
         click.option("--value-deserializer", metavar="CLASS", help="As value.deserializer."),
         format_options.declare(
             automatic="the schema that a record names, if a registry is known; else bytes",
+            value_schema="The schema of values that name none, or one of an unknown registry: a file (.avsc, .proto, "
+            ".json), SUBJECT, SUBJECT@VERSION, an id, or 'topic' for TOPIC-value.",
             key_schema="As --value-schema, for keys.",
         ),
+        click.option("--schema", metavar="SCHEMA", help="As --value-schema."),
     )
 
 
 def check_output(given: Given) -> None:
-    """Refuse a template for records that are printed as JSON."""
+    """Refuse a template for records that are printed as JSON, and two schemas for the values."""
+    given.forbid("schema", "value-schema")
     if given.values("output")[-1:] == ["json"]:
         given.forbid("format", "output")
 

@@ -49,6 +49,20 @@ def test_lines_written_by_hand_need_only_a_value() -> None:
     assert parse("  ") is None
 
 
+def test_whole_numbers_may_be_written_as_other_programs_write_them() -> None:
+    expected = ParsedRecord(None, b"a", (), 3, 1769860800000)
+    assert parse('{"value": "a", "partition": 3.0, "timestamp": "1769860800000"}') == expected
+    assert parse('{"value": "a", "partition": "3", "timestamp": 1.7698608e12}') == expected
+
+
+def test_the_first_timestamp_in_seconds_gets_a_warning() -> None:
+    parser = JsonRecordParser()
+    first, second = (parser.parse(b'{"value": "a", "timestamp": 1769860800}', number) for number in (1, 2))
+    (warning,) = first.warnings
+    assert warning.startswith("Warning: in line 1, the timestamp 1769860800 means 1970-01-21T11:37:40.800Z")
+    assert (first.timestamp_ms, second.warnings) == (1769860800, ())
+
+
 def test_the_partition_can_be_chosen_anew() -> None:
     assert JsonRecordParser(keeps_partitions=False).parse(b'{"value":"a","partition":3}', 1) == ParsedRecord(
         None, b"a", ()
@@ -59,7 +73,9 @@ def test_the_partition_can_be_chosen_anew() -> None:
     ("line", "problem"),
     [
         ("x", "is not JSON: unexpected character"),
-        ("[1]", "is not a JSON object"),
+        ("1", "is not a JSON object"),
+        ("[", "is not a JSON object, but begins an array"),
+        ('{"value":"a","partition":0.5}', "has a partition that is not a number from 0 to 2147483647"),
         ("{}", 'has no value: write "value": null for a record without one'),
         ('{"value":"a","vlaue":1}', "has the unknown field 'vlaue'"),
         ('{"value":"a","value_base64":"AA=="}', "has both value and value_base64"),

@@ -63,3 +63,15 @@ def test_wrong_expressions_and_headers_are_refused() -> None:
         record_filter(None, "[")
     with pytest.raises(Setup, match="--header web: no name and value"):
         record_filter(headers=["web"])
+
+
+@pytest.mark.parametrize("text", ['"id": 7, "by": "a b"', '"id":7,"by":"a b"', '{ "id" : 7,'])
+def test_a_piece_of_json_is_found_with_and_without_blanks(text: str) -> None:
+    values = ['{"id":7,"by":"a b"}', '{\n  "id": 7,\n  "by": "a b"\n}']
+    assert selected_values(record_filter(texts=[text]), *values, '{"id":8,"by":"a b"}') == values
+    assert selected_values(record_filter(texts=[text.upper()], ignore_case=True), *values) == values
+
+
+def test_blanks_in_other_texts_count() -> None:
+    assert selected_values(record_filter(texts=["a: b"]), "a:b", "a: b") == ["a: b"]
+    assert selected_values(record_filter(texts=['"by": "a, b"']), '{"by":"a,b"}') == []

@@ -3,6 +3,7 @@
 import json
 import struct
 import uuid
+import zlib
 
 import msgpack
 import pytest
@@ -143,6 +144,7 @@ def test_no_bytes_raise(schema_id, body):
         ("long", struct.pack(">q", 1 << 40), b"1099511627776"),
         ("double", struct.pack(">d", 0.5), b"0.5"),
         ("uuid", str(ID).encode(), None),
+        ("uuid", b"6630AAD4-CE76-484F-9ADD-9A4B7D0EEE01", None),
         ("msgpack", msgpack.packb({"a": [1, None]}), b'{"a":[1,null]}'),
     ],
 )
@@ -169,3 +171,36 @@ def test_a_schema_file_reads_records_with_and_without_a_prefix(tmp_path):
     assert [decoder.value(data).value for data in (b"\x08\7", b"\0\0\0\0\x63\4\2\0\x08\7")] == [{"n": 7}] * 2
     with pytest.raises(Setup, match=r"Cannot use the schema missing\.avsc: it cannot be read: No such file"):
         RecordDecoder(lambda: None, Format("avro", "missing.avsc"))
+
+
+def test_with_a_proto_file_the_indexes_of_a_record_choose_its_message(tmp_path):
+    (tmp_path / "b.proto").write_text(PROTO.replace("; ", "; // a comment\r"), newline="")
+    decoder = RecordDecoder(lambda: None, value_format=Format("protobuf", str(tmp_path / "b.proto")))
+    schema = {"type": "PROTOBUF", "id": 99, "message": "B.C"}
+    assert decoder.value(b"\0\0\0\0\x63\4\2\0\x08\7") == Decoded({"n": 7}, b'{"n":7}', schema)
+    assert decoder.value(b"\x08\7", [("__value_schema_id", b"\0\0\0\0\x63\4\2\0")]).schema == schema
+    assert decoder.value(b"\x08\7").value == {}
+    assert decoder.problems() == ["1 value has fields that the schema lacks; they are left out."]
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        ANN,
+        b"\xc3\x01" + b"f" * 8 + ANN,
+        b"\3\0" + ID.bytes + ANN,
+        b"\3\5" + ID.bytes + zlib.compress(ANN),
+        b"\0" + (42).to_bytes(8) + ANN,
+    ],
+    ids=["no frame", "single object", "Glue", "Glue with zlib", "Apicurio"],
+)
+def test_a_subject_reads_records_without_an_id_and_with_other_frames(schemas, data):
+    assert RecordDecoder(lambda: schemas, value_format=Format(subject="user@1")).value(data).value == {"name": "ann"}
+
+
+def test_odd_fields_are_counted_for_the_values_that_are_shown(schemas):
+    decoder = RecordDecoder(lambda: schemas)
+    assert decoder.value(b"\0\0\0\0\1\x02\xe9", is_shown=False).value == {"name": "\ufffd"}
+    assert decoder.value(b"\0\0\0\0\1\x02\xe9").value == {"name": "\ufffd"}
+    assert decoder.value(b'\0\0\0\0\5{"a":"\xe9"}').value == {"a": "\ufffd"}
+    assert decoder.problems() == ["2 values have a text that is not UTF-8; its invalid bytes are shown as U+FFFD."]

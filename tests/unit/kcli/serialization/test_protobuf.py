@@ -4,7 +4,7 @@ import pytest
 from google.protobuf import message_factory, text_format
 
 from kcli.model import exact_json
-from kcli.serialization import INVALID_TEXT, InvalidValue, Notation, Undecodable
+from kcli.serialization import INVALID_TEXT, UNKNOWN_FIELDS, InvalidValue, Notation, Undecodable
 from kcli.serialization.protobuf_codec import ProtobufSchema
 from kcli.serialization.protobuf_json import ODD_FIELD
 from kcli_schemas import InvalidSchema
@@ -177,7 +177,7 @@ def test_a_text_that_is_not_utf8_does_not_hide_the_other_fields():
 def test_fields_that_the_schema_lacks_get_a_remark(data, count):
     remarks = []
     codec_of("Order").decode(data, remarks.append)
-    assert remarks == ["fields that the schema of shop.Order lacks; they are not shown"] * count
+    assert remarks == [UNKNOWN_FIELDS] * count
 
 
 @pytest.mark.parametrize("typed", [b"9007199254740993", b"9007199254740993.0", b'"9007199254740993.0"'])

@@ -1,0 +1,135 @@
+"""What the consumer says about records with schemas, and what the producer makes of the lines that it prints."""
+
+import pytest
+
+from kcli.commands.console_producer.encoding import EncodingParser
+from kcli.common.consoles.decoding_formatter import DecodingFormatter
+from kcli.errors import Failure
+from kcli.plan.json_records import JsonRecordParser
+from kcli.registry import JSON, PROTOBUF
+from kcli.render.console import Json
+from kcli.serialization import framing
+from kcli.serialization.decoder import RecordDecoder
+from kcli.serialization.encoder import schema_encoder
+from kcli_protocol.records.batch import Record
+from tests.support.memory_schemas import MemorySchemas
+
+EVENTS = 'syntax = "proto3"; package shop; message Opened { string id = 1; } message Closed { string id = 1; }'
+NOTE = {
+    "type": "record",
+    "name": "Note",
+    "fields": [{"name": "id", "type": "long"}, {"name": "text", "type": "string"}],
+}
+SCHEMAS = MemorySchemas()
+IDS = {
+    subject: SCHEMAS.add(subject, *schema).id
+    for subject, *schema in (
+        ("events", EVENTS, PROTOBUF),
+        ("moved", EVENTS.replace("shop", "bank"), PROTOBUF),
+        ("opened", 'syntax = "proto3"; message Opened { string id = 1; }', PROTOBUF),
+        ("note", NOTE),
+        ("optional", ["null", "string"]),
+        ("uuid", {"type": "string", "logicalType": "uuid"}),
+        ("any", {}, JSON),
+        ("key", '"string"'),
+        ("key", {"type": "string", "doc": "The account."}),
+    )
+}
+CLOSED = framing.prefix(IDS["events"], [1]) + b"\x0a\x01a"
+LATIN_NOTE = framing.prefix(IDS["note"]) + b"\x0e\x08caf\xe9"
+
+
+def new_formatter():
+    return DecodingFormatter(Json(), RecordDecoder(lambda: SCHEMAS))
+
+
+def records_of(*values):
+    return [Record(offset, 0, None, value, ()) for offset, value in enumerate(values)]
+
+
+def printed(value):
+    formatter = new_formatter()
+    return formatter.records("t", 0, False, formatter.decoded(records_of(value)))
+
+
+def parser_for(subject, message_type=None, part="value"):
+    return EncodingParser(JsonRecordParser(encoded=[part]), {part: schema_encoder(SCHEMAS, subject, message_type)})
+
+
+@pytest.mark.parametrize(
+    ("subject", "value"),
+    [
+        ("events", CLOSED),
+        ("events", framing.prefix(IDS["events"], [1]) + b"\x0a\x00"),
+        ("note", LATIN_NOTE),
+        ("optional", framing.prefix(IDS["optional"]) + b"\0"),
+        ("optional", None),
+        ("uuid", framing.prefix(IDS["uuid"]) + b"\x486630AAD4-CE76-484F-9ADD-9A4B7D0EEE01"),
+        ("any", framing.prefix(IDS["any"]) + b'{"price": 1.10}'),
+    ],
+    ids=["message", "explicit default", "Latin-1", "encoded null", "tombstone", "capitals", "blanks"],
+)
+def test_an_unchanged_line_has_the_same_bytes(subject, value):
+    assert parser_for(subject).parse(printed(value), 1).value == value
+
+
+def test_a_changed_line_stays_its_message_also_in_another_package():
+    line = printed(CLOSED).replace(b'"id":"a"', b'"id":"b"')
+    assert parser_for("moved").parse(line, 1).value == framing.prefix(IDS["moved"], [1]) + b"\x0a\x01b"
+
+
+@pytest.mark.parametrize(
+    ("subject", "message_type", "problem"),
+    [("opened", None, "the schema has Opened"), ("events", "Opened", "the options name the message Opened")],
+)
+def test_a_line_does_not_become_another_message(subject, message_type, problem):
+    with pytest.raises(Failure, match=rf"Line 1: value: it is a shop\.Closed, but {problem}"):
+        parser_for(subject, message_type).parse(printed(CLOSED), 1)
+
+
+def test_a_message_that_the_schema_lacks_can_be_given_a_type():
+    assert (
+        parser_for("opened", "Opened").parse(printed(CLOSED), 1).value
+        == framing.prefix(IDS["opened"], [0]) + b"\x0a\x01a"
+    )
+
+
+def test_fields_that_the_schema_lacks_are_left_out_with_a_warning():
+    record = parser_for("events").parse(printed(CLOSED + b"\x10\x01"), 1)
+    warning = "Warning: in line 1, the value has fields that the schema lacks; they are left out."
+    assert (record.value, record.warnings) == (CLOSED, (warning,))
+
+
+def test_a_changed_line_is_refused_until_its_invalid_text_is_corrected():
+    line = printed(LATIN_NOTE).replace(b'"id":7', b'"id":8')
+    with pytest.raises(Failure, match="one of its texts was not UTF-8"):
+        parser_for("note").parse(line, 1)
+    assert parser_for("note").parse(line.replace("\ufffd".encode(), b"e"), 1).value.endswith(b"\x10\x08cafe")
+
+
+def test_null_for_a_schema_without_it_is_a_tombstone():
+    line = printed(CLOSED).replace(b'{"id":"a"}', b"null")
+    assert parser_for("events").parse(line, 1).value is None
+
+
+def test_the_first_tombstone_gets_a_warning_if_its_key_has_earlier_versions():
+    lines = [b'{"key": "a", "value": "b"}', *[b'{"key": "a", "value": null}'] * 2]
+    latest, first = parser_for("key", part="key"), parser_for("key@1", part="key")
+    assert [len(latest.parse(line, 1).warnings) for line in lines] == [0, 1, 0]
+    assert first.parse(lines[1], 1).warnings == ()
+
+
+def test_values_without_a_schema_are_named_if_their_topic_has_others():
+    formatter = new_formatter()
+    formatter.decoded(records_of(b"plain"), "logs", 0)
+    formatter.decoded(records_of(None, b"{}"), "events", 4)
+    assert formatter.problems() == []
+    formatter.decoded(records_of(CLOSED, None, b"a", b"", b"c"), "events", 1)
+    places = "events-4, offset 1; events-1, offset 2; events-1, offset 3; and 1 more"
+    assert formatter.problems() == [f"4 of 5 values have no schema: {places}."]
+
+
+def test_the_frame_of_another_registry_is_named():
+    formatter = new_formatter()
+    formatter.decoded(records_of(b"\3\0" + b"u" * 16 + b"\x06ann"))
+    assert formatter.problems() == ["The values begin like those of AWS Glue. To decode them: --value-schema FILE"]
