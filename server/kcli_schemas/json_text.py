@@ -19,6 +19,16 @@ def parse(text: str, parse_number: Callable[[str], object] | None = None) -> obj
         raise InvalidSchema(f"It is not JSON: {error}") from error
 
 
+def with_shared_definitions(schema: object) -> object:
+    """Generators mix up `$defs` and its older name `definitions`, so a `$ref` finds a definition under both names."""
+    if not isinstance(schema, dict):
+        return schema
+    newer, older = (schema.get(keyword, {}) for keyword in ("$defs", "definitions"))
+    if not (isinstance(newer, dict) and isinstance(older, dict) and (newer or older)):
+        return schema
+    return schema | {"$defs": older | newer, "definitions": newer | older}
+
+
 def without_comments(text: str) -> str:
     """Avro's Java library allows comments. Lines and columns stay as they are."""
     return _STRING_OR_COMMENT.sub(lambda match: match[1] or re.sub(r"[^\n]", " ", match[0]), text)

@@ -36,24 +36,29 @@ class CompiledProto(NamedTuple):
 
     imports          transitive; each file comes after those that it imports
     implied_entries  the full names of messages that the text does not have: the compiler adds one for each `map<K, V>`
+    element_paths    of all that the text has, in its order, as in a SourceCodeInfo; a descriptor has none
     """
 
     file: FileDescriptorProto
     imports: tuple[FileDescriptorProto, ...]
     pool: DescriptorPool
     implied_entries: frozenset[str]
+    element_paths: tuple[tuple[int, ...], ...] = ()
 
 
-def compile_schema(text: str, references: Mapping[str, str] = {}, name: str = DEFAULT_NAME) -> CompiledProto:
+def compile_schema(
+    text: str, references: Mapping[str, str] = {}, name: str = DEFAULT_NAME, *, retains_options: bool = True
+) -> CompiledProto:
     """Compile a schema of a registry. Raises InvalidSchema.
 
-    text        `.proto` text, or a FileDescriptorProto in base64
-    references  the same for all files that it imports, also through others, by the names in the import statements
+    text             `.proto` text, or a FileDescriptorProto in base64
+    references       the same for all files that it imports, also through others, by the names in the import statements
+    retains_options  false: options that only compilers need are left out, as in the descriptors of generated code
     """
     while name in references:
         name += "_"
     imported = sorted((path, schema) for path, schema in references.items() if not path.startswith(_BUILT_IN))
-    return _compile_sources(name, ((name, text), *imported))
+    return _compile_sources(name, ((name, text), *imported), retains_options)
 
 
 def compile_for_records(text: str, references: Mapping[str, str]) -> CompiledProto:
@@ -97,16 +102,19 @@ def messages_of(file: FileDescriptorProto) -> Iterator[tuple[str, DescriptorProt
 
 
 @functools.lru_cache(CACHED_SCHEMAS)
-def _compile_sources(name: str, sources: tuple[tuple[str, str], ...]) -> CompiledProto:
-    return _compile(name, dict(sources), ())
+def _compile_sources(name: str, sources: tuple[tuple[str, str], ...], retains_options: bool) -> CompiledProto:
+    return _compile(name, dict(sources), (), retains_options)
 
 
-def _compile(name: str, sources: Mapping[str, str], folders: Sequence[Path]) -> CompiledProto:
+def _compile(
+    name: str, sources: Mapping[str, str], folders: Sequence[Path], retains_options: bool = True
+) -> CompiledProto:
     descriptors = {path: file for path, text in sources.items() if (file := _from_base64(path, text)) is not None}
     texts = {path: text for path, text in sources.items() if path not in descriptors}
     try:
         with tempfile.TemporaryDirectory(prefix="kcli-protoc-") as scratch:
-            files = _run_protoc(Path(scratch), name, texts, FileDescriptorSet(file=descriptors.values()), folders)
+            given = FileDescriptorSet(file=descriptors.values())
+            files = _run_protoc(Path(scratch), name, texts, given, folders, retains_options)
     except OSError as error:
         raise InvalidSchema(f"the Protobuf compiler cannot be run: {error}") from error
     implied_entries = frozenset(
@@ -116,15 +124,17 @@ def _compile(name: str, sources: Mapping[str, str], folders: Sequence[Path]) -> 
         for full_name, message in messages_of(file)
         if message.options.map_entry
     )
+    element_paths = tuple(tuple(location.path) for location in files[-1].source_code_info.location if name in texts)
     pool = DescriptorPool()
     for file in files:
+        file.ClearField("source_code_info")
         for _, message in messages_of(file):
             proto_dialect.restore_map_entry(message)
         try:
             pool.AddSerializedFile(file.SerializeToString())
         except TypeError as error:  # how the runtime refuses a descriptor
             raise InvalidSchema(str(error)) from error
-    return CompiledProto(files[-1], tuple(files[:-1]), pool, implied_entries)
+    return CompiledProto(files[-1], tuple(files[:-1]), pool, implied_entries, element_paths)
 
 
 def _from_base64(name: str, text: str) -> FileDescriptorProto | None:
@@ -138,7 +148,12 @@ def _from_base64(name: str, text: str) -> FileDescriptorProto | None:
 
 
 def _run_protoc(
-    scratch: Path, name: str, texts: Mapping[str, str], descriptors: FileDescriptorSet, folders: Sequence[Path]
+    scratch: Path,
+    name: str,
+    texts: Mapping[str, str],
+    descriptors: FileDescriptorSet,
+    folders: Sequence[Path],
+    retains_options: bool,
 ) -> list[FileDescriptorProto]:
     """The descriptors of the file `name` and of its imports; it is the last."""
     sources, given, result = scratch / "sources", scratch / "given", scratch / "result"
@@ -150,6 +165,7 @@ def _run_protoc(
         *(sys.executable, "-P", "-m", "grpc_tools.protoc"),  # -P: no modules from the working directory
         *(f"--proto_path={folder}" for folder in (sources, *folders, *_built_in_folders())),
         *(f"--descriptor_set_in={given}", f"--descriptor_set_out={result}", "--include_imports"),
+        *(["--include_source_info", "--retain_options"] if retains_options else []),
         str(sources / name) if name in texts else name,
     ]
     try:

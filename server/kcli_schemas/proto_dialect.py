@@ -36,9 +36,14 @@ def restore_map_entry(message: DescriptorProto) -> None:
             field.ClearField("proto3_optional")
 
 
+def tokens_of(text: str) -> Iterator[str]:
+    """The words and signs of a text, without its comments."""
+    return (token for token in _TOKEN.findall(text) if not token.startswith(("//", "/*")))
+
+
 def without_custom_options(text: str, is_available: Callable[[str], bool]) -> str:
     """A schema for the same records: without custom options, and without imports of files that are not available."""
-    tokens = (token for token in _TOKEN.findall(text) if not token.startswith(("//", "/*")))
+    tokens = tokens_of(text)
     output: list[str] = []
     for token in tokens:
         if token == "option" and output[-1:] in ([], [";"], ["{"], ["}"]):

@@ -1,12 +1,14 @@
 """Writes a compiled Protobuf schema as `.proto` text, in the layout of Confluent's registry. Comments are not kept.
 
 Records name their message by its position in the text. So a map is written as `map<K, V>` only if it was written so
-before; in a descriptor from a client, its entry is a message like others, and has a position.
+before; in a descriptor from a client, its entry is a message like others, and has a position. A group has one,
+too, although it is written as a field.
 """
 
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
+from typing import Any, NamedTuple
 
 from google.protobuf import message_factory, text_encoding, text_format
 from google.protobuf.descriptor import FieldDescriptor
@@ -15,6 +17,7 @@ from google.protobuf.descriptor_pb2 import (
     Edition,
     EnumDescriptorProto,
     FieldDescriptorProto,
+    OneofDescriptorProto,
     ServiceDescriptorProto,
 )
 from google.protobuf.message import Message
@@ -25,19 +28,31 @@ MAX_FIELD_NUMBER, MAX_ENUM_NUMBER = (1 << 29) - 1, (1 << 31) - 1
 Lines = list[str]
 
 
-def to_text(compiled: CompiledProto) -> str:
-    """The text of the schema itself, without the files that it imports."""
-    return "".join(f"{line}\n" for line in _Writer(compiled).file())
+class _Group(NamedTuple):
+    """The lines of a field, a oneof or an extension that defines a group, and the group's full name."""
+
+    full_name: str
+    lines: Lines
+
+
+def to_text(compiled: CompiledProto, *, keeps_positions: bool = True) -> str:
+    """The text of the schema itself, without the files that it imports.
+
+    Options are in the order of `compiled.element_paths`, or else in that of their numbers.
+    keeps_positions  false: groups are written among the other fields, even if that moves them before other messages
+    """
+    return "".join(f"{line}\n" for line in _Writer(compiled, keeps_positions).file())
 
 
 class _Writer:
-    def __init__(self, compiled: CompiledProto) -> None:
-        self._compiled, self._file = compiled, compiled.file
+    def __init__(self, compiled: CompiledProto, keeps_positions: bool) -> None:
+        self._compiled, self._file, self._keeps_positions = compiled, compiled.file, keeps_positions
+        self._option_numbers = _option_numbers(compiled)
         self._messages = {f".{name}": message for name, message in messages_of(self._file)}
         self._is_proto2 = self._file.syntax in ("", "proto2")
         fields = [*self._file.extension, *(f for m in self._messages.values() for f in (*m.field, *m.extension))]
-        groups = {field.type_name for field in fields if self._is_group(field)}
-        self._written_in_fields = groups | {f".{name}" for name in compiled.implied_entries}
+        self._group_names = {field.type_name for field in fields if self._is_group(field)}
+        self._written_in_fields = self._group_names | {f".{name}" for name in compiled.implied_entries}
 
     def file(self) -> Lines:
         file = self._file
@@ -46,23 +61,51 @@ class _Writer:
             head = [f'edition = "{Edition.Name(file.edition).removeprefix("EDITION_")}";']
         else:
             head = [f'syntax = "{file.syntax or "proto2"}";']
+        imports = [
+            f"import {'public ' * (index in file.public_dependency)}{_quoted(name)};"
+            for index, name in enumerate(file.dependency)
+        ]
+        extensions, groups = [*file.extension], []
+        group_extensions = [field for field in extensions if self._is_group(field)]
+        if self._would_move(scope, file.message_type, groups_before=[], groups_after=group_extensions):
+            extensions = [field for field in extensions if not self._is_group(field)]
+            groups = [_Group(field.type_name, self._extensions([field])) for field in group_extensions]
         return _paragraphs(
             [*head, f"package {file.package};"] if file.package else head,
-            [
-                f"import {'public ' * (index in file.public_dependency)}{_quoted(name)};"
-                for index, name in enumerate(file.dependency)
-            ],
+            [*imports, *(f"import option {_quoted(name)};" for name in getattr(file, "option_dependency", ()))],
             self._option_lines(file.options),
-            self._types(scope, file.message_type, file.enum_type),
-            self._extensions(file.extension),
+            self._types(scope, file.message_type, file.enum_type, groups),
+            self._extensions(extensions),
             [line for service in file.service for line in self._service(service)],
         )
 
-    def _types(self, scope: str, messages: Iterable[DescriptorProto], enums: Iterable[EnumDescriptorProto]) -> Lines:
-        lines = []
+    def _would_move(
+        self,
+        scope: str,
+        messages: Iterable[DescriptorProto],
+        groups_before: Iterable[FieldDescriptorProto],
+        groups_after: Iterable[FieldDescriptorProto],
+    ) -> bool:
+        """Whether the messages of a scope would get other positions, with these groups before and after the others."""
+        names = [f"{scope}.{message.name}" for message in messages]
+        others = [name for name in names if name not in self._written_in_fields]
+        written = [*(f.type_name for f in groups_before), *others, *(f.type_name for f in groups_after)]
+        positions = [name for name in names if name in self._group_names or name not in self._written_in_fields]
+        return self._keeps_positions and written != positions
+
+    def _types(
+        self,
+        scope: str,
+        messages: Iterable[DescriptorProto],
+        enums: Iterable[EnumDescriptorProto],
+        groups: Iterable[_Group],
+    ) -> Lines:
+        lines, lines_by_group = [], dict(groups)
         for message in messages:
-            if (full_name := f"{scope}.{message.name}") not in self._written_in_fields:
-                lines += _block(f"message {message.name}", self._message_body(full_name))
+            if (full_name := f"{scope}.{message.name}") in self._written_in_fields:
+                lines += lines_by_group.get(full_name, [])
+            else:
+                lines += _block(f"{_visibility(message)}message {message.name}", self._message_body(full_name))
         for enum in enums:
             lines += self._enum(enum)
         return lines
@@ -70,20 +113,40 @@ class _Writer:
     def _message_body(self, full_name: str) -> Lines:
         message = self._messages[full_name]
         reserved = [(numbers.start, numbers.end - 1) for numbers in message.reserved_range]
-        in_oneofs = [field for field in message.field if field.HasField("oneof_index") and not field.proto3_optional]
-        oneofs = []
-        for index, oneof in enumerate(message.oneof_decl):
-            if members := [line for f in in_oneofs if f.oneof_index == index for line in self._field(f, label="")]:
-                oneofs += _block(f"oneof {oneof.name}", _paragraphs(self._option_lines(oneof.options), members))
+        fields, extensions = list[FieldDescriptorProto](), [*message.extension]
+        oneofs: dict[int, list[FieldDescriptorProto]] = {index: [] for index in range(len(message.oneof_decl))}
+        for field in message.field:
+            is_in_oneof = field.HasField("oneof_index") and not field.proto3_optional
+            (oneofs[field.oneof_index] if is_in_oneof else fields).append(field)
+        members = [*fields, *(field for oneof in oneofs.values() for field in oneof), *extensions]
+        groups = []
+        if self._would_move(full_name, message.nested_type, filter(self._is_group, members), groups_after=[]):
+            groups += [_Group(f.type_name, self._field(f, self._label(f))) for f in fields if self._is_group(f)]
+            groups += [_Group(f.type_name, self._extensions([f])) for f in extensions if self._is_group(f)]
+            fields, extensions = ([f for f in kind if not self._is_group(f)] for kind in (fields, extensions))
+            positions = {f"{full_name}.{nested.name}": index for index, nested in enumerate(message.nested_type)}
+            for index in [index for index, oneof in oneofs.items() if any(map(self._is_group, oneof))]:
+                oneof = sorted(oneofs.pop(index), key=lambda f: positions[f.type_name] if self._is_group(f) else -1)
+                groups.append(_Group(oneof[-1].type_name, self._oneof(message.oneof_decl[index], oneof)))
         return _paragraphs(
             self._reserved(reserved, message.reserved_name, MAX_FIELD_NUMBER),
             self._option_lines(message.options),
-            [line for f in message.field if f not in in_oneofs for line in self._field(f, self._label(f))],
-            oneofs,
-            [f"extensions {_range(r.start, r.end - 1, MAX_FIELD_NUMBER)};" for r in message.extension_range],
-            self._extensions(message.extension),
-            self._types(full_name, message.nested_type, message.enum_type),
+            [line for field in fields for line in self._field(field, self._label(field))],
+            [line for index, oneof in oneofs.items() for line in self._oneof(message.oneof_decl[index], oneof)],
+            [
+                line
+                for r in message.extension_range
+                for line in _statement(
+                    f"extensions {_range(r.start, r.end - 1, MAX_FIELD_NUMBER)}", [*self._options(r.options)]
+                )
+            ],
+            self._extensions(extensions),
+            self._types(full_name, message.nested_type, message.enum_type, groups),
         )
+
+    def _oneof(self, oneof: OneofDescriptorProto, fields: Iterable[FieldDescriptorProto]) -> Lines:
+        lines = [line for field in fields for line in self._field(field, label="")]
+        return _block(f"oneof {oneof.name}", _paragraphs(self._option_lines(oneof.options), lines)) if lines else []
 
     def _label(self, field: FieldDescriptorProto) -> str:
         if field.label == field.LABEL_REPEATED:
@@ -101,14 +164,13 @@ class _Writer:
             settings.append(f"default = {_default(field)}")
         if field.json_name not in ("", _camel_case(field.name)):
             settings.append(f"json_name = {_quoted(field.json_name)}")
-        number = f"= {field.number}{_in_brackets(settings)}"
         if self._is_group(field):
-            name = self._messages[field.type_name].name
-            return _block(f"{label}group {name} {number}", self._message_body(field.type_name))
+            head = f"{label}group {self._messages[field.type_name].name} = {field.number}"
+            return _block(f"{head} [{', '.join(settings)}]" if settings else head, self._message_body(field.type_name))
         if field.type_name in self._written_in_fields:
             key, value = map(_type_name, self._messages[field.type_name].field)
-            return [f"map<{key}, {value}> {field.name} {number};"]
-        return [f"{label}{_type_name(field)} {field.name} {number};"]
+            return _statement(f"map<{key}, {value}> {field.name} = {field.number}", settings)
+        return _statement(f"{label}{_type_name(field)} {field.name} = {field.number}", settings)
 
     def _extensions(self, fields: Iterable[FieldDescriptorProto]) -> Lines:
         lines = []
@@ -121,9 +183,9 @@ class _Writer:
         body = [
             *self._reserved(reserved, enum.reserved_name, MAX_ENUM_NUMBER),
             *self._option_lines(enum.options),
-            *(f"{v.name} = {v.number}{_in_brackets(list(self._options(v.options)))};" for v in enum.value),
+            *(line for v in enum.value for line in _statement(f"{v.name} = {v.number}", [*self._options(v.options)])),
         ]
-        return _block(f"enum {enum.name}", body)
+        return _block(f"{_visibility(enum)}enum {enum.name}", body)
 
     def _service(self, service: ServiceDescriptorProto) -> Lines:
         body = self._option_lines(service.options)
@@ -146,14 +208,46 @@ class _Writer:
 
     def _options(self, options: Message) -> Iterator[str]:
         """Each option as `name = value`. Custom options are only known to the pool of the schema that imports them."""
+        _, numbers = self._option_numbers.get(id(options), (options, []))
         if any(file.name == "google/protobuf/descriptor.proto" for file in self._compiled.imports):
             descriptor = self._compiled.pool.FindMessageTypeByName(options.DESCRIPTOR.full_name)
             options = message_factory.GetMessageClass(descriptor).FromString(options.SerializeToString())
-        for field, content in options.ListFields():
+        by_number = {field.number: (field, content) for field, content in options.ListFields()}
+        for field, content in (
+            by_number[number] for number in dict.fromkeys([*numbers, *by_number]) if number in by_number
+        ):
             name = f"({field.full_name})" if field.is_extension else field.name
             is_single = isinstance(content, Message | str | bytes | int | float)
             for value in [content] if is_single else content:
                 yield f"{name} = {_option_value(field, value)}"
+
+
+def _option_numbers(compiled: CompiledProto) -> dict[int, tuple[Message, list[int]]]:
+    """The numbers of options in the order of the text, by the identity of the message that has them.
+
+    That message is part of the value: it keeps its identity only while something refers to it.
+    """
+    numbers: dict[int, tuple[Message, list[int]]] = {}
+    for path in compiled.element_paths:
+        element: Any = compiled.file
+        steps = iter(path)
+        for number in steps:
+            field = element.DESCRIPTOR.fields_by_number.get(number)
+            if field is None or field.message_type is None:
+                break
+            element, next_step = getattr(element, field.name), next(steps, None)
+            if next_step is None:
+                break
+            if field.name == "options":
+                numbers.setdefault(id(element), (element, []))[1].append(next_step)
+                break
+            element = element[next_step]
+    return numbers
+
+
+def _visibility(definition: DescriptorProto | EnumDescriptorProto) -> str:
+    """The keywords of edition 2024; older versions of the library do not have the field."""
+    return ("", "local ", "export ")[getattr(definition, "visibility", 0)]
 
 
 def _option_value(field: FieldDescriptor, value: object) -> str:
@@ -190,8 +284,10 @@ def _range(first: int, last: int, largest: int) -> str:
     return str(first) if first == last else f"{first} to {'max' if last >= largest else last}"
 
 
-def _in_brackets(settings: Sequence[str]) -> str:
-    return f" [{', '.join(settings)}]" if settings else ""
+def _statement(head: str, settings: Sequence[str]) -> Lines:
+    if len(settings) > 1:
+        return [f"{head} [", *(f"  {setting}," for setting in settings[:-1]), f"  {settings[-1]}", "];"]
+    return [f"{head} [{settings[0]}];" if settings else f"{head};"]
 
 
 def _block(head: str, body: Lines) -> Lines:

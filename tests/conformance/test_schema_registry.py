@@ -119,7 +119,7 @@ def test_versions_and_compatibility(new_client):
     assert not client.test_compatibility_all_versions("numbers", avro("string"))
     with pytest.raises(SchemaRegistryError) as refusal:
         client.register_schema("numbers", avro("string"))
-    assert (refusal.value.http_status_code, refusal.value.error_code) == (409, 409)
+    assert (refusal.value.http_status_code, refusal.value.error_code) == (409, 40901)
     client.set_compatibility("numbers", "NONE")
     assert client.get_compatibility("numbers") == "NONE"
     assert client.register_schema_full_response("numbers", avro("string")).version == 2

@@ -6,11 +6,14 @@ import json
 import h11
 import pytest
 
-from kcli_protocol.messages import create_topics, delete_topics
+from kcli_protocol.messages import create_topics, delete_topics, produce
+from kcli_protocol.records import batch, build
+from kcli_server.schema_registry.schemas_topic import SchemasTopic
 from tests.sim.client import CREATE_TOPICS
 from tests.sim.registry import Registries
 
-DELETE_TOPICS = 20
+PRODUCE, DELETE_TOPICS = 0, 20
+DELETION = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState("_schemas")], timeout_ms=5000)
 
 
 def fixed(size: int) -> object:
@@ -36,7 +39,7 @@ async def test_only_one_of_two_schemas_that_exclude_each_other_is_registered() -
     registries = await started()
     await asyncio.gather(*(registries.call("GET", "/subjects", node=node) for node in range(3)))
     responses = await asyncio.gather(*(registries.register("s", fixed(node), node) for node in range(3)))
-    assert sorted(response.get("error_code", 200) for response in responses) == [200, 409, 409]
+    assert sorted(response.get("error_code", 200) for response in responses) == [200, 40901, 40901]
 
 
 async def test_each_node_sees_a_change_as_soon_as_another_has_confirmed_it() -> None:
@@ -92,25 +95,86 @@ async def test_without_a_leader_known_ids_are_served_and_nothing_is_called_missi
     }
 
 
-async def test_a_topic_that_would_lose_schemas_is_not_written_and_a_new_one_is_empty() -> None:
+async def send(registries: Registries, api_key: int, request: object, node: int = 0):
+    client = registries.nodes.client(node)
+    client.use_newest(api_key)
+    response = await client.call(api_key, request)
+    client.disconnect()
+    return response
+
+
+async def create_topic(registries: Registries, partitions: int, replicas: int = 1, **settings: str) -> None:
+    configs = [create_topics.CreatableTopicConfig(name.replace("_", "."), value) for name, value in settings.items()]
+    topic = create_topics.CreatableTopic("_schemas", partitions, replicas, configs=configs)
+    await send(registries, CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000))
+
+
+async def test_a_topic_that_would_lose_schemas_is_not_written() -> None:
     registries = await started(count=1)
-    client = registries.nodes.client(0)
-    client.use_newest(CREATE_TOPICS)
-    client.use_newest(DELETE_TOPICS)
-    deletion = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState("_schemas")], timeout_ms=5000)
-    await client.call(
-        CREATE_TOPICS, create_topics.CreateTopicsRequest([create_topics.CreatableTopic("_schemas", 1, 1)])
-    )
+    await create_topic(registries, 1)
     assert "its cleanup.policy is not compact" in (await registries.register("s", "int"))["message"]
-    for _ in range(2):
-        await client.call(DELETE_TOPICS, deletion)
-        assert await registries.call("GET", "/subjects") == []
-        assert (await registries.register("s", "int"))["id"] == 1
+    await send(registries, DELETE_TOPICS, DELETION)
+    await create_topic(registries, 2, cleanup_policy="compact")
+    assert "Deleting it loses all schemas, so save them first" in (await registries.register("s", "int"))["message"]
+
+
+async def test_no_id_is_given_again_after_the_topic_was_deleted(caplog: pytest.LogCaptureFixture) -> None:
+    """Not even by a node that has had no request, and has been restarted since."""
+    registries = await started()
+    assert (await registries.register("s", "int"))["id"] == 1
+    await asyncio.sleep(1)
+    await send(registries, DELETE_TOPICS, DELETION)
+    await registries.nodes.stop(1)
+    registries.nodes.launch(1)
+    await registries.nodes.ready(1)
+    assert await registries.call("GET", "/subjects", node=1) == []
+    assert (await registries.register("s", "long", node=1))["id"] == 2
+    assert await registries.call("GET", "/schemas/ids/1", node=1) == {
+        "error_code": 40403,
+        "message": "Schema 1 not found: the topic _schemas was deleted after this id had been given",
+    }
+    assert "_schemas was deleted with all schemas" in caplog.text
+
+
+@pytest.mark.parametrize("seed", range(2))
+async def test_the_records_of_other_clients_let_no_id_be_given_twice(seed: int) -> None:
+    registries = await started(seed)
+    await asyncio.gather(*(registries.call("GET", "/subjects", node=node) for node in range(3)))
+    leader = await registries.leader()
+    topic_id = registries.nodes[leader].broker.image.topics["_schemas"].topic_id
+    tombstone = batch.Record(0, 0, b'{"keytype":"NOOP","magic":0}', None)
+    rows = [produce.TopicProduceData("_schemas", topic_id, [produce.PartitionProduceData(0, build.build([tombstone]))])]
+    registrations = asyncio.gather(*(registries.register(f"s{n}", fixed(n), node=n % 3) for n in range(30)))
+    while not registrations.done():
+        await send(registries, PRODUCE, produce.ProduceRequest(acks=1, timeout_ms=5000, topic_data=rows), leader)
+    assert sorted(response["id"] for response in await registrations) == [*range(1, 31)]
+
+
+async def test_a_node_that_has_missed_compacted_tombstones_reads_the_topic_again(caplog) -> None:
+    caplog.set_level("INFO")
+    registries = await started(count=1, log_cleaner_backoff_ms="100")
+    settings = {"segment_ms": "100", "delete_retention_ms": "100", "min_cleanable_dirty_ratio": "0"}
+    await create_topic(registries, 1, cleanup_policy="compact", **settings)
+    await registries.register("s", "int")
+    await registries.call("PUT", "/config/s", {"compatibility": "NONE"})
+    paused_reader = SchemasTopic(registries.nodes[0].broker)
+    await paused_reader.catch_up()
+    for path in ("/subjects/s", "/subjects/s?permanent=true"):
+        await registries.call("DELETE", path)
+    for _ in range(5):
+        await asyncio.sleep(2)
+        await registries.call("PUT", "/config", {"compatibility": "FULL"})
+    await paused_reader.catch_up()
+    paused_reader.close()
+    assert (paused_reader.state.subjects(), [*paused_reader.state.configs]) == ([], [""])
+    assert "_schemas was compacted before this node had read it" in caplog.text
 
 
 async def test_requests_that_are_too_large_or_not_json_are_refused() -> None:
     registries = await started(count=1, message_max_bytes="1000")
     assert (await registries.register("s", {"type": "int", "note": "n" * 1000}))["error_code"] == 42209
+    too_large = {"schema": json.dumps({"type": "int", "note": "n" * 1000})}
+    assert (await registries.call("POST", "/compatibility/subjects/s/versions", too_large))["error_code"] == 42209
     assert (await registries.send("POST", "/subjects/s/versions", bytes(5 << 20)))[0] == 413
     body = b'{"schema": "\\"int\\""}'
     assert (await registries.send("POST", "/subjects/s/versions", body, Content_Type="text/plain"))[0] == 415

@@ -15,7 +15,7 @@ from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.registry.references import referenced_schemas
 from kcli.registry.subjects import split
 from kcli.report import Report
-from kcli_schemas import InvalidSchema, avro_text, json_text
+from kcli_schemas import InvalidSchema, avro_review, avro_text, json_text
 
 REQUESTS_AT_ONCE = 8
 MANY_SUBJECTS = 500
@@ -162,7 +162,10 @@ def _canonical(registry: RegistryClient, schema: Schema) -> Schema:
 @arguments.registry
 @options.output
 def check(registry: RegistryClient, subject: str, file: SchemaFile, version: int | str | None) -> Report:
-    """Check whether FILE could be registered. Exit code 1: it is invalid, or not compatible."""
+    """Check whether FILE could be registered. Exit code 1: it is invalid, or not compatible.
+
+    It warns of changes in Avro schemas that registries accept, although readers then fail or get other values.
+    """
     latest = arguments.latest_version(registry, subject)
     schema, level = arguments.load(registry, subject, file, latest), registry.compatibility(subject)
     if latest is None and version is not None:
@@ -177,12 +180,34 @@ def check(registry: RegistryClient, subject: str, file: SchemaFile, version: int
     }
     if messages:
         return Report(f"{render.refusal(file.path, subject, level, messages)}\n", data, failed=True)
+    old = latest if not isinstance(version, int) else registry.version(subject, version)
+    warnings = _warnings(registry, None if old is None else old.schema, schema)
+    data |= {"warnings": warnings} if warnings else {}
+    advice = [f"Warning: {warning}." for warning in warnings]
     if latest is None:
         text = f"{subject} has no versions, so {file.path} would be its first.\n"
-        return Report(text, data, advice=plan.did_you_mean(subject, registry.subjects()))
-    return Report(
-        f"{file.path} is compatible with {subject}{f' version {version}' if version else ''} ({level}).\n", data
-    )
+        advice += filter(None, [plan.did_you_mean(subject, registry.subjects())])
+    else:
+        text = f"{file.path} is compatible with {subject}{f' version {version}' if version else ''} ({level}).\n"
+    return Report(text, data, advice="\n".join(advice) or None)
+
+
+def _warnings(registry: RegistryClient, old: Schema | None, new: Schema) -> list[str]:
+    def types_of(schema: Schema) -> avro_review.AvroTypes:
+        return avro_review.AvroTypes(schema.text, [row.text for row in referenced_schemas(registry, schema).values()])
+
+    if new.type != AVRO:
+        return []
+    try:
+        new_types = types_of(new)
+        warnings = [
+            f"{mistake}. Java cannot read records without this field" for mistake in new_types.invalid_defaults()
+        ]
+        if old is not None and old.type == AVRO:
+            warnings += avro_review.changed_meanings(types_of(old), new_types)
+    except (InvalidSchema, RecursionError) as error:
+        return [f"Defaults and logical types were not checked: {error}"]
+    return warnings
 
 
 def _incompatibilities(

@@ -9,7 +9,9 @@ import asyncio
 import base64
 import hashlib
 import hmac
+import ipaddress
 import logging
+from contextlib import suppress
 from functools import partial
 
 from kcli_protocol.acls import Operation, Resource
@@ -19,6 +21,7 @@ from kcli_security.security_error import SecurityError
 from kcli_server.background.jobs import run_in_thread
 from kcli_server.broker.broker import Broker
 from kcli_server.model.client_addresses import java_address
+from kcli_server.model.settings.validators import host_and_port
 from kcli_server.net.http_server import HttpRequest
 from kcli_server.ports import Tls
 from kcli_server.schema_registry.core.errors import Code, RegistryError
@@ -34,6 +37,8 @@ SETTING = "schema.registry.security.listener.name"
 ANONYMOUS = "ANONYMOUS"
 LOGINS = "logins"  # the queue of the thread that hashes passwords
 MAX_REMEMBERED_LOGINS = 1_000
+# Nobody can register a name in these domains. Container engines call the machine host.docker.internal, for example.
+_LOCAL_DOMAINS = (".localhost", ".internal")
 _MECHANISMS = (*scram.MECHANISMS, "PLAIN", "OAUTHBEARER")
 
 
@@ -47,6 +52,20 @@ class RegistryAccess:
         self.tls = None if context is None else Tls(context, partial(logger.info, "schema registry: %s"))
         # Hashing a password takes milliseconds. These matched: each credential with a quick hash of its password.
         self._logins: dict[scram.Credential, bytes] = {}
+
+    def check_host(self, request: HttpRequest) -> None:
+        """A web page can let its own host name point to this machine (DNS rebinding), and so reach a registry that only
+        its loopback address protects. Raises RegistryError.
+        """
+        config = self._broker.config
+        own_host, _ = host_and_port(config.word("schema.registry.listener")) or ("", 0)
+        if self._listener is not None or not _is_loopback(own_host):
+            return
+        host = _requested_host(request)
+        advertised_hosts = (listener.host.lower() for listener in config.advertised_listeners)
+        if not (host in ("", "localhost", *advertised_hosts) or host.endswith(_LOCAL_DOMAINS) or _ip_address(host)):
+            message = f"{host} is not an address of this registry, which has no login. Use localhost"
+            raise RegistryError(Code.FORBIDDEN, message)
 
     async def principal(self, request: HttpRequest) -> str:
         """Raises RegistryError: the client has not proved who it is."""
@@ -111,6 +130,23 @@ class RegistryAccess:
             self._logins.clear()
         self._logins[credential] = quick_hash
         return True
+
+
+def _requested_host(request: HttpRequest) -> str:
+    address = request.headers.get("host", "").lower()
+    host = address.rpartition(":")[0] if ":" in address and not address.endswith("]") else address
+    return host.strip("[]").removesuffix(".")
+
+
+def _ip_address(host: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+    with suppress(ValueError):
+        return ipaddress.ip_address(host)
+    return None
+
+
+def _is_loopback(host: str) -> bool:
+    address = _ip_address(host)
+    return host.lower() == "localhost" if address is None else address.is_loopback
 
 
 def _certified_user(listener: ListenerAccess, certificate: bytes) -> str:

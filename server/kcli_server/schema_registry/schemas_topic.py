@@ -2,28 +2,33 @@
 
 Every node with a registry does this, and none is elected. Of all decisions that were made on the same state, only one
 may be written: otherwise two schemas could get one id. So a decision's batch has a producer id that follows from the
-offset at which its state ends, and the sequence number 0. The partition's leader accepts one such batch, and takes any
-other for a repetition or refuses it (KIP-98); so does Apache Kafka's. The writer then reads what was accepted. If that
-is not its own batch, it decides again.
+offset at which the previous decision ends, and the sequence number 0. The partition's leader accepts one such batch,
+and takes any other for a repetition or refuses it (KIP-98); so does Apache Kafka's. The writer then reads what was
+accepted. If that is not its own batch, it decides again. The records of other clients do not change the producer id:
+two nodes must compete with each other also if only one of them has seen such a record.
 """
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.ids import NO_LEADER, NodeId
+from kcli_protocol.ids import NO_LEADER, NodeId, TopicId, uuid_text
 from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicConfig
+from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_protocol.records import batch, body, build
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.coordinators.coordinator_log_reader import ATTEMPT_MS, EARLIEST, LATEST, LeaderReader
+from kcli_server.broker.coordinators.coordinator_log_reader import ATTEMPT_MS, EARLIEST, FETCH, LATEST, LeaderReader
 from kcli_server.broker.membership.broker_connections import BrokerConnections
 from kcli_server.broker.topics.auto_topic_creation import CREATED
 from kcli_server.metadata.image import Topic
 from kcli_server.model.coordination import Entry
+from kcli_server.net.node_client import Unreachable
 from kcli_server.schema_registry.core.state import RegistryState
+from kcli_server.schema_registry.given_ids import GivenIds
 
 logger = logging.getLogger(__name__)
 
@@ -31,66 +36,138 @@ TOPIC = "_schemas"
 PRODUCE = 0
 FIRST_PRODUCER_ID = 1 << 62  # no cluster gives so many ids to clients
 FETCH_BYTES = 128 * 1024  # replayed in one turn of the event loop
-REPLICAS_MS = ATTEMPT_MS - 1_000  # how long the leader waits for its replicas
+# How long the leader waits for its replicas, or for new records.
+LEADER_WAIT_MS = ATTEMPT_MS - 1_000
+FOLLOW_PAUSE_S = 0.25
 
 
 class UnusableTopic(Exception):
     """Trying again does not help; the text says what does."""
 
 
+class _Append(NamedTuple):
+    """replayed: the records that were read with this producer id; they may be those of another node"""
+
+    producer_id: int
+    sent: list[Entry]
+    replayed: list[Entry]
+
+
 class SchemasTopic:
     """Methods raise Rejected and Unreachable if they may work later, and else UnusableTopic.
 
-    state: of committed records only. It is another object once the topic was deleted or truncated
+    state: of committed records only. It is another object whenever the topic is read from its start again
     """
 
     def __init__(self, broker: Broker) -> None:
         self._broker = broker
         network, address_of = broker.listener_security.between_brokers, broker.metadata.address_of
-        # A write that waits for replicas must not delay reads.
-        self._reads = BrokerConnections(network, f"broker-{broker.node_id}-schemas", address_of)
-        self._writes = BrokerConnections(network, f"broker-{broker.node_id}-schemas", address_of)
+        # A request that waits for replicas or for new records must not delay the others.
+        self._reads, self._writes, self._waits = (
+            BrokerConnections(network, f"broker-{broker.node_id}-schemas", address_of) for _ in range(3)
+        )
+        self._given_ids = GivenIds(broker.logs.disk, broker.logs.workers, broker.config.log_dirs[0])
         self._reading = asyncio.Lock()
-        self._start_anew(None)
+        self._topic_id: TopicId | None = None
+        self._awaited: _Append | None = None
+        self._start_anew()
 
-    def _start_anew(self, topic: Topic | None) -> None:
-        self.state = RegistryState()
-        self._topic_id = None if topic is None else topic.topic_id
-        self._end_offset = 0
-        self._awaited: tuple[int, list[Entry]] | None = None  # a producer id, and the records that were read with it
+    def _start_anew(self) -> None:
+        self.state = RegistryState(self._given_ids.highest, self._given_ids.lost)
+        self._end_offset = self._end_of_last_decision = 0
+        # None: the state has reached the end of the topic once.
+        self._loading_since_ms: int | None = self._broker.clock.now_ms()
+        self._may_have_missed_tombstones = False
+        if self._awaited is not None:
+            self._awaited.replayed.clear()
+
+    @property
+    def max_batch_bytes(self) -> int:
+        return self._broker.log_settings(TOPIC).max_message_bytes
+
+    async def follow(self, is_ready: Callable[[], bool]) -> None:
+        """Read new records as they come, so that a node without requests knows the given ids, too. It never returns."""
+        while True:
+            topic = self._broker.image.topics.get(TOPIC) if is_ready() else None
+            try:
+                if topic is not None:
+                    await self._wait_for_records(topic)
+                    await self._catch_up_with(self._broker.image.topics.get(TOPIC, topic))
+                    await self._given_ids.save()
+            except (Rejected, Unreachable, UnusableTopic) as error:
+                logger.debug("%s cannot be read now: %s", TOPIC, error)
+            await asyncio.sleep(FOLLOW_PAUSE_S)
+
+    async def _wait_for_records(self, topic: Topic) -> None:
+        """The response does not matter: the next read meets its records or its error again."""
+        position = FetchPartition(0, fetch_offset=self._end_offset, partition_max_bytes=1)
+        topics = [FetchTopic(TOPIC, topic.topic_id, [position])]
+        request = FetchRequest(max_wait_ms=LEADER_WAIT_MS, min_bytes=1, max_bytes=1, topics=topics)
+        await self._waits.request(_leader(topic), FETCH, request, ATTEMPT_MS)
 
     async def catch_up(self) -> None:
         """Replay all that was committed before this call. The topic is created if it does not exist."""
-        topic = self._broker.image.topics.get(TOPIC) or await self._create()
+        await self._catch_up_with(self._broker.image.topics.get(TOPIC) or await self._create())
+
+    async def _catch_up_with(self, topic: Topic) -> None:
         reader = LeaderReader(self._reads, _leader(topic), topic, 0)
         async with self._reading:
             end_offset = await reader.offset(LATEST)
-            if topic.topic_id != self._topic_id or end_offset < self._end_offset:
-                self._start_anew(topic)
-            try:
-                await reader.read(self._end_offset, end_offset, FETCH_BYTES, self._replay)
-            except Rejected as error:
-                if error.code == ErrorCode.OFFSET_OUT_OF_RANGE:
-                    self._skip_deleted_records(await reader.offset(EARLIEST))
-                raise
-            self._end_offset = max(self._end_offset, end_offset)  # compaction may have left a gap at the end
+            if topic.topic_id != self._topic_id:
+                self._given_ids.note_topic(uuid_text(topic.topic_id))
+                self._topic_id, self._awaited = topic.topic_id, None
+                self._start_anew()
+            elif end_offset < self._end_offset or self._has_loaded_too_long():
+                self._start_anew()
+            await self._read(reader, end_offset)
+            if self._may_have_missed_tombstones:
+                logger.info("%s was compacted before this node had read it, and is read from its start", TOPIC)
+                self._start_anew()
+                await self._read(reader, end_offset)
+            self._loading_since_ms = None
+
+    def _has_loaded_too_long(self) -> bool:
+        """Compaction keeps tombstones for a reader that gets from the start to the end within delete.retention.ms."""
+        retention_ms = self._broker.log_settings(TOPIC).delete_retention_ms
+        since_ms = self._loading_since_ms
+        return since_ms is not None and self._broker.clock.now_ms() - since_ms > retention_ms
+
+    async def _read(self, reader: LeaderReader, end_offset: int) -> None:
+        try:
+            await reader.read(self._end_offset, end_offset, FETCH_BYTES, self._replay)
+        except Rejected as error:
+            if error.code == ErrorCode.OFFSET_OUT_OF_RANGE:
+                self._skip_deleted_records(await reader.offset(EARLIEST))
+            raise
+        finally:
+            self._given_ids.note_ids(self.state.highest_ids)
+        self._advance(end_offset, record_count=0)
+
+    def _advance(self, offset: int, record_count: int) -> None:
+        """Offsets without a record were compacted, and may have had the tombstone of something in the state."""
+        if self._loading_since_ms is None and offset - self._end_offset > record_count:
+            self._may_have_missed_tombstones = True
+        self._end_offset = max(self._end_offset, offset)
 
     def _skip_deleted_records(self, start_offset: int) -> None:
         if self._end_offset < start_offset:
             logger.warning("The records of %s before offset %d were deleted: schemas may be lost", TOPIC, start_offset)
-            self._end_offset = start_offset
+            self._end_offset = self._end_of_last_decision = start_offset
 
     def _replay(self, data: Buffer, position: int, header: batch.Header) -> None:
+        is_decision = header.producer_id >= FIRST_PRODUCER_ID
         for record in () if header.is_control else body.of_batch(data, position):
             if record.offset >= self._end_offset and record.key is not None:
                 entry = Entry(record.key, record.value)
-                if self._awaited is not None and self._awaited[0] == header.producer_id:
-                    self._awaited[1].append(entry)
+                if self._awaited is not None and self._awaited.producer_id == header.producer_id:
+                    self._awaited.replayed.append(entry)
                 try:
-                    self.state.replay(entry, record.timestamp)
+                    self.state.replay(entry, record.timestamp, is_confirmed=is_decision)
                 except ValueError as error:
                     logger.warning("The record at offset %d of %s is skipped: %s", record.offset, TOPIC, error)
-        self._end_offset = max(self._end_offset, header.next_offset)
+        if is_decision:
+            self._end_of_last_decision = header.next_offset
+        self._advance(header.next_offset, header.count)
 
     async def append(self, entries: Sequence[Entry]) -> None:
         """Append the records of a decision on the present state, unless another decision came first.
@@ -101,20 +178,21 @@ class SchemasTopic:
         if topic is None or topic.topic_id != self._topic_id:
             raise Rejected(ErrorCode.UNKNOWN_TOPIC_ID, "It was deleted")
         self._check_compacted()
-        producer_id, timestamp_ms = FIRST_PRODUCER_ID + self._end_offset, self._broker.clock.timestamp_ms()
+        producer_id, timestamp_ms = FIRST_PRODUCER_ID + self._end_of_last_decision, self._broker.clock.timestamp_ms()
+        entries = self.state.completed(entries)
         records = [batch.Record(0, timestamp_ms, key, value) for key, value in entries]
         data = build.build(records, producer_id=producer_id, producer_epoch=0, base_sequence=0)
-        self._awaited = producer_id, []
+        self._awaited = _Append(producer_id, entries, [])
         rows = [TopicProduceData(TOPIC, topic.topic_id, [PartitionProduceData(0, data)])]
-        request = ProduceRequest(acks=-1, timeout_ms=REPLICAS_MS, topic_data=rows)
+        request = ProduceRequest(acks=-1, timeout_ms=LEADER_WAIT_MS, topic_data=rows)
         response = await self._writes.request(_leader(topic), PRODUCE, request, ATTEMPT_MS)
         row = response.responses[0].partition_responses[0]
         if row.error_code:  # OUT_OF_ORDER_SEQUENCE_NUMBER: the batch that came first has another number of records
             raise Rejected(ErrorCode(row.error_code), row.error_message)
 
-    def was_appended(self, entries: Sequence[Entry]) -> bool:
+    def was_appended(self) -> bool:
         """Whether the records of the last `append` have been replayed."""
-        return self._awaited is not None and self._awaited[1] == list(entries)
+        return self._awaited is not None and self._awaited.replayed == self._awaited.sent
 
     def _check_compacted(self) -> None:
         if "delete" in self._broker.log_settings(TOPIC).cleanup_policy:
@@ -144,12 +222,16 @@ class SchemasTopic:
     def close(self) -> None:
         self._reads.close()
         self._writes.close()
+        self._waits.close()
 
 
 def _leader(topic: Topic) -> NodeId:
     if len(topic.partitions) != 1:
         raise UnusableTopic(
-            f"{TOPIC} has {len(topic.partitions)} partitions. Delete it: the registry needs exactly one"
+            f"{TOPIC} has {len(topic.partitions)} partitions, and the registry needs exactly one. Deleting it loses "
+            f"all schemas, so save them first: kcli copy {TOPIC} --to-topic schemas-backup --create. Then delete it, "
+            "let a request to the registry create it, and bring them back before anybody registers a schema: "
+            f"kcli copy schemas-backup --partition 0 --to-topic {TOPIC}"
         )
     if topic.partitions[0].leader == NO_LEADER:
         raise Rejected(ErrorCode.LEADER_NOT_AVAILABLE, "It has no leader")

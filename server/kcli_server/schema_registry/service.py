@@ -19,7 +19,7 @@ from kcli_server.net.http_server import HttpRequest, HttpResponse, HttpServer
 from kcli_server.net.node_client import Unreachable
 from kcli_server.schema_registry.access import RegistryAccess
 from kcli_server.schema_registry.core.call import Call, Decision, NeedsExamination
-from kcli_server.schema_registry.core.errors import Code, RegistryError
+from kcli_server.schema_registry.core.errors import Code, RegistryError, schema_too_large
 from kcli_server.schema_registry.core.json_fields import Malformed
 from kcli_server.schema_registry.core.routes import IMMUTABLE_READS, find_route
 from kcli_server.schema_registry.examiner import Examiner
@@ -51,14 +51,17 @@ class SchemaRegistry:
         self._topic = SchemasTopic(broker)
         self._examiner = Examiner(broker.logs.workers)
         self._writing = asyncio.Lock()  # the writes of one node do not compete
+        self._following = asyncio.get_running_loop().create_task(self._topic.follow(is_ready))
 
     def close(self) -> None:
+        self._following.cancel()
         self.server.close()
         self._topic.close()
 
     async def _answer(self, request: HttpRequest) -> HttpResponse:
         try:
-            return _response(request, 200, await self._serve(request))
+            value = await self._serve(request)
+            return HttpResponse(204, REGISTRY_JSON, [], []) if value is None else _response(request, 200, value)
         except RegistryError as error:
             return _response(request, error.code.status, {"error_code": error.code, "message": error.message})
         except Exception:
@@ -67,6 +70,7 @@ class SchemaRegistry:
 
     async def _serve(self, request: HttpRequest) -> object:
         """Raises RegistryError."""
+        self.access.check_host(request)
         await _patiently(self._require_ready)
         principal = await self.access.principal(request)
         route = find_route(request.method, request.target)
@@ -84,8 +88,10 @@ class SchemaRegistry:
 
         def decide() -> Decision:
             try:
-                call = Call(self._topic.state, self._cluster_id, route.path, route.query, request.body, known_finding)
-                return route.handler(call)
+                state, max_bytes = self._topic.state, self._topic.max_batch_bytes
+                return route.handler(
+                    Call(state, self._cluster_id, route.path, route.query, request.body, known_finding, max_bytes)
+                )
             except Malformed as error:
                 raise RegistryError(Code.BAD_REQUEST, str(error)) from error
 
@@ -126,7 +132,7 @@ class SchemaRegistry:
             nonlocal unconfirmed
             while True:
                 await self._topic.catch_up()
-                if unconfirmed is not None and self._topic.was_appended(unconfirmed.records):
+                if unconfirmed is not None and self._topic.was_appended():
                     return unconfirmed
                 unconfirmed = decide()
                 if not unconfirmed.records:
@@ -148,10 +154,7 @@ async def _patiently(
                     return await step()
                 except (Rejected, Unreachable) as error:
                     if isinstance(error, Rejected) and error.code in TOO_LARGE:
-                        message = (
-                            f"Register operation failed because schema is too large for max.message.bytes of {TOPIC}"
-                        )
-                        raise RegistryError(Code.SCHEMA_TOO_LARGE, message) from error
+                        raise schema_too_large() from error
                     reason = str(error)
                 await asyncio.sleep(pause_s)
                 pause_s = min(2 * pause_s, LONGEST_PAUSE_S)

@@ -14,8 +14,8 @@ import "common/money.proto";
 import "confluent/meta.proto";
 import public "google/type/date.proto";
 
-option java_package = "com.example.shop";
 option optimize_for = CODE_SIZE;
+option java_package = "com.example.shop";
 
 message Order {
   reserved 8;
@@ -23,7 +23,10 @@ message Order {
   reserved "old";
 
   int64 order_id = 1 [json_name = "ID"];
-  optional string note = 2 [deprecated = true, (confluent.field_meta) = { doc: "für \\"alle\\"" tags: "PII" }];
+  optional string note = 2 [
+    (confluent.field_meta) = { doc: "für \\"alle\\"" tags: "PII" },
+    deprecated = true
+  ];
   map<string, .shop.Order.Item> items = 3;
   repeated .google.type.Date days = 4;
 
@@ -62,9 +65,48 @@ extend .Old {
   optional int32 more = 100;
 }
 """
+GROUPS = """\
+syntax = "proto2";
+
+message Outer {
+  optional int32 plain = 9;
+
+  extensions 100 to 199;
+
+  message A {}
+  optional group First = 5 {}
+  message B {}
+  oneof choice {
+    group Second = 2 {}
+    group Third = 1 {}
+  }
+  extend .Outer {
+    optional group Fourth = 100 {}
+  }
+}
+extend .Outer {
+  optional group Fifth = 101 {}
+}
+message Last {}
+"""
+EDITION = """\
+edition = "2024";
+
+import option "confluent/meta.proto";
+
+option features = { enforce_naming_style: STYLE_LEGACY };
+
+local message Order {
+  string orderId = 1;
+
+  export enum State {
+    NEW = 0;
+  }
+}
+"""
 
 
-@pytest.mark.parametrize("text", [ORDER, PROTO2], ids=["proto3", "proto2"])
+@pytest.mark.parametrize("text", [ORDER, PROTO2, GROUPS, EDITION], ids=["proto3", "proto2", "groups", "edition"])
 def test_a_text_is_written_again_as_it_was(text):
     assert to_text(compile_schema(text, {"common/money.proto": MONEY})) == text
 

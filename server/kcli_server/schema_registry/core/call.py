@@ -27,7 +27,7 @@ class NeedsExamination(Exception):
 
 
 class Decision(NamedTuple):
-    """response: a JSON value, or bytes to send as they are. It is sent when the records are committed."""
+    """response: a JSON value, bytes to send as they are, or None for no content. It waits for the records' commit."""
 
     response: object
     records: Sequence[Entry] = ()
@@ -35,7 +35,12 @@ class Decision(NamedTuple):
 
 @dataclass(frozen=True)
 class Call:
-    """path: the variable parts of the request's path, by name. known_finding: None if it has to be examined"""
+    """A request, and the state that it is decided on.
+
+    path              the variable parts of the request's path, by name
+    known_finding     None if it has to be examined
+    max_schema_bytes  the topic takes no larger record
+    """
 
     state: RegistryState
     cluster_id: str
@@ -43,6 +48,7 @@ class Call:
     query: Mapping[str, Sequence[str]]
     body: bytes
     known_finding: Callable[[Examination], Finding | None]
+    max_schema_bytes: int = MAX_INT
 
     def findings(self, examinations: Sequence[Examination]) -> list[Finding]:
         """Raises NeedsExamination."""
@@ -87,6 +93,12 @@ class Call:
 
     def flag(self, name: str) -> bool:
         return self.parameter(name).lower() == "true"
+
+    def refuse_parameters(self, feature: str, *names: str) -> None:
+        """For parameters of Confluent's registry without which the answer would be wrong. Raises RegistryError."""
+        for name in names:
+            if self.parameter(name):
+                raise RegistryError(Code.NOT_PERMITTED, f"This registry has no {feature}: the parameter {name}")
 
     def page(self, rows: Iterable[T], max_rows: int = MAX_INT) -> list[T]:
         """The rows that the parameters `offset` and `limit` select. Raises RegistryError."""

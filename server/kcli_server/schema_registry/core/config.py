@@ -9,9 +9,10 @@ from kcli_server.schema_registry.core.json_fields import Fields, JsonObject
 LEVEL = "compatibilityLevel"
 LEVELS = ("NONE", "BACKWARD", "FORWARD", "FULL", "BACKWARD_TRANSITIVE", "FORWARD_TRANSITIVE", "FULL_TRANSITIVE")
 DEFAULT_LEVEL = "BACKWARD"
-READWRITE, READONLY, READONLY_OVERRIDE, IMPORT = MODES = ("READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT")
+MODES = ("READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", "FORWARD")
+READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, FORWARD = MODES
 _TEXTS = ("alias", LEVEL, "compatibilityPolicy", "compatibilityGroup")
-_FLAGS = ("normalize", "validateFields", "validateRules")
+_FLAGS = ("normalize", "validateFields", "validateNewSchemas", "validateRules")
 _METADATA = ("defaultMetadata", "overrideMetadata")
 RULE_SETS = ("defaultRuleSet", "overrideRuleSet")
 
@@ -44,6 +45,10 @@ class Config:
     @property
     def level(self) -> str:
         return self.text(LEVEL) or DEFAULT_LEVEL
+
+    @property
+    def validates_new_schemas(self) -> bool:
+        return self.values.get("validateNewSchemas") is not False
 
     def text(self, name: str) -> str | None:
         value = self.values.get(name)

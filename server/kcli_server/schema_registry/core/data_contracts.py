@@ -108,6 +108,9 @@ class RuleSet:
             merged[phase] = [rule for rule in self.rules[phase] if rule.name not in replaced_names] + rules
         return RuleSet(merged, other.enable_at or self.enable_at)
 
+    def has_type(self, rule_type: str) -> bool:
+        return any(rule.texts["type"] == rule_type for rules in self.rules.values() for rule in rules)
+
     def check_valid(self) -> None:
         """Raises RegistryError."""
         names = set[str]()

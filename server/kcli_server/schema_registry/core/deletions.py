@@ -1,4 +1,4 @@
-"""The requests that delete versions and subjects. All raise RegistryError.
+"""The requests that delete versions, subjects and contexts. All raise RegistryError.
 
 A soft deletion hides a version, and records that were written with it stay readable by its id. Only then can it be
 deleted permanently.
@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kcli_server.model.coordination import Entry
-from kcli_server.schema_registry.core import errors, modes, records
+from kcli_server.schema_registry.core import errors, modes, records, subject_names
 from kcli_server.schema_registry.core.call import Call, Decision
 from kcli_server.schema_registry.core.errors import Code, RegistryError
 from kcli_server.schema_registry.core.state import RegistryState
@@ -57,10 +57,20 @@ def delete_subject(call: Call) -> Decision:
     return Decision(numbers, [records.of_deleted_subject(subject, numbers[-1])])
 
 
+def delete_context(call: Call) -> Decision:
+    """The path has the context as subjects do (`:.test:`), or as the list of contexts does (`.test`)."""
+    name = call.path["context"].strip(":")
+    context = name if name.startswith(".") else f".{name}"
+    if any(subject_names.context_of(subject) == context for subject in call.state.subjects()):
+        raise RegistryError(Code.CONTEXT_NOT_EMPTY, f"The specified context '{call.path['context']}' is not empty.")
+    exists = context in call.state.contexts and context != subject_names.DEFAULT_CONTEXT
+    return Decision(None, [records.of_removed_context(context)] if exists else [])
+
+
 def _removal(state: RegistryState, subject: str, versions: Sequence[Version]) -> list[Entry]:
     """The subject's config and mode go with its last version."""
     entries = [records.of_removed_version(version.key) for version in reversed(versions)]
     if len(versions) == len(state.versions(subject, deleted=True)):
         entries += [records.of_mode(subject, None)] if subject in state.modes else []
         entries += [records.of_config(subject, None)] if subject in state.configs else []
-    return [*entries, records.of_highest_ids(state.highest_ids)]
+    return entries

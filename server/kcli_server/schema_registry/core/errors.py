@@ -10,7 +10,6 @@ class Code(IntEnum):
     UNAUTHORIZED = 401
     NO_SUCH_PATH = 404
     METHOD_NOT_ALLOWED = 405
-    INCOMPATIBLE_SCHEMA = 409
     UNSUPPORTED_MEDIA_TYPE = 415
     UNPROCESSABLE = 422
     FORBIDDEN = 40301
@@ -23,6 +22,7 @@ class Code(IntEnum):
     VERSION_NOT_SOFT_DELETED = 40407
     CONFIG_NOT_SET = 40408
     MODE_NOT_SET = 40409
+    INCOMPATIBLE_SCHEMA = 40901
     INVALID_SCHEMA = 42201
     INVALID_VERSION = 42202
     INVALID_COMPATIBILITY = 42203
@@ -32,6 +32,7 @@ class Code(IntEnum):
     INVALID_SUBJECT = 42208
     SCHEMA_TOO_LARGE = 42209
     INVALID_RULE_SET = 42210
+    CONTEXT_NOT_EMPTY = 42211
     STORE_ERROR = 50001
     TIMEOUT = 50002
 
@@ -57,6 +58,11 @@ def version_not_found(version: int) -> RegistryError:
 def schema_not_found(schema_id: int | str | None = None) -> RegistryError:
     name = "Schema" if schema_id is None else f"Schema {schema_id}"
     return RegistryError(Code.SCHEMA_NOT_FOUND, f"{name} not found")
+
+
+def schema_too_large() -> RegistryError:
+    message = "Register operation failed because schema is too large for max.message.bytes of _schemas"
+    return RegistryError(Code.SCHEMA_TOO_LARGE, message)
 
 
 def reference_exists(subject: str, version: int) -> RegistryError:

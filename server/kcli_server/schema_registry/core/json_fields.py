@@ -74,6 +74,10 @@ class Fields:
         child = self.child(name)
         return {} if child is None else {key: child.required_text(key) for key in sorted(child.values)}
 
+    def number_map(self, name: str) -> dict[str, int]:
+        child = self.child(name)
+        return {} if child is None else {key: child.required_number(key) for key in child.values}
+
     def _array(self, name: str) -> list[object]:
         value = self.values.get(name)
         if value is not None and not isinstance(value, list):

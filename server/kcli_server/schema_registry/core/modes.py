@@ -3,8 +3,9 @@
 from kcli_server.model.coordination import Entry
 from kcli_server.schema_registry.core import errors, records, subject_names
 from kcli_server.schema_registry.core.call import Call, Decision
-from kcli_server.schema_registry.core.config import IMPORT, MODES, READONLY, READONLY_OVERRIDE
+from kcli_server.schema_registry.core.config import FORWARD, IMPORT, MODES, READONLY, READONLY_OVERRIDE
 from kcli_server.schema_registry.core.errors import Code, RegistryError
+from kcli_server.schema_registry.core.json_fields import without_empty
 from kcli_server.schema_registry.core.state import RegistryState
 
 
@@ -13,11 +14,17 @@ def check_writable(state: RegistryState, scope: str) -> None:
         raise RegistryError(Code.NOT_PERMITTED, f"{_name(scope)} is in read-only mode")
 
 
-def check_registration(state: RegistryState, subject: str, required_mode: str) -> None:
+def is_importing(state: RegistryState, subject: str) -> bool:
+    """Whether new versions bring their ids, and are not checked. In the mode FORWARD, another registry sends them."""
+    return state.effective_mode(subject) in (IMPORT, FORWARD)
+
+
+def check_registration(state: RegistryState, subject: str, *, has_id: bool) -> None:
     check_writable(state, subject)
-    if state.effective_mode(subject) != required_mode:
-        mode = "import" if required_mode == IMPORT else "read-write"
-        raise RegistryError(Code.NOT_PERMITTED, f"{_name(subject)} is not in {mode} mode")
+    if has_id != is_importing(state, subject):
+        raise RegistryError(
+            Code.NOT_PERMITTED, f"{_name(subject)} is not in {'import' if has_id else 'read-write'} mode"
+        )
 
 
 def _name(scope: str) -> str:
@@ -39,6 +46,8 @@ def set_mode(call: Call) -> Decision:
     mode = (requested_mode or "").upper()
     if mode not in MODES:
         raise RegistryError(Code.INVALID_MODE, "Invalid mode. Valid values are READWRITE, READONLY and IMPORT.")
+    if mode == FORWARD and scope != subject_names.GLOBAL_SCOPE:
+        raise RegistryError(Code.INVALID_MODE, "Forward mode only supported on global level")
     starts_import = mode == IMPORT and state.effective_mode(scope) != IMPORT and not call.flag("force")
     entries = _clearing(state, scope) if starts_import else []
     return Decision({"mode": requested_mode}, [*entries, records.of_mode(scope, mode)])
@@ -53,11 +62,15 @@ def _clearing(state: RegistryState, scope: str) -> list[Entry]:
     for key in keys:
         if not all(subject_names.is_in_scope(other.subject, scope) for other in state.versions_referring_to(key)):
             raise errors.reference_exists(*key)
-    return [*map(records.of_removed_version, keys), records.of_highest_ids(state.highest_ids)] if keys else []
+    return [*map(records.of_removed_version, keys)]
 
 
 def delete_mode(call: Call) -> Decision:
-    state, scope = call.state, call.scope
-    if scope and scope not in state.modes:
+    """With `recursive`, the modes of a context's subjects are deleted with its own."""
+    state, scope, is_recursive = call.state, call.scope, call.flag("recursive")
+    if scope and scope not in state.modes and not is_recursive:
         raise errors.subject_not_found(scope)
-    return Decision({"mode": state.modes.get(scope) or state.effective_mode(scope)}, [records.of_mode(scope, None)])
+    inner_scopes = [other for other in state.modes if is_recursive and subject_names.is_in_scope(other, scope)]
+    entries = [records.of_mode(deleted_scope, None) for deleted_scope in sorted({scope, *inner_scopes})]
+    mode = state.modes.get(scope) or (None if scope else state.effective_mode(scope))
+    return Decision(without_empty({"mode": mode}), entries)

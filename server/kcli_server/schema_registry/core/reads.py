@@ -1,18 +1,20 @@
 """The requests that read subjects, versions and schemas. All raise RegistryError."""
 
-from collections.abc import Iterator
+from dataclasses import replace
 from uuid import UUID
 
 from kcli_server.schema_registry.core import errors, subject_names
 from kcli_server.schema_registry.core.call import Call, Decision
 from kcli_server.schema_registry.core.errors import Code, RegistryError
-from kcli_server.schema_registry.core.json_fields import JsonObject, parse_int
+from kcli_server.schema_registry.core.json_fields import JsonObject, parse_int, without_empty
 from kcli_server.schema_registry.core.sources import in_requested_format
 from kcli_server.schema_registry.core.subject_names import ALL_CONTEXTS, DEFAULT_CONTEXT
 from kcli_server.schema_registry.core.versions import Version
 from kcli_server.schema_registry.formats import TYPES
 
 MAX_LISTED_SCHEMAS = 1_000  # in one response, as with Confluent's registry; `offset` gets the next ones
+# The release of Confluent's registry whose interface this one has. Tools choose their requests by it.
+INTERFACE_VERSION = "8.2.0"
 
 
 def root(call: Call) -> Decision:
@@ -28,12 +30,22 @@ def cluster_ids(call: Call) -> Decision:
     return Decision({"scope": {"path": [], "clusters": clusters}, "id": call.cluster_id})
 
 
+def server_version(call: Call) -> Decision:
+    return Decision({"version": INTERFACE_VERSION, "commitId": "kcli"})
+
+
+def deployment(call: Call) -> Decision:
+    return Decision({"attributes": []})
+
+
 def list_contexts(call: Call) -> Decision:
-    return Decision(call.page(sorted(call.state.contexts)))
+    prefix = call.parameter("contextPrefix")
+    return Decision(call.page(context for context in sorted(call.state.contexts) if context.startswith(prefix)))
 
 
 def list_subjects(call: Call) -> Decision:
-    state, subjects = call.state, _subjects_with_prefix(call)
+    state, prefix = call.state, call.parameter("subjectPrefix", ALL_CONTEXTS)
+    subjects = (subject for subject in state.subjects() if subject_names.has_prefix(subject, prefix))
     if call.flag("deletedOnly"):
         return Decision(call.page(subject for subject in subjects if not state.has_subject(subject)))
     deleted = call.flag("deleted")
@@ -41,18 +53,28 @@ def list_subjects(call: Call) -> Decision:
 
 
 def list_schemas(call: Call) -> Decision:
+    """With `aliases`, a subject is also listed if one of its aliases has the prefix."""
+    call.refuse_parameters("associations", "resourceType", "associationType", "lifecycle")
     deleted, first = call.flag("deleted"), -1 if call.flag("latestOnly") else 0
+    prefix, rule_type = call.parameter("subjectPrefix"), call.parameter("ruleType")
+    aliases = _aliases_by_subject(call, prefix) if call.flag("aliases") else {}
     versions = (
         version
-        for subject in _subjects_with_prefix(call)
+        for subject in call.state.subjects()
+        if subject in aliases or subject_names.has_prefix(subject, prefix)
         for version in call.state.versions(subject, deleted=deleted)[first:]
+        if not rule_type or (version.schema.rule_set is not None and version.schema.rule_set.has_type(rule_type))
     )
-    return Decision([version.to_json() for version in call.page(versions, MAX_LISTED_SCHEMAS)])
+    page = call.page(versions, MAX_LISTED_SCHEMAS)
+    return Decision([version.to_json() | without_empty({"aliases": aliases.get(version.subject)}) for version in page])
 
 
-def _subjects_with_prefix(call: Call) -> Iterator[str]:
-    prefix = call.parameter("subjectPrefix", ALL_CONTEXTS)
-    return (subject for subject in call.state.subjects() if subject_names.has_prefix(subject, prefix))
+def _aliases_by_subject(call: Call, prefix: str) -> dict[str, list[str]]:
+    aliases: dict[str, list[str]] = {}
+    for alias in sorted(call.state.configs):
+        if (subject := call.state.configs[alias].text("alias")) and subject_names.has_prefix(alias, prefix):
+            aliases.setdefault(subject_names.relative_to(alias, subject), []).append(alias)
+    return aliases
 
 
 def list_versions(call: Call) -> Decision:
@@ -60,11 +82,24 @@ def list_versions(call: Call) -> Decision:
     versions = call.state.versions(call.subject, deleted=only_deleted or call.flag("deleted"))
     if not versions:
         raise errors.subject_not_found(call.subject)
+    if call.flag("deletedAsNegative"):
+        versions = call.state.versions(call.subject, deleted=True)
+        return Decision(call.page(-version.version if version.deleted else version.version for version in versions))
     return Decision(call.page(version.version for version in versions if version.deleted or not only_deleted))
 
 
 def get_version(call: Call) -> Decision:
-    return Decision(in_requested_format(call, _version(call, deleted=call.flag("deleted"))).to_json())
+    return Decision(_as_requested(call, _version(call, deleted=call.flag("deleted"))).to_json())
+
+
+def _as_requested(call: Call, version: Version) -> Version:
+    """With `referenceFormat=qualified`, the subjects of its references have their contexts."""
+    call.refuse_parameters("tags API", "findTags")
+    version = in_requested_format(call, version)
+    if call.parameter("referenceFormat") != "qualified":
+        return version
+    references = (row._replace(subject=row.target(version.subject).subject) for row in version.schema.references)
+    return replace(version, schema=replace(version.schema, references=tuple(references)))
 
 
 def get_text_of_version(call: Call) -> Decision:
@@ -96,7 +131,7 @@ def get_latest_with_metadata(call: Call) -> Decision:
 
 
 def get_by_id(call: Call) -> Decision:
-    version = in_requested_format(call, _versions_with_id(call)[0])
+    version = _as_requested(call, _versions_with_id(call)[0])
     max_id = {"maxId": call.state.highest_ids[version.context]} if call.flag("fetchMaxId") else {}
     return Decision(_without(version, "id") | max_id)
 
@@ -131,6 +166,9 @@ def _versions_with_id(call: Call) -> list[Version]:
             return sorted(versions, key=lambda version: version.subject != subject)
     if versions := call.state.versions_with_id(context, schema_id):
         return versions
+    if 0 < schema_id <= call.state.lost_ids.get(context, 0):
+        message = f"Schema {schema_id} not found: the topic _schemas was deleted after this id had been given"
+        raise RegistryError(Code.SCHEMA_NOT_FOUND, message)
     raise errors.schema_not_found(schema_id)
 
 

@@ -11,7 +11,7 @@ import orjson
 
 from kcli_server.model.coordination import Entry
 from kcli_server.schema_registry.core.config import Config
-from kcli_server.schema_registry.core.json_fields import JsonObject, without_empty
+from kcli_server.schema_registry.core.json_fields import Fields, JsonObject, without_empty
 from kcli_server.schema_registry.core.versions import Version, VersionKey
 from kcli_server.schema_registry.formats import AVRO
 
@@ -56,10 +56,31 @@ def _of_scope(key_type: str, scope: str, value: JsonObject | None) -> Entry:
 
 
 def of_context(context: str) -> Entry:
-    names = {"tenant": "default", "context": context}
-    return Entry(orjson.dumps({"keytype": CONTEXT, **names, "magic": 0}), orjson.dumps(names))
+    return Entry(_context_key(context), orjson.dumps({"tenant": "default", "context": context}))
+
+
+def of_removed_context(context: str) -> Entry:
+    return Entry(_context_key(context), None)
+
+
+def _context_key(context: str) -> bytes:
+    return orjson.dumps({"keytype": CONTEXT, "tenant": "default", "context": context, "magic": 0})
 
 
 def of_highest_ids(ids_by_context: Mapping[str, int]) -> Entry:
-    """Keeps the ids of removed schemas in use after a compaction. Other registries skip records with this key."""
-    return Entry(orjson.dumps({"keytype": NOOP, "magic": 0}), orjson.dumps({HIGHEST_IDS: ids_by_context}))
+    """Keeps the ids of removed schemas in use after a compaction. Other registries skip records of this type.
+
+    The key has a subject because they write tombstones with the key that has none.
+    """
+    key = orjson.dumps({"keytype": NOOP, "subject": f"__{HIGHEST_IDS}", "magic": 0})
+    return Entry(key, orjson.dumps({HIGHEST_IDS: ids_by_context}))
+
+
+def own_spelling(key: Fields) -> bytes | None:
+    """A key as this registry writes it; None: it writes no tombstones of that type. Raises Malformed."""
+    key_type, scope = key.text("keytype"), key.text("subject") or ""
+    if key_type == SCHEMA:
+        return _version_key(VersionKey(scope, key.required_number("version")))
+    if key_type == CONTEXT:
+        return _context_key(key.required_text("context"))
+    return _of_scope(key_type, scope, None).key if key_type in (CONFIG, MODE) else None

@@ -9,19 +9,18 @@ from dataclasses import replace
 from kcli_server.model.coordination import Entry
 from kcli_server.schema_registry.core import compatibility, errors, modes, records, subject_names
 from kcli_server.schema_registry.core.call import Call, Decision
-from kcli_server.schema_registry.core.config import IMPORT, READWRITE
 from kcli_server.schema_registry.core.data_contracts import VERSION_PROPERTY, Metadata
 from kcli_server.schema_registry.core.errors import Code, RegistryError
 from kcli_server.schema_registry.core.json_fields import MAX_INT
 from kcli_server.schema_registry.core.sources import (
     in_requested_format,
-    is_descriptor,
     referenced_version,
     rewrite,
     source_of,
+    validate,
 )
 from kcli_server.schema_registry.core.versions import LATEST, Schema, Version
-from kcli_server.schema_registry.formats import Style
+from kcli_server.schema_registry.formats import PROTOBUF, Style, is_descriptor
 from kcli_server.schema_registry.formats.examinations import Rewrite
 
 _UNSUPPORTED_FIELDS = ("schemaTagsToAdd", "schemaTagsToRemove", "propagateSchemaTags")
@@ -30,7 +29,8 @@ _UNSUPPORTED_FIELDS = ("schemaTagsToAdd", "schemaTagsToRemove", "propagateSchema
 def register(call: Call) -> Decision:
     """Answer with the version that has this schema; add one if there is none.
 
-    A request may have the `version` that it expects (-1: the next one), and in the mode IMPORT the `id`.
+    A request may have the `version` that it expects (-1: the next one), and in the mode IMPORT the `id`. The
+    parameter `force` skips the check of its compatibility.
     """
     fields, subject = call.fields(), call.subject
     subject_names.check_valid(subject)
@@ -39,7 +39,7 @@ def register(call: Call) -> Decision:
     requested_id, requested_number = fields.number("id"), fields.number("version") or None
     if requested_id is not None and requested_id < 0:
         requested_id = None
-    is_import = call.state.effective_mode(subject) == IMPORT
+    is_import = modes.is_importing(call.state, subject)
     schema = Schema.read(fields)
     if schema.rule_set is not None:
         schema.rule_set.check_valid()
@@ -55,11 +55,13 @@ def register(call: Call) -> Decision:
     ]
     if existing := _find(call, candidates, schema, completed):
         return _registered(call, existing)
-    modes.check_registration(call.state, subject, READWRITE if requested_id is None else IMPORT)
+    validate(call, schema, is_strict=not is_import and call.state.effective_config(subject).validates_new_schemas)
+    modes.check_registration(call.state, subject, has_id=requested_id is not None)
     number = _new_number(call, requested_number, is_import=is_import)
     if not is_import:
         completed = _with_version_property(completed, number, is_requested=requested_number is not None)
-        _check_compatible(call, completed, versions)
+        if not call.flag("force"):
+            _check_compatible(call, completed, versions)
     version = Version(subject, number, _new_id(call, completed, requested_id), completed.guid(), completed)
     return _registered(call, version, _records_of(call, version))
 
@@ -71,8 +73,16 @@ def look_up(call: Call) -> Decision:
         raise errors.subject_not_found(call.subject)
     if schema.text.strip():
         schema = _canonical(call, schema, deleted_references=True)
-        if version := _find(call, versions, schema, _with_inherited_contract(call, schema)):
+        completed = _with_inherited_contract(call, schema)
+        version = _find(call, versions, schema, completed)
+        if version is None and schema.type == PROTOBUF:
+            # Earlier releases have stored some texts with their messages at other positions. Their producers must still
+            # find them, but a registration adds a version with the right positions.
+            style = Style.LOOSE_NORMALIZED_IDENTITY if _normalizes(call) else Style.LOOSE_IDENTITY
+            version = _find(call, versions, schema, completed, style)
+        if version is not None:
             return Decision(in_requested_format(call, version, call.fields().text("schema") or "").to_json())
+        validate(call, schema, is_strict=False)
     raise errors.schema_not_found()
 
 
@@ -86,7 +96,10 @@ def check_compatibility(call: Call) -> Decision:
         versions = [] if version is None else [version]
     schema, is_verbose = Schema.read(call.fields()), call.flag("verbose")
     try:
-        messages = compatibility.problems(call, _canonical(call, schema, deleted_references=False), versions)
+        schema = _canonical(call, schema, deleted_references=False)
+        if all(version.schema.text != schema.text for version in call.state.versions(call.subject)):
+            validate(call, schema, is_strict=call.state.effective_config(call.subject).validates_new_schemas)
+        messages = compatibility.problems(call, schema, versions)
     except RegistryError as error:
         if not is_verbose:
             raise
@@ -105,10 +118,14 @@ def _canonical(call: Call, schema: Schema, *, deleted_references: bool) -> Schem
         for reference in schema.references
     ]
     style = Style.CANONICAL
-    if call.flag("normalize") or call.state.effective_config(call.subject).flag("normalize"):
+    if _normalizes(call):
         style, references = Style.NORMALIZED, sorted(set(references))
     schema = replace(schema, references=tuple(references))
     return replace(schema, text=rewrite(call, source_of(call.state, call.subject, schema), style))
+
+
+def _normalizes(call: Call) -> bool:
+    return call.flag("normalize") or call.state.effective_config(call.subject).flag("normalize")
 
 
 def _with_latest_text(call: Call, schema: Schema) -> Schema:
@@ -135,8 +152,11 @@ def _with_version_property(schema: Schema, number: int, *, is_requested: bool) -
     return schema
 
 
-def _find(call: Call, versions: Sequence[Version], schema: Schema, completed: Schema) -> Version | None:
+def _find(
+    call: Call, versions: Sequence[Version], schema: Schema, completed: Schema, identity: Style = Style.IDENTITY
+) -> Version | None:
     """The newest version that has this schema, with its own metadata and rules or with the completed ones.
+    One with exactly this text and metadata comes first.
 
     Equal schemas may have different texts: another registry may have stored them, or an Avro client sends the types of
     its references as part of the schema.
@@ -148,12 +168,13 @@ def _find(call: Call, versions: Sequence[Version], schema: Schema, completed: Sc
         and schema.references in ((), version.schema.references)
         and (_has_contract_of(version, schema) or _has_contract_of(version, completed))
     ]
-    identical = next((version for version in candidates if version.schema.text == schema.text), None)
-    if identical is not None or not candidates:
-        return identical
+    identical = [version for version in candidates if version.schema.text == schema.text]
+    if identical or not candidates:
+        return min(identical, key=lambda version: version.schema.metadata != schema.metadata, default=None)
     sources = [source_of(call.state, call.subject, other) for other in (schema, *(v.schema for v in candidates))]
-    own, *others = call.findings([Rewrite(source, Style.IDENTITY) for source in sources])
-    return next((version for version, other in zip(candidates, others, strict=True) if other == own), None)
+    own, *others = call.findings([Rewrite(source, identity) for source in sources])
+    equal = (version for version, other in zip(candidates, others, strict=True) if other == own and own.error is None)
+    return next(equal, None)
 
 
 def _has_contract_of(version: Version, schema: Schema) -> bool:

@@ -23,6 +23,7 @@ ROUTES: Mapping[str, Mapping[str, Handler]] = {
     "config": _CONFIG,
     "config/{subject}": _CONFIG,
     "contexts": {"GET": reads.list_contexts},
+    "contexts/{context}": {"DELETE": deletions.delete_context},
     "mode": _MODE,
     "mode/{subject}": _MODE,
     "schemas": {"GET": reads.list_schemas},
@@ -40,7 +41,9 @@ ROUTES: Mapping[str, Mapping[str, Handler]] = {
     "subjects/{subject}/versions/{version}": {"GET": reads.get_version, "DELETE": deletions.delete_version},
     "subjects/{subject}/versions/{version}/referencedby": {"GET": reads.list_referring_ids},
     "subjects/{subject}/versions/{version}/schema": {"GET": reads.get_text_of_version},
+    "v1/metadata/deployment": {"GET": reads.deployment},
     "v1/metadata/id": {"GET": reads.cluster_ids},
+    "v1/metadata/version": {"GET": reads.server_version},
 }
 # An id always stands for the same schema, so what these find is right even if the state is not the latest.
 IMMUTABLE_READS = frozenset({reads.get_by_id, reads.get_text_by_id, reads.get_by_guid})

@@ -1,18 +1,17 @@
 """A schema together with the schemas that it refers to, and its text in other styles."""
 
-import re
 from dataclasses import replace
 
 from kcli_server.schema_registry.core.call import Call
-from kcli_server.schema_registry.core.errors import Code, RegistryError
+from kcli_server.schema_registry.core.errors import Code, RegistryError, schema_too_large
 from kcli_server.schema_registry.core.state import RegistryState
 from kcli_server.schema_registry.core.versions import Reference, Schema, Version
-from kcli_server.schema_registry.formats import AVRO, PROTOBUF, TYPES, Source, Style
-from kcli_server.schema_registry.formats.examinations import Rewrite
+from kcli_server.schema_registry.formats import AVRO, PROTOBUF, TYPES, Source, Style, is_descriptor
+from kcli_server.schema_registry.formats.examinations import Rewrite, Validate
 
 MAX_IMPORTS = 500  # of one schema, directly or not
-_BASE64 = re.compile(r"[A-Za-z0-9+/]+=*")
 _STYLES_BY_FORMAT = {(AVRO, "resolved"): Style.RESOLVED, (PROTOBUF, "serialized"): Style.SERIALIZED}
+_MISSING_FORMATS = ((PROTOBUF, "ignore_extensions"), *((schema_type, "logical") for schema_type in TYPES))
 
 
 def invalid_schema(schema_type: str, reason: str) -> RegistryError:
@@ -57,18 +56,25 @@ def rewrite(call: Call, source: Source, style: Style) -> str:
     return finding.text
 
 
-def is_descriptor(text: str) -> bool:
-    """Whether a Protobuf schema is in base64."""
-    return _BASE64.fullmatch(text) is not None
+def validate(call: Call, schema: Schema, *, is_strict: bool) -> None:
+    """For a schema that the subject does not have yet. Raises RegistryError, NeedsExamination."""
+    if len(schema.text.encode()) > call.max_schema_bytes:
+        raise schema_too_large()
+    (finding,) = call.findings([Validate(source_of(call.state, call.subject, schema), is_strict)])
+    if finding.error is not None:
+        raise invalid_schema(schema.type, finding.error)
 
 
 def in_requested_format(call: Call, version: Version, sent_text: str = "") -> Version:
-    """With the text that the parameter `format` asks for. Unknown formats give the stored text.
+    """With the text that the parameter `format` asks for. A format that no registry has gives the stored text.
 
     sent_text  of the request. A client that sends a descriptor caches the response, and expects a descriptor there
     """
     default_format = "serialized" if is_descriptor(sent_text) else ""
-    style = _STYLES_BY_FORMAT.get((version.schema.type, call.parameter("format", default_format).lower()))
+    format_name = call.parameter("format", default_format).lower()
+    if (version.schema.type, format_name) in _MISSING_FORMATS:
+        raise RegistryError(Code.NOT_PERMITTED, f"This registry has no format {format_name}")
+    style = _STYLES_BY_FORMAT.get((version.schema.type, format_name))
     if style is None:
         return version
     text = rewrite(call, source_of(call.state, version.subject, version.schema), style)

@@ -1,7 +1,7 @@
 """RegistryState: the subjects, configs and modes that follow from the records of `_schemas`."""
 
 import base64
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from uuid import UUID
 
@@ -20,17 +20,20 @@ class RegistryState:
 
     configs, modes  by scope: a subject, a context (`:.test:`), or empty for the default context
     highest_ids     by context; also of schemas that were removed
+    lost_ids        by context: the highest ids of an earlier topic that was deleted
     """
 
-    def __init__(self) -> None:
+    def __init__(self, highest_ids: Mapping[str, int] = {}, lost_ids: Mapping[str, int] = {}) -> None:
         self.configs: dict[str, Config] = {}
         self.modes: dict[str, str] = {}
         self.contexts = {DEFAULT_CONTEXT}
-        self.highest_ids: dict[str, int] = {}
+        self.highest_ids, self.lost_ids = dict(highest_ids), dict(lost_ids)
         self._subjects: dict[str, dict[int, Version]] = {}
         self._by_id: Index = {}
         self._by_guid: Index = {}
         self._by_reference: Index = {}
+        # How other registries have spelled a key, by our spelling of it.
+        self._other_spellings: dict[bytes, dict[bytes, None]] = {}
 
     # Reading
 
@@ -76,18 +79,34 @@ class RegistryState:
         modes = [self.modes[outer_scope] for outer_scope in _scopes_around(scope) if outer_scope in self.modes]
         return READONLY_OVERRIDE if READONLY_OVERRIDE in modes else next(iter(modes), READWRITE)
 
+    def completed(self, entries: Sequence[Entry]) -> list[Entry]:
+        """The records of a decision, and those that make it outlast a compaction.
+
+        Compaction compares the bytes of keys, so each spelling needs its tombstone. The highest ids keep removed ones
+        in use. They also keep a batch of tombstones from vanishing, which the next decision's producer id follows from.
+        """
+        removed_keys = [key for key, value in entries if value is None]
+        tombstones = [Entry(other, None) for key in removed_keys for other in self._other_spellings.get(key, ())]
+        return [*tombstones, *entries, *([records.of_highest_ids(self.highest_ids)] if removed_keys else [])]
+
     # Replaying
 
-    def replay(self, entry: Entry, timestamp_ms: int) -> None:
-        """Apply a record; one of an unknown type has no effect. Raises ValueError: it is malformed, and has none."""
+    def replay(self, entry: Entry, timestamp_ms: int, *, is_confirmed: bool = False) -> None:
+        """Apply a record; one of an unknown type has no effect.
+
+        is_confirmed  one of this cluster's nodes has written it, and so has told a client that it counts
+        raises        ValueError: it is malformed, or it is not confirmed and its id is taken. It has no effect then
+        """
         key = Fields.parse(entry.key, "The key")
         value = Fields.parse(entry.value, "The value") if entry.value else None  # Karapace's tombstones are empty
         scope = key.text("subject") or ""
+        self._note_spelling(entry, key)
         match key.text("keytype"), value:
             case records.SCHEMA, None:
                 self._remove(VersionKey(scope, key.required_number("version")))
             case records.SCHEMA, Fields() as fields:
-                self._put(_read_version(VersionKey(scope, key.required_number("version")), fields, timestamp_ms))
+                version = _read_version(VersionKey(scope, key.required_number("version")), fields, timestamp_ms)
+                self._put(version if is_confirmed else self._with_free_id(version))
             case records.CONFIG, None:
                 self.configs.pop(scope, None)
             case records.CONFIG, Fields() as fields:
@@ -100,10 +119,26 @@ class RegistryState:
                 self._delete_subject(scope, fields.required_number("version"))
             case records.CLEAR_SUBJECT, Fields():
                 self._clear(scope)
+            case records.CONTEXT, None:
+                self.contexts -= {key.required_text("context")} - {DEFAULT_CONTEXT}
             case records.CONTEXT, Fields() as fields:
                 self.contexts.add(fields.required_text("context"))
             case records.NOOP, Fields() as fields:
-                self._note_highest_ids(fields)
+                self._note_ids(fields.number_map(records.HIGHEST_IDS))
+
+    def _note_spelling(self, entry: Entry, key: Fields) -> None:
+        own_key = records.own_spelling(key)
+        if entry.value and own_key is not None and own_key != entry.key:
+            self._other_spellings.setdefault(own_key, {})[entry.key] = None
+
+    def _with_free_id(self, version: Version) -> Version:
+        """Raises ValueError: another version has its id, and another text. A version itself may be written again."""
+        owners = self._by_id.get((version.context, version.id), {})
+        if owners and version.key not in owners:
+            subject, number = next(iter(owners))
+            if self._subjects[subject][number].schema.text != version.schema.text:
+                raise ValueError(f"The id {version.id} stands for another schema: version {number} of {subject}")
+        return version
 
     def _put(self, version: Version) -> None:
         previous = self.version(*version.key, deleted=True)
@@ -112,7 +147,7 @@ class RegistryState:
         self._subjects.setdefault(version.subject, {})[version.version] = version
         for index, value in self._index_entries(version):
             index.setdefault(value, {})[version.key] = None
-        self._note_id(version.context, version.id)
+        self._note_ids({version.context: version.id})
 
     def _remove(self, key: VersionKey) -> None:
         version = self._subjects.get(key.subject, {}).pop(key.version, None)
@@ -143,13 +178,9 @@ class RegistryState:
                 if version.deleted:
                     self._remove(version.key)
 
-    def _note_highest_ids(self, fields: Fields) -> None:
-        if ids := fields.child(records.HIGHEST_IDS):
-            for context in ids.values:
-                self._note_id(context, ids.required_number(context))
-
-    def _note_id(self, context: str, schema_id: int) -> None:
-        self.highest_ids[context] = max(self.highest_ids.get(context, 0), schema_id)
+    def _note_ids(self, ids_by_context: Mapping[str, int]) -> None:
+        for context, schema_id in ids_by_context.items():
+            self.highest_ids[context] = max(self.highest_ids.get(context, 0), schema_id)
 
 
 def _scopes_around(scope: str) -> tuple[str, ...]:

@@ -45,7 +45,8 @@ def is_in_scope(subject: str, scope: str) -> bool:
 def has_prefix(subject: str, prefix: str) -> bool:
     if prefix.startswith(ALL_CONTEXTS):
         return split(subject)[1].startswith(prefix.removeprefix(ALL_CONTEXTS))
-    return subject.startswith(normalize(prefix))
+    (context, name), (prefix_context, name_prefix) = split(subject), split(prefix)
+    return context == prefix_context and name.startswith(name_prefix)
 
 
 def check_valid(subject: str) -> None:

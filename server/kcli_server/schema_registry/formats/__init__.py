@@ -1,10 +1,12 @@
 """What the registry knows about Avro, JSON Schema and Protobuf; pure. It runs in a worker process."""
 
+import re
 from enum import Enum
 from typing import NamedTuple
 
 AVRO, JSON, PROTOBUF = TYPES = ("AVRO", "JSON", "PROTOBUF")
 MAX_INCOMPATIBILITIES = 100  # that are reported for a pair of schemas
+_BASE64 = re.compile(r"[A-Za-z0-9+/]+=*")
 
 
 class Source(NamedTuple):
@@ -21,6 +23,9 @@ class Style(Enum):
     RESOLVED = "resolved"  # Avro: with the types of its references
     SERIALIZED = "serialized"  # Protobuf: its descriptor, in base64
     IDENTITY = "identity"  # equal for schemas that count as the same version of a subject
+    # Protobuf: as IDENTITY, without and with normalization, for texts whose messages may have other positions.
+    LOOSE_IDENTITY = "loose identity"
+    LOOSE_NORMALIZED_IDENTITY = "loose normalized identity"
 
 
 class Incompatibility(NamedTuple):
@@ -28,3 +33,8 @@ class Incompatibility(NamedTuple):
 
     kind: str
     description: str
+
+
+def is_descriptor(text: str) -> bool:
+    """Whether a Protobuf schema is in base64."""
+    return _BASE64.fullmatch(text) is not None

@@ -1,15 +1,16 @@
 """Avro schemas. Apache's package `avro` decides what is compatible."""
 
-import json
 from collections.abc import Iterator
+from itertools import chain
 
 import avro.errors
 import avro.schema
 from avro.compatibility import ReaderWriterCompatibilityChecker, SchemaCompatibilityResult
-from avro.schema import ArraySchema, EnumSchema, Field, FixedSchema, MapSchema, RecordSchema, Schema, UnionSchema
+from avro.schema import EnumSchema, Field, FixedSchema, RecordSchema, Schema, UnionSchema
 
 from kcli_schemas import InvalidSchema
-from kcli_schemas.avro_text import NO_NAMESPACE, Layout, rewritten
+from kcli_schemas.avro_review import AvroTypes
+from kcli_schemas.avro_text import NO_NAMESPACE, Layout, rewritten, to_text
 from kcli_server.schema_registry.formats import MAX_INCOMPATIBILITIES, Incompatibility, Source, Style
 
 _LAYOUTS = {
@@ -17,65 +18,28 @@ _LAYOUTS = {
     Style.RESOLVED: Layout(inlines_imports=True),
     Style.IDENTITY: Layout(inlines_imports=True, sorts=True),
 }
-_BITS = {"int": 32, "long": 64}
-_JSON_TYPES = {"null": type(None), "boolean": bool, "string": str, "bytes": str, "fixed": str, "enum": str}
+_BARE = Layout(inlines_imports=True, has_full_names=True, is_bare=True)
 
 
 def write(source: Source, style: Style) -> str:
-    """Only a schema that is normalized must have valid defaults: many schemas in use have others."""
-    schema = _parse(source)
-    if style is Style.NORMALIZED:
-        _check_defaults(schema, set())
-    try:
-        value = rewritten(source.text, dict(source.imports).values(), _LAYOUTS.get(style, Layout()))
-        return json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode().decode()
-    except ValueError as error:  # a number beyond a double, or half a surrogate pair
-        raise InvalidSchema(str(error)) from error
+    return to_text(rewritten(source.text, dict(source.imports).values(), _LAYOUTS.get(style, Layout())))
+
+
+def validate(source: Source, *, is_strict: bool) -> None:
+    types = AvroTypes(source.text, dict(source.imports).values())
+    if is_strict and (mistake := next(chain(types.invalid_namespaces(), types.invalid_defaults()), None)):
+        raise InvalidSchema(f'{mistake}. The config {{"validateNewSchemas": false}} allows it')
 
 
 def _parse(source: Source) -> Schema:
     try:
-        bare = rewritten(source.text, dict(source.imports).values(), Layout(inlines_imports=True, is_bare=True))
+        bare = rewritten(source.text, dict(source.imports).values(), _BARE)
         return avro.schema.make_avsc_object(bare, validate_enum_symbols=False, validate_names=False)
     except avro.errors.AvroException as error:
         cause: BaseException = error
         while isinstance(cause.__context__, avro.errors.AvroException):  # each outer message quotes its whole type
             cause = cause.__context__
         raise InvalidSchema(str(cause).replace(NO_NAMESPACE, "")) from error
-
-
-def _check_defaults(schema: Schema, checked_records: set[str]) -> None:
-    if isinstance(schema, RecordSchema) and schema.fullname not in checked_records:
-        checked_records.add(schema.fullname)
-        for field in schema.fields:
-            if field.has_default and not _is_value_of(field.type, field.default):
-                raise InvalidSchema(f"Invalid default for field {field.name}: {json.dumps(field.default)}")
-            _check_defaults(field.type, checked_records)
-    elif isinstance(schema, UnionSchema):
-        for branch in schema.schemas:
-            _check_defaults(branch, checked_records)
-    elif isinstance(schema, ArraySchema | MapSchema):
-        _check_defaults(schema.items if isinstance(schema, ArraySchema) else schema.values, checked_records)
-
-
-def _is_value_of(schema: Schema, value: object) -> bool:
-    """value: in JSON, where bytes are strings"""
-    if isinstance(schema, UnionSchema):
-        return any(_is_value_of(branch, value) for branch in schema.schemas)
-    if isinstance(schema, ArraySchema):
-        return isinstance(value, list) and all(_is_value_of(schema.items, element) for element in value)
-    if isinstance(schema, MapSchema):
-        return isinstance(value, dict) and all(_is_value_of(schema.values, element) for element in value.values())
-    if isinstance(schema, RecordSchema):
-        return isinstance(value, dict) and all(
-            _is_value_of(field.type, value[field.name]) if field.name in value else field.has_default
-            for field in schema.fields
-        )
-    if schema.type in _BITS:
-        return type(value) is int and (value if value >= 0 else ~value).bit_length() < _BITS[schema.type]
-    if schema.type in _JSON_TYPES:
-        return type(value) is _JSON_TYPES[schema.type]
-    return type(value) in (int, float) or value in ("NaN", "Infinity", "-Infinity")
 
 
 def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:

@@ -17,6 +17,13 @@ class Rewrite(NamedTuple):
     style: Style
 
 
+class Validate(NamedTuple):
+    """Whether a schema may be registered; one that is stored already need not pass. is_strict: validateNewSchemas"""
+
+    source: Source
+    is_strict: bool
+
+
 class Compare(NamedTuple):
     """Whether `reader` can read what was written with `writer`. lenient: JSON Schema's compatibilityPolicy"""
 
@@ -33,7 +40,7 @@ class Finding(NamedTuple):
     error: str | None = None
 
 
-Examination = Rewrite | Compare
+Examination = Rewrite | Validate | Compare
 
 
 class Format(Protocol):
@@ -41,6 +48,10 @@ class Format(Protocol):
 
     def write(self, source: Source, style: Style) -> str:
         """The schema's text; a style that the format does not have is CANONICAL."""
+        ...
+
+    def validate(self, source: Source, *, is_strict: bool) -> None:
+        """The checks that `write` leaves out."""
         ...
 
     def incompatibilities(self, reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:
@@ -62,6 +73,9 @@ def examine(examination: Examination) -> Finding:
     try:
         if isinstance(examination, Rewrite):
             return Finding(text=_format(examination.source.type).write(*examination))
+        if isinstance(examination, Validate):
+            _format(examination.source.type).validate(examination.source, is_strict=examination.is_strict)
+            return Finding()
         reader, writer, lenient = examination
         return Finding(incompatibilities=(*_format(reader.type).incompatibilities(reader, writer, lenient=lenient),))
     except InvalidSchema as error:

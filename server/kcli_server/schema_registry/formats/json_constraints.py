@@ -1,7 +1,7 @@
 """A JSON schema as a graph of constraints, each of one kind: the form in which two schemas are compared.
 
 `{"type": "string", "enum": ["a"]}` is an `allOf` of a `string` and an `enum`, and `{"type": ["string", "null"]}` is an
-`anyOf`. A `$ref` is replaced by its target, which must be in the schema or among its imports: nothing is downloaded.
+`anyOf`. A `$ref` is replaced by its target, which must be in the schema, its imports or a draft: nothing is downloaded.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -9,7 +9,8 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 from urllib.parse import urljoin
 
-from referencing import Registry, Specification
+from jsonschema_specifications import REGISTRY as META_SCHEMAS  # type: ignore[import-untyped]
+from referencing import Specification
 from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7, DRAFT201909, DRAFT202012, specification_with
 
@@ -150,14 +151,14 @@ class _Scope:
 
 def load(source: Source) -> Constraint:
     """Raises InvalidSchema, as the methods of the constraints."""
-    document = json_text.parse(source.text, Decimal)
-    imports = {name: json_text.parse(text, Decimal) for name, text in source.imports}
+    document = json_text.with_shared_definitions(json_text.parse(source.text, Decimal))
+    imports = {name: json_text.with_shared_definitions(json_text.parse(text, Decimal)) for name, text in source.imports}
     try:
         draft = _draft(document)
         base = draft.create_resource(document).id() or ""
         resources = {name: _draft(schema).create_resource(schema) for name, schema in imports.items()}
         bases = {"", base, *(resource.id() or "" for resource in resources.values())}
-        registry = Registry[object]().with_resources(
+        registry = META_SCHEMAS.with_resources(
             (urljoin(other_base, name), resource) for name, resource in resources.items() for other_base in bases
         )
         resolver = registry.with_resource("", draft.create_resource(document)).crawl().resolver()

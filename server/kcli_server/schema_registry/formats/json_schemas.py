@@ -1,7 +1,11 @@
 """JSON schemas, of the drafts 4 to 2020-12."""
 
+import re
+from itertools import accumulate
+
 import orjson
-from jsonschema.exceptions import best_match
+from jsonschema import FormatChecker
+from jsonschema.exceptions import ValidationError, best_match
 from jsonschema.validators import Draft7Validator, validator_for
 
 from kcli_schemas import InvalidSchema, json_text
@@ -10,10 +14,11 @@ from kcli_server.schema_registry.formats.json_comparison import Comparison
 from kcli_server.schema_registry.formats.json_constraints import load
 
 _TOLERATED = ("uniqueItems", "minItems")  # a name that is required twice, an empty enum: these change no meaning
+_ESCAPE = re.compile(r"\\Q.*?(?:\\E|\Z)|\\.", re.DOTALL)
+_CHARACTER_CLASS = re.compile(r"\[[^\]]*+\]")
 
 
 def write(source: Source, style: Style) -> str:
-    _check(source)
     document = json_text.parse(source.text, parse_number=orjson.Fragment)  # numbers keep all their digits
     try:
         return orjson.dumps(document, option=orjson.OPT_SORT_KEYS if style is Style.NORMALIZED else 0).decode()
@@ -21,7 +26,7 @@ def write(source: Source, style: Style) -> str:
         raise InvalidSchema(str(error)) from error
 
 
-def _check(source: Source) -> None:
+def validate(source: Source, *, is_strict: bool) -> None:
     document = json_text.parse(source.text)
     if not isinstance(document, dict | bool):
         raise InvalidSchema("A JSON schema is an object, true or false")
@@ -30,10 +35,34 @@ def _check(source: Source) -> None:
         draft = validator_for({"$schema": str(draft_name)}, default=Draft7Validator)
     except ValueError as malformed:
         raise InvalidSchema(f'"$schema" is not a URI: {malformed}') from malformed
-    errors = draft(draft.META_SCHEMA).iter_errors(document)
-    if error := best_match(error for error in errors if error.validator not in _TOLERATED):
+    formats = FormatChecker(())
+    formats.checks("regex")(_has_paired_brackets)
+    errors = draft(draft.META_SCHEMA, format_checker=formats).iter_errors(document)
+    if error := best_match(error for error in errors if not _is_tolerated(error)):
         raise InvalidSchema(f"#/{'/'.join(map(str, error.absolute_path))}: {error.message}")
     load(source).check_references()
+
+
+def _is_tolerated(error: ValidationError) -> bool:
+    """Generators write `examples` as an object, and `"$id": "#/properties/a"` in drafts that forbid it."""
+    keyword = error.absolute_path[-1] if error.absolute_path else None
+    if error.context:
+        reasons_by_branch: dict[object, list[ValidationError]] = {}
+        for reason in error.context:
+            reasons_by_branch.setdefault(reason.relative_schema_path[0], []).append(reason)
+        return any(all(map(_is_tolerated, reasons)) for reasons in reasons_by_branch.values())
+    is_examples = keyword == "examples" and error.validator_value == "array"
+    return error.validator in _TOLERATED or is_examples or (keyword, error.validator) == ("$id", "pattern")
+
+
+def _has_paired_brackets(pattern: object) -> bool:
+    """Clients differ in their regular expressions, so only what all of them refuse is invalid."""
+    if not isinstance(pattern, str):
+        return True
+    # A class that is not closed takes the appended brackets with it.
+    outside_of_classes = _CHARACTER_CLASS.sub("", _ESCAPE.sub("x", pattern) + "()]")
+    depths = [*accumulate((character == "(") - (character == ")") for character in outside_of_classes)]
+    return outside_of_classes.endswith("()]") and "\\" not in outside_of_classes and min(depths) == depths[-1] == 0
 
 
 def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:

@@ -1,20 +1,54 @@
-"""Protobuf schemas: `.proto` text, or a descriptor in base64, as some clients send it. Both are stored as text."""
+"""Protobuf schemas: `.proto` text, or a descriptor in base64, as some clients send it. Both are stored as text.
+
+Confluent's registry does not need the definitions of custom options. A text that compiles only without them is stored
+as it is, and compared without them.
+"""
 
 from itertools import islice
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
 
-from kcli_schemas.proto_compiler import CompiledProto, compile_schema, messages_of, to_base64
+from kcli_schemas import InvalidSchema
+from kcli_schemas.proto_compiler import CompiledProto, compile_for_records, compile_schema, messages_of, to_base64
+from kcli_schemas.proto_dialect import tokens_of
 from kcli_schemas.proto_text import to_text
-from kcli_server.schema_registry.formats import MAX_INCOMPATIBILITIES, Incompatibility, Source, Style
+from kcli_server.schema_registry.formats import MAX_INCOMPATIBILITIES, Incompatibility, Source, Style, is_descriptor
 from kcli_server.schema_registry.formats.protobuf_comparison import Comparison
+
+_LOOSE_STYLES = (Style.LOOSE_IDENTITY, Style.LOOSE_NORMALIZED_IDENTITY)
 
 
 def write(source: Source, style: Style) -> str:
-    compiled = _compile(source)
     if style is Style.SERIALIZED:
-        return to_base64(_in_order_of_text(compiled))
-    return to_text(compiled._replace(file=_normalized(compiled.file)) if style is Style.NORMALIZED else compiled)
+        return to_base64(_in_order_of_text(_compile(source)))
+    try:
+        compiled = compile_schema(source.text, dict(source.imports), retains_options=style not in _LOOSE_STYLES)
+    except InvalidSchema:
+        return _without_compiling_options(source, style)
+    if style is Style.CANONICAL:
+        return to_text(compiled)
+    compiled = compiled._replace(element_paths=())
+    if style in (Style.NORMALIZED, Style.LOOSE_NORMALIZED_IDENTITY):
+        compiled = compiled._replace(file=_normalized(compiled.file))
+    # Java sends a text, and does not count the entries of maps when it normalizes. Clients with a descriptor do.
+    moves_messages = style is Style.LOOSE_NORMALIZED_IDENTITY or (
+        style is Style.NORMALIZED and not is_descriptor(source.text)
+    )
+    return to_text(_with_maps(compiled, moves_messages=moves_messages), keeps_positions=style not in _LOOSE_STYLES)
+
+
+def _without_compiling_options(source: Source, style: Style) -> str:
+    compiled = _compile(source)
+    if style is Style.NORMALIZED and _with_maps(compiled, moves_messages=True) != _with_maps(compiled):
+        raise InvalidSchema(
+            "It has the entries of maps, and can be normalized only with the definitions of its options"
+        )
+    return source.text if style in (Style.CANONICAL, Style.NORMALIZED) else " ".join(tokens_of(source.text))
+
+
+def validate(source: Source, *, is_strict: bool) -> None:
+    """source: as it would be stored. Records can be written and read with it only if that text compiles, too."""
+    _compile(source)
 
 
 def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:
@@ -22,7 +56,22 @@ def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[
 
 
 def _compile(source: Source) -> CompiledProto:
-    return compile_schema(source.text, dict(source.imports))
+    return compile_for_records(source.text, dict(source.imports))
+
+
+def _with_maps(compiled: CompiledProto, *, moves_messages: bool = False) -> CompiledProto:
+    """With `map<K, V>` instead of the messages that are entries of maps.
+
+    moves_messages  also where another message follows an entry, and so gets another position
+    """
+    entries = set(compiled.implied_entries)
+    for name, message in messages_of(compiled.file):
+        for nested in reversed(message.nested_type):
+            if nested.options.map_entry:
+                entries.add(f"{name}.{nested.name}")
+            elif not moves_messages:
+                break
+    return compiled._replace(implied_entries=frozenset(entries))
 
 
 def _in_order_of_text(compiled: CompiledProto) -> FileDescriptorProto:

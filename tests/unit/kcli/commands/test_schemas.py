@@ -102,6 +102,20 @@ def test_check_and_compatibility(schemas):
     assert data == {"subject": "check", "compatibility": "BACKWARD", "former": "FORWARD"}
 
 
+def test_check_warns_of_a_time_in_another_unit_and_refuses_an_invalid_default(schemas):
+    for unit in ("millis", "micros"):
+        field = {"name": "at", "type": {"type": "long", "logicalType": f"timestamp-{unit}"}}
+        Path(f"{unit}.avsc").write_text(json.dumps(FILES["v1.avsc"] | {"fields": [field]}))
+    schemas("register times millis.avsc")
+    out, err, code = schemas("check times micros.avsc")
+    assert (out, code) == ("micros.avsc is compatible with times (BACKWARD).\n", 0)
+    assert err.startswith("Warning: The field at changes from timestamp-millis to timestamp-micros. ")
+    assert len(schemas("check times micros.avsc --version 1 --output json")[0]["warnings"]) == 1
+    Path("null.avsc").write_text(json.dumps(FILES["v1.avsc"] | {"fields": [NOTE | {"type": "string"}]}))
+    out, _, code = schemas("check times null.avsc")
+    assert ("Invalid default for field note: null is not of the type string" in out, code) == (True, 1)
+
+
 def test_references_pass_on_and_prevent_a_deletion(schemas):
     schemas("register part v1.avsc")
     assert 'Undefined name: "Order"' in schemas("register cart cart.avsc")[1]

@@ -50,3 +50,16 @@ async def test_a_setting_names_another_listener() -> None:
     assert await status(world) == 200
     with pytest.raises(CannotStart, match="no such listener\nIt has PLAINTEXT, USERS"):
         await OneNode(properties=f"{PROPERTIES}schema.registry.security.listener.name=CONTROLLER\n").start()
+
+
+async def test_without_a_login_a_loopback_address_serves_only_the_names_of_this_machine() -> None:
+    world = OneNode(properties="offsets.topic.replication.factor=1\nschema.registry.listener=127.0.0.1:8081\n")
+    await world.start()
+
+    async def status_for(host: str) -> int:
+        return (await get(world.network.host("node"), "127.0.0.1", "/", port=8081, headers={"Host": host})).status
+
+    for host in ("localhost:8081", "LOCALHOST.", "127.0.0.1:8081", "[::1]:8081", "host.docker.internal:8081"):
+        assert await status_for(host) == 200
+    for host in ("pages.example:8081", "localhost.example", "127.0.0.1.example"):
+        assert await status_for(host) == 403

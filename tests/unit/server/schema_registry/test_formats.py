@@ -7,7 +7,7 @@ import pytest
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 
 from kcli_server.schema_registry.formats import AVRO, JSON, PROTOBUF, Source, Style
-from kcli_server.schema_registry.formats.examinations import Compare, Rewrite, examine
+from kcli_server.schema_registry.formats.examinations import Compare, Rewrite, Validate, examine
 
 
 def source(schema_type: str, schema: object, **imports: object) -> Source:
@@ -21,6 +21,10 @@ def kinds(old: Source, new: Source, *, lenient: bool = False) -> str:
     finding = examine(Compare(new, old, lenient))
     assert finding.error is None
     return " ".join(incompatibility.kind for incompatibility in finding.incompatibilities)
+
+
+def error_of(schema: Source, *, is_strict: bool = True) -> str | None:
+    return examine(Rewrite(schema, Style.CANONICAL)).error or examine(Validate(schema, is_strict)).error
 
 
 def record(name: str = "R", aliases: tuple[str, ...] = (), **fields: object) -> dict:
@@ -82,10 +86,59 @@ def test_an_imported_avro_type_is_defined_once_when_it_is_resolved() -> None:
     assert kinds(source(AVRO, resolved), schema) == ""
 
 
-def test_avro_defaults_are_checked_when_a_schema_is_normalized() -> None:
-    schema = source(AVRO, record(a={"default": "null", "type": ["null", "int"]}))
-    assert examine(Rewrite(schema, Style.CANONICAL)).error is None
-    assert examine(Rewrite(schema, Style.NORMALIZED)).error == 'Invalid default for field a: "null"'
+@pytest.mark.parametrize(
+    ("schema", "mistake"),
+    [
+        (record(a={"default": None, "type": "string"}), "Invalid default for field a: null is not of the type string"),
+        (record(a={"default": "null", "type": ["null", "int"]}), '"null" is not of the type null or int'),
+        (record(a=record("B", b={"default": 2**31, "type": "int"})), "Invalid default for field b"),
+        (record(a={"default": {}, "type": record("B", b="int")}), "Invalid default for field a"),
+        (record(a={"default": [1], "type": {"type": "array", "items": "string"}}), "Invalid default for field a"),
+        (record("my-shop.R"), "Invalid namespace my-shop"),
+    ],
+)
+def test_avro_mistakes_that_only_a_strict_validation_refuses(schema, mistake) -> None:
+    assert mistake in error_of(source(AVRO, schema))
+    assert error_of(source(AVRO, schema), is_strict=False) is None
+
+
+def test_an_avro_type_that_is_used_before_its_definition_is_defined_there() -> None:
+    schema = source(AVRO, record("n.R", a=["null", "E"], b=enum("X")))
+    assert examine(Rewrite(schema, Style.CANONICAL)).text == (
+        '{"type":"record","name":"R","namespace":"n","fields":['
+        '{"name":"a","type":["null",{"type":"enum","name":"E","symbols":["X"]}]},{"name":"b","type":"E"}]}'
+    )
+
+
+def test_avro_numbers_are_written_as_by_java() -> None:
+    schema = source(AVRO, '{"type": "int", "n": [1e10, -1.25e-4, 1e7, 9999999.5, 0.001, 0.0, 1e300, 10000000, "1e10"]}')
+    assert examine(Rewrite(schema, Style.CANONICAL)).text == (
+        '{"type":"int","n":[1.0E10,-1.25E-4,1.0E7,9999999.5,0.001,0.0,1.0E300,10000000,"1e10"]}'
+    )
+
+
+def test_the_normal_form_of_avro() -> None:
+    field = {"default": 1, "type": "double", "z": [{"b": 1, "a": {"d": 1, "c": 2}}]}
+    assert examine(Rewrite(source(AVRO, record(a=field) | {"doc": ""}), Style.NORMALIZED)).text == (
+        '{"type":"record","name":"R","fields":[{"name":"a","type":"double","default":1.0,"z":[{"a":{"c":2,"d":1},"b":1}]}]}'
+    )
+
+
+@pytest.mark.parametrize(
+    ("schema_type", "schema"),
+    [
+        (AVRO, record(a={"default": 1, "type": ["null", "int"]}, b={"default": "NaN", "type": "float"})),
+        (AVRO, [record("a.R"), record("b.R")]),
+        (JSON, {"$schema": "https://json-schema.org/draft/2019-09/schema", "items": {"$id": "#/items"}}),
+        (JSON, {"properties": {"schema": {"$ref": "http://json-schema.org/draft-07/schema#"}}}),
+        (JSON, {"items": {"$ref": "https://json-schema.org/draft/2020-12/schema"}}),
+        (JSON, {"items": {"examples": {"a": 1}}}),
+        (JSON, {"items": {"$ref": "#/$defs/a"}, "definitions": {"a": {}}}),
+        (JSON, {"pattern": r"^(?<name>\p{L}++)[(\]]\(\Q)\E]$"}),
+    ],
+)
+def test_valid_schemas(schema_type, schema) -> None:
+    assert error_of(source(schema_type, schema)) is None
 
 
 @pytest.mark.parametrize(
@@ -95,6 +148,11 @@ def test_avro_defaults_are_checked_when_a_schema_is_normalized() -> None:
         (AVRO, record(a=record()), "Can't redefine: R"),
         (AVRO, {"type": "record", "name": "R", "fields": [{"name": "a", "type": "int"}] * 2}, "a already in use"),
         (AVRO, ["int", "int"], "int type already in Union"),
+        (AVRO, ["int", ["long"]], "cannot contain other unions"),
+        (AVRO, [enum("X"), "E"], "E type already in Union"),
+        (AVRO, enum("X", "X"), "Duplicate symbol X"),
+        (AVRO, record(a="E", b=enum("X"), c=enum("Y")), "Can't redefine: E"),
+        (AVRO, record(a={"default": 1, "type": "int", "order": "up"}), "The order of the field a"),
         (AVRO, {"type": "array"}, 'has no "items"'),
         (AVRO, enum("X", default="Y"), "not among its symbols"),
         (AVRO, '{"type": "int", "note": "\\ud800"}', "surrogates not allowed"),
@@ -102,6 +160,8 @@ def test_avro_defaults_are_checked_when_a_schema_is_normalized() -> None:
         (JSON, "[]", "is an object, true or false"),
         (JSON, '{"minimum": NaN}', "NaN is not a number of JSON"),
         (JSON, {"$schema": "http://["}, "is not a URI"),
+        *((JSON, {"items": {"pattern": pattern}}, "is not a 'regex'") for pattern in ("(", ")(", "[a", "a\\")),
+        (JSON, {"patternProperties": {"(": {}}}, "is not a 'regex'"),
         (JSON, {"required": "a"}, "#/required"),
         (JSON, {"$ref": "#/definitions/missing"}, "neither in the schema nor among its references"),
         (JSON, {"$ref": "#"}, "nested too deeply"),
@@ -109,7 +169,7 @@ def test_avro_defaults_are_checked_when_a_schema_is_normalized() -> None:
     ids=lambda value: str(value)[:30],
 )
 def test_invalid_schemas(schema_type, schema, reason) -> None:
-    assert reason in examine(Rewrite(source(schema_type, schema), Style.CANONICAL)).error
+    assert reason in error_of(source(schema_type, schema), is_strict=False)
 
 
 TEXT, NUMBER, INTEGER = {"type": "string"}, {"type": "number"}, {"type": "integer"}

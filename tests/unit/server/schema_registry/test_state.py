@@ -4,8 +4,10 @@ import json
 
 import pytest
 
+from kcli_schemas.proto_compiler import compile_schema, to_base64
 from kcli_server.model.coordination import Entry
 from kcli_server.schema_registry.core.call import Call, Decision
+from kcli_server.schema_registry.core.errors import RegistryError
 from kcli_server.schema_registry.core.routes import find_route
 from kcli_server.schema_registry.core.state import RegistryState
 from kcli_server.schema_registry.formats.examinations import examine
@@ -28,12 +30,17 @@ def version(subject: str, number: int, schema_id: int, text: str, **fields: obje
 
 
 def call(state: RegistryState, method: str, target: str, **body: object) -> Decision:
-    """Decide, then replay."""
+    """Decide, then replay all records that the node would append."""
     route = find_route(method, target)
     decision = route.handler(Call(state, "cluster", route.path, route.query, json.dumps(body).encode(), examine))
-    for entry in decision.records:
-        state.replay(entry, 0)
-    return decision
+    entries = state.completed(decision.records)
+    for entry in entries:
+        state.replay(entry, 0, is_confirmed=True)
+    return decision._replace(records=entries)
+
+
+def compacted(*entries: Entry) -> RegistryState:
+    return replayed(*(Entry(key, value) for key, value in dict(entries).items() if value is not None))
 
 
 def test_our_records_have_the_form_of_confluents() -> None:
@@ -58,16 +65,37 @@ def test_our_records_have_the_form_of_confluents() -> None:
         "{'keytype':'DELETE_SUBJECT','subject':'a','magic':0} {'subject':'a','version':1}",
         "{'keytype':'SCHEMA','subject':'a','version':1,'magic':1} None",
         "{'keytype':'MODE','subject':'a','magic':0} None",
-        "{'keytype':'NOOP','magic':0} {'highestIds':{'.':1,'.c':1}}",
+        "{'keytype':'NOOP','subject':'__highestIds','magic':0} {'highestIds':{'.':1,'.c':1}}",
     ]
 
 
 def test_the_id_of_a_removed_schema_is_not_given_again_after_a_compaction() -> None:
     state = RegistryState()
     requests = (("POST", "/subjects/a/versions"), ("DELETE", "/subjects/a"), ("DELETE", "/subjects/a?permanent=true"))
-    latest_values = dict(entry for request in requests for entry in call(state, *request, schema='"int"').records)
-    compacted = replayed(*(Entry(key, value) for key, value in latest_values.items() if value is not None))
-    assert call(compacted, "POST", "/subjects/b/versions", schema='"long"').response["id"] == 2
+    entries = [entry for request in requests for entry in call(state, *request, schema='"int"').records]
+    state = compacted(*entries, Entry(b'{"keytype":"NOOP","magic":0}', None))
+    assert call(state, "POST", "/subjects/b/versions", schema='"long"').response["id"] == 2
+
+
+def test_the_highest_ids_under_the_key_of_earlier_releases() -> None:
+    state = replayed(record({"keytype": "NOOP", "magic": 0}, {"highestIds": {".": 7}}))
+    assert call(state, "POST", "/subjects/b/versions", schema='"long"').response["id"] == 8
+
+
+def test_what_another_registry_has_spelled_otherwise_stays_deleted_after_a_compaction() -> None:
+    entries = [version("a", 1, 1, '"int"'), record({"subject": "a", "keytype": "MODE"}, {"mode": "READWRITE"})]
+    state = replayed(*entries)
+    entries += call(state, "DELETE", "/subjects/a").records
+    entries += call(state, "DELETE", "/subjects/a?permanent=true").records
+    assert (compacted(*entries).subjects(), compacted(*entries).modes) == ([], {})
+
+
+def test_a_second_schema_with_a_used_id_counts_only_if_a_node_has_confirmed_it() -> None:
+    state = replayed(version("a", 1, 1, '"int"'), version("same", 1, 1, '"int"'))
+    with pytest.raises(ValueError, match="The id 1 stands for another schema: version 1 of a"):
+        state.replay(version("foreign", 1, 1, '"long"'), 0)
+    state.replay(version("confirmed", 1, 1, '"long"'), 0, is_confirmed=True)
+    assert state.subjects() == ["a", "confirmed", "same"]
 
 
 def test_the_records_of_other_registries() -> None:
@@ -96,6 +124,14 @@ def test_the_records_of_other_registries() -> None:
             '{"fields":[],"name":"a.R","type":"record"}',
             '{"type":"record","namespace":"a","name":"R","fields":[]}',
         ),
+        ("AVRO", '{"type":"int","n":10000000000.0,"p":{"b":1,"a":2}}', '{"type":"int","n":1e10,"p":{"a":2,"b":1}}'),
+        ("AVRO", *['{"type":"record","name":"R","fields":[{"name":"a","type":"string","default":null}]}'] * 2),
+        ("JSON", *['{"pattern":"("}'] * 2),
+        (
+            "PROTOBUF",
+            'option java_package = "a"; option go_package = "b";',
+            'option go_package = "b"; option java_package = "a";',
+        ),
         ("JSON", '{\n  "type": "string"\n}', '{"type":"string"}'),
         ("PROTOBUF", "message M { optional M m = 1; } // old", "syntax = 'proto2'; message M { optional .M m = 1; }"),
     ],
@@ -103,7 +139,52 @@ def test_the_records_of_other_registries() -> None:
 def test_a_schema_that_another_registry_has_laid_out_is_found(schema_type: str, stored: str, sent: str) -> None:
     state = replayed(version("a", 4, 9, stored, schemaType=schema_type))
     response, records = call(state, "POST", "/subjects/a/versions", schema=sent, schemaType=schema_type)
-    assert (response["id"], response["version"], response["schema"], records) == (9, 4, stored, ())
+    assert (response["id"], response["version"], response["schema"], records) == (9, 4, stored, [])
+
+
+MAP = "syntax = 'proto3'; message M { map<string, int32> a = 1; message N {} }"
+MAP_FROM_JAVA = """syntax = 'proto3'; message M {
+    repeated .M.AEntry a = 1; message AEntry { option map_entry = true; string key = 1; int32 value = 2; } message N {}
+}"""
+
+
+def send_proto(state: RegistryState, target: str, text: str) -> dict:
+    return call(state, "POST", f"/subjects/{target}", schema=text, schemaType="PROTOBUF").response
+
+
+def test_the_normal_form_has_the_positions_that_the_sender_counts() -> None:
+    """Java sends a text and does not count the entries of maps; confluent-kafka sends a descriptor and counts them."""
+    state, descriptor = RegistryState(), to_base64(compile_schema(MAP).file)
+    assert "map<string, int32> a = 1;" in send_proto(state, "a/versions?normalize=true", MAP_FROM_JAVA)["schema"]
+    assert [send_proto(state, "a?normalize=true", text)["id"] for text in (MAP, descriptor)] == [1, 1]
+    assert "message AEntry" in send_proto(state, "a/versions?normalize=true&format=", descriptor)["schema"]
+
+
+@pytest.mark.parametrize(
+    ("stored", "sent", "query"),
+    [
+        (MAP_FROM_JAVA, MAP_FROM_JAVA, "?normalize=true"),
+        (
+            "message M { optional group G = 1 {} message N {} }",
+            "message M { message N {} optional group G = 1 {} }",
+            "",
+        ),
+    ],
+    ids=["map", "group"],
+)
+def test_a_text_that_was_stored_with_wrong_positions_is_found_until_the_right_one_is_registered(stored, sent, query):
+    state = replayed(version("a", 1, 9, stored, schemaType="PROTOBUF"))
+    assert [send_proto(state, f"a{path}{query}", sent)["id"] for path in ("", "/versions", "")] == [9, 10, 10]
+
+
+def test_protobuf_options_need_no_definitions() -> None:
+    first = "syntax = 'proto3'; import 'acme.proto'; message M { string a = 1 [(acme.pii) = true]; }"
+    second = first.replace("}", "int32 b = 2; }")
+    state = replayed(version("a", 1, 9, first, schemaType="PROTOBUF"))
+    assert send_proto(state, "a", f"// A comment\n{first}")["id"] == 9
+    assert send_proto(state, "a/versions", second)["schema"] == second
+    with pytest.raises(RegistryError, match="FIELD_SCALAR_KIND_CHANGED"):
+        send_proto(state, "a/versions", second.replace("int32", "double"))
 
 
 def test_a_guid_that_a_record_has_is_kept() -> None:

@@ -1,0 +1,71 @@
+"""GivenIds: the highest schema ids that this node has seen, in a file of its own.
+
+Records keep their schema ids when `_schemas` is deleted. If the next topic began at 1 again, they would be decoded with
+other schemas, and nobody would notice.
+"""
+
+import logging
+from collections.abc import Mapping
+from functools import partial
+
+import orjson
+
+from kcli_server.background.jobs import run_in_thread
+from kcli_server.ports import Disk, Workers
+from kcli_server.schema_registry.core.json_fields import Fields, Malformed
+
+logger = logging.getLogger(__name__)
+
+FILE = "schema-registry-ids.json"
+QUEUE = "schema-ids"
+
+
+class GivenIds:
+    """The registry also works without the file, so its failures are only logged.
+
+    highest  by context
+    lost     by context: the highest ids of topics that were deleted
+    """
+
+    def __init__(self, disk: Disk, workers: Workers, folder: str) -> None:
+        self._disk, self._workers, self._path = disk, workers, f"{folder}/{FILE}"
+        self._topic_id: str | None = None
+        self.highest: dict[str, int] = {}
+        self.lost: dict[str, int] = {}
+        try:
+            if disk.exists(self._path):
+                fields = Fields.parse(disk.read(self._path), FILE)
+                self.highest, self.lost = fields.number_map("highestIds"), fields.number_map("lostIds")
+                self._topic_id = fields.text("topicId")
+        except (OSError, Malformed) as error:
+            logger.warning("%s cannot be read, and is written anew: %s", self._path, error)
+        self._saved_content = self._content()
+
+    def note_ids(self, ids_by_context: Mapping[str, int]) -> None:
+        for context, schema_id in ids_by_context.items():
+            self.highest[context] = max(self.highest.get(context, 0), schema_id)
+
+    def note_topic(self, topic_id: str) -> None:
+        if self._topic_id not in (None, topic_id) and self.highest:
+            self.lost = dict(self.highest)
+            logger.error(
+                "_schemas was deleted with all schemas: its topic id is %s, and was %s. Records that name them cannot "
+                "be decoded until they are imported again. New schemas get ids above these, by context: %s",
+                topic_id,
+                self._topic_id,
+                orjson.dumps(self.lost).decode(),
+            )
+        self._topic_id = topic_id
+
+    async def save(self) -> None:
+        """Write the file, if something has changed."""
+        content = self._content()
+        if content != self._saved_content:
+            self._saved_content = content
+            try:
+                await run_in_thread(self._workers, QUEUE, partial(self._disk.replace, self._path, content))
+            except OSError as error:
+                logger.warning("%s cannot be written: %s", self._path, error)
+
+    def _content(self) -> bytes:
+        return orjson.dumps({"topicId": self._topic_id, "highestIds": self.highest, "lostIds": self.lost})
