@@ -5,10 +5,13 @@ spread evenly, and neighbouring partitions have different replicas. The replicas
 as long as there are enough. In each rack, fenced brokers are the last, and no partition starts with one. The starting
 points are random, so that not all small topics start at the same broker.
 
+A round has as many partitions as there are unfenced brokers. After each round, racks and brokers are shuffled: so the
+partitions of a leader have different followers, and several brokers take them over if it fails.
+
 Source: KIP-36 (racks), KIP-631 (fenced brokers); StripedReplicaPlacer of Apache Kafka.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple, TypeVar
 
@@ -31,23 +34,22 @@ class UsableBroker:
 
 
 class _Rack(NamedTuple):
-    unfenced: list[NodeId]
-    fenced: list[NodeId]
+    unfenced: Replicas
+    fenced: Replicas
 
 
-class _StartingPoints(NamedTuple):
-    """in_racks: the indexes of the first unfenced and the first fenced broker of each rack."""
-
-    in_racks: tuple[tuple[int, int], ...]
-    first_rack: int
+_Racks = tuple[_Rack, ...]
 
 
 def usable_brokers(image: Image) -> tuple[UsableBroker, ...]:
-    """All but those that are shutting down, or have cordoned all their directories."""
+    """All but those that are shutting down, or have cordoned all their directories.
+
+    A broker that has finished its controlled shutdown is fenced, and as usable as any other fenced broker.
+    """
     return tuple(
         UsableBroker(broker.broker_id, broker.rack, broker.fenced)
         for broker in image.brokers.values()
-        if not broker.in_controlled_shutdown and not is_cordoned(broker)
+        if (broker.fenced or not broker.in_controlled_shutdown) and not is_cordoned(broker)
     )
 
 
@@ -81,52 +83,55 @@ def place_replicas(
         )
     if len(brokers) == 1:
         return [(brokers[0].broker_id,)] * count
-    racks = _group_by_rack(brokers)
+    racks = _start_anywhere(_group_by_rack(brokers), random_below)
     replica_lists: list[Replicas] = []
-    cache: dict[_StartingPoints, list[Replicas]] = {}  # a large topic uses the same starting points several times
+    # A large topic on few brokers has the same order of brokers several times.
+    rounds: dict[_Racks, list[Replicas]] = {}
     while len(replica_lists) < count:
-        # After a full round the lists would repeat, so there are new starting points.
-        starts = _random_starts(racks, random_below)
-        if starts not in cache:
-            rotated = _rotate_to_starts(racks, starts)
-            cache[starts] = [_choose_replicas(rotated, turn, replication_factor) for turn in range(unfenced_count)]
-        replica_lists += cache[starts][: count - len(replica_lists)]
+        if replica_lists:
+            racks = _shuffle_racks(racks, random_below)
+        if racks not in rounds:
+            rounds[racks] = [_choose_replicas(racks, turn, replication_factor) for turn in range(unfenced_count)]
+        replica_lists += rounds[racks][: count - len(replica_lists)]
     return replica_lists
 
 
-def _group_by_rack(brokers: Iterable[UsableBroker]) -> list[_Rack]:
-    racks: dict[str, _Rack] = {}
+def _group_by_rack(brokers: Iterable[UsableBroker]) -> _Racks:
+    racks: dict[str, tuple[list[NodeId], list[NodeId]]] = {}
     for broker in sorted(brokers, key=lambda broker: broker.broker_id):
-        racks.setdefault(broker.rack or "", _Rack([], []))[broker.fenced].append(broker.broker_id)
-    return [rack for _, rack in sorted(racks.items())]
+        racks.setdefault(broker.rack or "", ([], []))[broker.fenced].append(broker.broker_id)
+    return tuple(_Rack(tuple(unfenced), tuple(fenced)) for _, (unfenced, fenced) in sorted(racks.items()))
 
 
-def _random_starts(racks: list[_Rack], random_below: RandomBelow) -> _StartingPoints:
-    def random_index(items: Sequence[object]) -> int:
-        return random_below(len(items)) if len(items) > 1 else 0
+def _start_anywhere(racks: _Racks, random_below: RandomBelow) -> _Racks:
+    """The same order, beginning with a random rack, and in each rack with a random broker."""
 
-    return _StartingPoints(
-        tuple((random_index(rack.unfenced), random_index(rack.fenced)) for rack in racks), random_index(racks)
-    )
+    def rotate(items: tuple[T, ...]) -> tuple[T, ...]:
+        return _rotate(items, random_below(len(items))) if len(items) > 1 else items
 
-
-def _rotate_to_starts(racks: list[_Rack], starts: _StartingPoints) -> list[_Rack]:
-    rotated = [
-        _Rack(_rotate(rack.unfenced, unfenced_start), _rotate(rack.fenced, fenced_start))
-        for rack, (unfenced_start, fenced_start) in zip(racks, starts.in_racks, strict=True)
-    ]
-    return _rotate(rotated, starts.first_rack)
+    return rotate(tuple(_Rack(rotate(rack.unfenced), rotate(rack.fenced)) for rack in racks))
 
 
-def _rotate(items: list[T], count: int) -> list[T]:
+def _shuffle_racks(racks: _Racks, random_below: RandomBelow) -> _Racks:
+    """The racks, and the brokers of each rack, in a random order."""
+
+    def shuffle(items: tuple[T, ...]) -> tuple[T, ...]:
+        remaining = list(items)
+        drawn = [remaining.pop(random_below(size)) for size in range(len(items), 1, -1)]
+        return (*drawn, *remaining)
+
+    return shuffle(tuple(_Rack(shuffle(rack.unfenced), shuffle(rack.fenced)) for rack in racks))
+
+
+def _rotate(items: tuple[T, ...], count: int) -> tuple[T, ...]:
     start = count % len(items) if items else 0
     return items[start:] + items[:start]
 
 
-def _choose_replicas(racks: list[_Rack], turn: int, replication_factor: int) -> Replicas:
+def _choose_replicas(racks: _Racks, turn: int, replication_factor: int) -> Replicas:
     """The replicas of partition number `turn`: a broker of each rack in turn."""
     racks, first_broker = _rotate(racks, turn), turn // len(racks)
-    candidates = [_candidates(rack, first_broker) for rack in racks]
+    candidates = tuple(_candidates(rack, first_broker) for rack in racks)
     leader_rack = next(index for index, rack in enumerate(racks) if rack.unfenced)
     candidates = _rotate(candidates, leader_rack)
     replicas: list[NodeId] = []

@@ -60,7 +60,7 @@ def create_topics(
 ) -> ControllerResult[CreateTopicsResponse]:
     """Create topics, or only check whether they could be created.
 
-    random_below    chooses the starting points of replica placement
+    random_below    chooses the order of brokers in the placement of replicas
     max_partitions  of all topics together
     charge_quota    raises Rejected if the client's quota does not allow so many partitions
     ignores_case    whether the file system uses the same directory for names that only differ in case

@@ -108,6 +108,26 @@ def test_each_broker_has_each_replica_position_once_per_round(size: int, seed: i
         assert {replicas[place] for replicas in placed} == set(range(size))
 
 
+@pytest.mark.parametrize("rack_names", ["aaa", "aaaa", "abc", "aabbcc"])
+def test_the_partitions_of_a_failed_broker_go_to_all_brokers_that_may_follow_it(rack_names: str) -> None:
+    brokers = [UsableBroker(NodeId(broker), rack, False) for broker, rack in enumerate(rack_names)]
+    placed = place_replicas(brokers, 200 * len(brokers), 3, Random(1).randrange)
+    for leader in brokers:
+        in_other_racks = [broker for broker in brokers if broker.rack != leader.rack]
+        candidates = {broker.broker_id for broker in in_other_racks or brokers} - {leader.broker_id}
+        successors = Counter(replicas[1] for replicas in placed if replicas[0] == leader.broker_id)
+        assert successors.keys() == candidates
+        assert max(successors.values()) < 2 * min(successors.values())
+
+
+def test_a_broker_that_has_stopped_in_an_orderly_way_gets_replicas() -> None:
+    controller = RandomController(0)
+    controller.add_brokers(0, 1, 2)
+    stopped = controller.image.brokers[NodeId(1)]
+    controller.append((change(stopped.broker_id, stopped.epoch, fenced=1, in_controlled_shutdown=1),))
+    assert place_replicas(usable_brokers(controller.image), 2, 3, first) == [(0, 2, 1), (2, 0, 1)]
+
+
 def test_stopping_or_cordoned_brokers_are_not_usable() -> None:
     controller = RandomController(0)
     controller.add_brokers(0, 1, 2)
