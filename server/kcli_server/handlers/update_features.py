@@ -19,7 +19,8 @@ async def handle(broker: Broker, ctx: RequestContext, request: UpdateFeaturesReq
     controller = broker.controller
 
     def decide(image: Image) -> ControllerResult[UpdateFeaturesResponse]:
-        quorum = features.QuorumVersions(controller.kraft_version, controller.upgrade_refusal)
+        voters = frozenset(voter.key.id for voter in controller.voters)
+        quorum = features.QuorumVersions(controller.kraft_version, controller.upgrade_refusal, voters)
         decision = features.update_features(image, broker.config.static, request, node_id=broker.node_id, quorum=quorum)
         level = features.raised_kraft_version(request, decision.response, quorum)
         if level is not None:

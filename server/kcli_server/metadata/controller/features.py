@@ -1,7 +1,7 @@
 """UpdateFeatures: the levels of features.
 
-All updates of a request are made, or none. A level must be supported by this controller and by every registered node.
-The metadata.version can only be lowered if no record would be lost.
+All updates of a request are made, or none. A level must be supported by this controller and by every registered node,
+and all voters must be registered. The metadata.version can only be lowered if no record would be lost.
 
 Source: KIP-584, KIP-778, KIP-1022; the error messages are Kafka's.
 """
@@ -42,10 +42,12 @@ class QuorumVersions(NamedTuple):
     """The kraft.version, which the quorum stores in its own records.
 
     refusal  why it cannot be raised to a level, in Kafka's words; None: it can
+    voters   the controllers that may become active, and so must support all levels
     """
 
     kraft_version: int
     refusal: Callable[[int], str | None]
+    voters: frozenset[NodeId] = frozenset()
 
 
 def update_features(
@@ -62,7 +64,8 @@ def update_features(
     try:
         for update in request.feature_updates:
             feature, level = update.feature, update.max_version_level
-            _check_update(image, update, levels, new_levels, node_id)
+            unsupported = next(_unsupported_by(image, feature, level, node_id, quorum.voters), None)
+            _check_update(update, levels, new_levels, unsupported)
             if feature == KRAFT_VERSION and level > quorum.kraft_version:
                 if refusal := quorum.refusal(level):
                     raise Rejected(ErrorCode.INVALID_UPDATE_VERSION, refusal)
@@ -77,9 +80,9 @@ def update_features(
 
 
 def _check_update(
-    image: Image, update: FeatureUpdateKey, levels: Mapping[str, int], new_levels: Mapping[str, int], node_id: NodeId
+    update: FeatureUpdateKey, levels: Mapping[str, int], new_levels: Mapping[str, int], unsupported: str | None
 ) -> None:
-    """Raises Rejected(INVALID_UPDATE_VERSION)."""
+    """unsupported: the error message if a node does not support the level. Raises Rejected(INVALID_UPDATE_VERSION)."""
     upgrade = Upgrade.SAFE_DOWNGRADE if update.allow_downgrade else update.upgrade_type
     feature, level = update.feature, update.max_version_level
     current = levels.get(feature, 0)
@@ -88,7 +91,7 @@ def _check_update(
         error = "The controller does not support the given upgrade type."
     elif level < 0:
         error = "A feature version cannot be less than 0."
-    elif unsupported := next(_unsupported_by(image, feature, level, node_id), None):
+    elif unsupported:
         error = unsupported
     elif level < current and upgrade == Upgrade.UPGRADE:
         error = (
@@ -121,8 +124,10 @@ def raised_kraft_version(
     return next((level for level in levels if level > quorum.kraft_version), None)
 
 
-def _unsupported_by(image: Image, feature: str, level: int, node_id: NodeId) -> Iterator[str]:
-    """An error message for each node that does not support this level."""
+def _unsupported_by(
+    image: Image, feature: str, level: int, node_id: NodeId, voters: frozenset[NodeId]
+) -> Iterator[str]:
+    """An error message for each node that does not support this level, or has not said which levels it supports."""
     yield from _range_error(f"Local controller {node_id}", SUPPORTED.get(feature), level)
     for broker in image.brokers.values():
         yield from _range_error(f"Broker {broker.broker_id}", _supported_range(broker.features, feature), level)
@@ -131,6 +136,8 @@ def _unsupported_by(image: Image, feature: str, level: int, node_id: NodeId) -> 
             if controller.controller_id != node_id:
                 levels = _supported_range(controller.features, feature)
                 yield from _range_error(f"Controller {controller.controller_id}", levels, level)
+        for voter in sorted(voters - image.controllers.keys() - {node_id}):
+            yield f"controller {voter} has not registered, and may not support this feature"
 
 
 def _supported_range(features: Iterable[FeatureRange], name: str) -> tuple[int, int] | None:

@@ -156,6 +156,25 @@ def test_every_node_must_support_the_level() -> None:
     assert update(controller, (ELR, 1, UP)) == no_error()
 
 
+def test_no_level_changes_while_a_voter_has_no_registration() -> None:
+    controller = RandomController(0)
+    quorum = STATIC._replace(voters=frozenset({NodeId(0), NodeId(2)}))
+    request = UpdateFeaturesRequest(feature_updates=[FeatureUpdateKey(ELR, 0, upgrade_type=DOWN)])
+    refused = features.update_features(controller.image, {}, request, node_id=NodeId(0), quorum=quorum)
+    assert refused == ControllerResult(
+        (),
+        UpdateFeaturesResponse(
+            error_code=ErrorCode.INVALID_UPDATE_VERSION,
+            error_message="The update failed for all features since the following feature had an error: Invalid update "
+            f"version 0 for feature {ELR}. controller 2 has not registered, and may not support this feature",
+        ),
+    )
+
+    controller.append((r.RegisterControllerRecord(NodeId(2), features=(r.FeatureRange(ELR, 0, 1),)),))
+    accepted = features.update_features(controller.image, {}, request, node_id=NodeId(0), quorum=quorum)
+    assert accepted == ControllerResult((r.FeatureLevelRecord(ELR, 0),), no_error())
+
+
 def test_kraft_version_is_raised_after_all_checks() -> None:
     """kraft.version is not part of the metadata: the quorum stores its level in a control record."""
     controller = RandomController(0)
