@@ -1,6 +1,7 @@
 """Dead letters of share groups on a whole node: written when the topic is right, and after a crash."""
 
 import asyncio
+import errno
 import logging
 from collections.abc import Awaitable, Sequence
 from typing import Any
@@ -34,7 +35,7 @@ from tests.support.asking import KEYS
 from tests.support.one_node import OneNode
 
 BROKER, GROUP = 4, 32
-RELEASE, REJECT = 2, 3
+ACCEPT, RELEASE, REJECT = 1, 2, 3
 ENABLED = {"errors.deadletterqueue.group.enable": "true"}
 PROPERTIES = """
 offsets.topic.replication.factor=1
@@ -48,8 +49,8 @@ share.coordinator.state.topic.num.partitions=1
 class ShareNode(OneNode):
     """A node with the topic `orders`, and the group `workers`, whose dead letters go to `dlq.orders`."""
 
-    def __init__(self) -> None:
-        super().__init__(properties=PROPERTIES)
+    def __init__(self, properties: str = "") -> None:
+        super().__init__(properties=PROPERTIES + properties)
 
     async def set_up(self) -> None:
         await self.start()
@@ -227,6 +228,36 @@ async def test_letters_that_the_topic_refuses_are_lost(caplog: pytest.LogCapture
     await asyncio.sleep(1)
     assert world.node.broker.dead_letters.counts["workers"].lost == 1
     assert "dlq.orders refuses them: " in caplog.text
+    await world.node.stop()
+
+
+async def test_the_group_goes_on_while_the_topic_is_unavailable_and_the_reason_is_logged_once(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    world = ShareNode("log.dirs=/data,/more")
+    world.format_directory("/more")
+    await world.set_up()
+    await world.set(GROUP, "workers", {"share.partition.max.record.locks": "100"})
+    await world.set(BROKER, "0", {"cordoned.log.dirs": "/data"})
+    await world.create("dlq.orders", ENABLED)
+    await world.set(BROKER, "0", {"cordoned.log.dirs": "/more"})
+    world.node.broker.logs.dirs[1].fail(OSError(errno.EIO, "Input/output error"))
+    await world.produce(b"bad")
+    await world.take(REJECT, 1)
+    for _ in range(3):
+        await world.produce(*[b"good"] * 100)
+        await world.take(ACCEPT, 100)
+    await asyncio.sleep(20)
+    assert [message for message in caplog.messages if "Dead letters" in message] == [
+        "Dead letters of share group workers wait, because dlq.orders-0 is not available (LEADER_NOT_AVAILABLE). They "
+        "are written when it is back. If hundreds wait, the group gets no more records of their partition."
+    ]
+
+    await world.node.stop()
+    await world.start()
+    await world.fetch_once()
+    await asyncio.sleep(10)
+    assert [texts(letter)["offset"] for letter in await world.letters()] == ["0"]
     await world.node.stop()
 
 

@@ -12,7 +12,8 @@ change. Acquisitions are not written: for a new leader the records are available
 
 In a group with a dead-letter topic, records that are rejected or given up are "archiving" until their dead letters are
 written: `dead_records` of a change says for which. The share coordinator stores this state, too, so a new leader writes
-the letters that the former one may not have written.
+the letters that the former one may not have written. The start offset waits for such records, but the members do not:
+they get further records until MAX_BATCHES_BEHIND_LETTERS batches wait.
 
 The records between the start offset and the end offset are grouped in batches of the same state.
 Source: KIP-932; KIP-1222 (renew); KIP-1206 (strict limits); KIP-1191 (dead letters).
@@ -34,6 +35,7 @@ STATE_AFTER = {
     REJECT: RecordState.ARCHIVED,
 }
 NO_MEMBER = ""
+MAX_BATCHES_BEHIND_LETTERS = 1_000
 INVALID_STATE_MESSAGE = "The record state is invalid. The acknowledgement of delivery could not be completed."
 Range = tuple[int, int]  # first and last offset
 
@@ -42,7 +44,7 @@ class ShareGroupLimits(NamedTuple):
     """The current settings of a group.
 
     max_deliveries    of one record
-    max_in_flight     records between the start offset and the end offset
+    max_in_flight     records from the first one that members have not finished with to the end offset
     lock_duration_ms  how long a member may keep a record
     renewal_enabled   whether a member may extend that time
     dead_letters      whether records that are rejected or given up get dead letters
@@ -131,6 +133,8 @@ class InFlightBatch:
         return self._mergeable_state() == neighbour._mergeable_state()
 
     def _mergeable_state(self) -> tuple[object, ...]:
+        if self.state in FINAL_STATES:
+            return self.state, self.delivery_count
         return self.state, self.delivery_count, self.acquired_range, self.member_id, self.lock_expiry_ms
 
     def set_state(self, state: RecordState) -> None:
@@ -187,7 +191,11 @@ class RecordDeliveries:
 
     @property
     def in_flight_count(self) -> int:
-        return self.end_offset - self.start_offset
+        """The records that count for the limit: those at the start that only wait for dead letters do not."""
+        for index, batch in enumerate(self._batches):
+            if index == MAX_BATCHES_BEHIND_LETTERS or not (batch.is_final or batch.state is RecordState.ARCHIVING):
+                return self.end_offset - batch.first_offset
+        return 0
 
     def next_offset(self) -> int:
         """Where to fetch the records for the next member from."""

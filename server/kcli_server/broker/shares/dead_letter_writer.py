@@ -5,6 +5,7 @@ letters are lost, as with Apache Kafka: members are not told. The reason is logg
 
 As long as the topic is right, a letter is written until its partition's leader confirms it, however long the partition
 is not available. (Apache Kafka gives up after five attempts.) So a letter may be written twice, but is not lost.
+After five attempts, the reason is logged once. Members go on meanwhile, up to a limit (`shares.record_deliveries`).
 Source: KIP-1191.
 """
 
@@ -42,6 +43,7 @@ COPIED_BYTES = 1 << 20  # read at a time, to copy records into letters
 MAX_DECOMPRESSED_BYTES = 64 << 20  # records of batches with more are not copied
 REPLICAS_MS, ANSWER_MS = 30_000, 35_000  # how long the leader waits for its replicas, and this broker for the leader
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 100, 5_000
+SILENT_ATTEMPTS = 5
 MAX_LOGGED_GROUPS, MAX_COUNTED_GROUPS = 1_000, 10_000
 RETRIABLE = frozenset(
     {
@@ -82,7 +84,7 @@ class DeadLetterWriter:
         self._connections = BrokerConnections(
             environment.network, f"broker-{environment.node_id}-dead-letters", environment.metadata.address_of
         )
-        self._logged: dict[str, str] = {}  # the last reason for lost letters, by group
+        self._logged: dict[str, str] = {}  # the last reason for waiting or lost letters, by group
         self.counts: dict[str, DeadLetterCounts] = {}  # by group, the one with the latest letter last
         self.lost = 0  # letters of all groups
 
@@ -132,11 +134,12 @@ class DeadLetterWriter:
             else:
                 counts.lost += count
                 self.lost += count
-                self._log_loss(source.group_id, refusal)
+                if self._is_new_reason(source.group_id, refusal):
+                    logger.error("Failed to write to DLQ, proceeding to ARCHIVED regardless. %s", refusal)
 
     async def _write_batch(self, source: Source, data: bytes, counts: DeadLetterCounts) -> str | None:
         """Write a batch of letters, again and again while the topic is right. Returns why it cannot be written."""
-        for pause_ms in _pauses():
+        for attempt, pause_ms in enumerate(_pauses(), 1):
             dead_letter_topic = self._settings.dead_letter_topic(source.group_id)
             refusal = dead_letter_topic.refusal(source.group_id)
             if refusal is not None:
@@ -146,14 +149,24 @@ class DeadLetterWriter:
                 refusal = await self._create(dead_letter_topic.name)
                 if refusal is not None:
                     return refusal
+                obstacle = f"{dead_letter_topic.name} is not created yet"
             else:
                 counts.requests += 1
-                code, message = await self._produce(topic, source.partition % len(topic.partitions), data)
+                index = source.partition % len(topic.partitions)
+                code, message = await self._produce(topic, index, data)
                 if not code:
                     return None
                 counts.failed_requests += 1
                 if code not in RETRIABLE:
                     return f"{dead_letter_topic.name} refuses them: {message or code.words}"
+                obstacle = f"{topic.name}-{index} is not available ({code.name})"
+            if attempt == SILENT_ATTEMPTS and self._is_new_reason(source.group_id, obstacle):
+                logger.warning(
+                    "Dead letters of share group %s wait, because %s. They are written when it is back. If hundreds "
+                    "wait, the group gets no more records of their partition.",
+                    source.group_id,
+                    obstacle,
+                )
             await asyncio.sleep(pause_ms / 1000)
         raise AssertionError("there is always a next attempt")
 
@@ -181,13 +194,14 @@ class DeadLetterWriter:
         row = response.responses[0].partition_responses[0]
         return ErrorCode(row.error_code), row.error_message
 
-    def _log_loss(self, group_id: str, reason: str) -> None:
-        """Log why letters of a group are lost: once, until one is written or the reason changes."""
-        if self._logged.get(group_id) != reason:
-            if len(self._logged) >= MAX_LOGGED_GROUPS:
-                self._logged.clear()
-            self._logged[group_id] = reason
-            logger.error("Failed to write to DLQ, proceeding to ARCHIVED regardless. %s", reason)
+    def _is_new_reason(self, group_id: str, reason: str) -> bool:
+        """Whether to log why letters of a group wait or are lost: once, until one is written or the reason changes."""
+        if self._logged.get(group_id) == reason:
+            return False
+        if len(self._logged) >= MAX_LOGGED_GROUPS:
+            self._logged.clear()
+        self._logged[group_id] = reason
+        return True
 
     def close(self) -> None:
         self._connections.close()

@@ -6,6 +6,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.shares.record_deliveries import (
     ACCEPT,
     GAP,
+    MAX_BATCHES_BEHIND_LETTERS,
     REJECT,
     RELEASE,
     RENEW,
@@ -229,6 +230,35 @@ def test_rejected_records_are_archived_after_their_dead_letters():
     assert (archived.start_offset, archived.complete_count) == (1, 4)
     assert archived.state_batches == [StateBatch(1, 2, RecordState.ARCHIVED, 1)]
     assert deliveries.start_offset == 5
+
+
+def test_members_go_on_while_a_dead_letter_waits():
+    deliveries, limits = RecordDeliveries(0), WITH_DEAD_LETTERS._replace(max_in_flight=10)
+    acquire(deliveries, "a", 0, 0, limits=limits)
+    rejection = acknowledge(deliveries, "a", 0, 0, REJECT, limits=limits)
+    for first in range(1, 20_001, 10):
+        assert acquire(deliveries, "a", first, first + 9, limits=limits) == [AcquiredRecords(first, first + 9, 1)]
+        assert not deliveries.can_acquire(limits), "the limit holds for the records that members have"
+        acknowledge(deliveries, "a", first, first + 9, ACCEPT, limits=limits)
+    state = [StateBatch(0, 0, RecordState.ARCHIVING, 1), StateBatch(1, 20_000, RecordState.ACKNOWLEDGED, 1)]
+    assert list(deliveries.state_batches()) == state
+    assert RecordDeliveries(0, state).can_acquire(limits), "they also go on under the next leader"
+
+    deliveries.archive(rejection.dead_records)
+    assert deliveries.start_offset == 20_001
+
+
+def test_the_number_of_dead_letters_that_wait_is_limited():
+    deliveries, limits = RecordDeliveries(0), WITH_DEAD_LETTERS._replace(max_in_flight=100)
+    dead_records = []
+    while deliveries.can_acquire(limits):
+        first = deliveries.end_offset
+        acquire(deliveries, "a", first, first + 99, limits=limits)
+        change = acknowledge(deliveries, "a", first, first + 99, *[REJECT, ACCEPT] * 50, limits=limits)
+        dead_records += change.dead_records
+    assert deliveries.end_offset == MAX_BATCHES_BEHIND_LETTERS + 100
+    deliveries.archive(dead_records)
+    assert deliveries.can_acquire(limits)
 
 
 def test_records_that_are_delivered_too_often_get_dead_letters():
