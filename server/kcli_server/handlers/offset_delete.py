@@ -35,8 +35,6 @@ async def handle(broker: Broker, ctx: RequestContext, request: OffsetDeleteReque
             code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             rows = [OffsetDeleteResponsePartition(index, code) for index in missing]
             refused.append(OffsetDeleteResponseTopic(topic.name, rows))
-    if refused and not existing:
-        return OffsetDeleteResponse(topics=refused)
     accepted = replace(request, topics=existing)
     shard = broker.group_coordinator.shard_for(request.group_id)
     response = await shard.decide(lambda core, now: core.delete_offsets(accepted, now))

@@ -145,7 +145,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
 
         owned: the partitions that it reports as its own; None: it reported none
         """
-        is_new = former.member_id not in self.members
+        is_new, former_members = former.member_id not in self.members, self.members
         if is_new or member != former:
             self.add_record(MemberKey(self.group.group_id, member.member_id), member.to_member_value())
             self.set_member(member)
@@ -157,6 +157,9 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         subscription_changed = member.topic_names != former.topic_names or (
             not is_unresolved if has_new_regex else is_new
         )
+        # The assignor that most members request counts as a part of the group's subscription.
+        if member.assignor != former.assignor:
+            subscription_changed |= self._assignor_of(former_members) != self._assignor_of(self.members)
         if subscription_changed or self.group.topics_may_have_changed:
             self.refresh_topics(subscription_changed=subscription_changed)
         is_resolution_due = self.decision.now.timestamp_ms >= self.group.next_regex_resolution_ms
@@ -238,8 +241,11 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         partition_counts = {
             topic.topic_id: len(topic.partitions) for topic in topics.values() if topic.topic_id in topic_ids
         }
-        assignor = ASSIGNORS[preferred_assignor(self.members.values(), settings.assignors)]
+        assignor = ASSIGNORS[self._assignor_of(self.members)]
         self.set_target_assignments(assignor(subscribers, partition_counts), target_value)
+
+    def _assignor_of(self, members: Mapping[str, ConsumerGroupMember]) -> str:
+        return preferred_assignor(members.values(), self.settings.consumer.assignors)
 
     def _subscribed_topic_ids(self, member: ConsumerGroupMember) -> frozenset[UUID]:
         topics = self.group.topics()

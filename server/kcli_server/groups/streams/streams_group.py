@@ -47,6 +47,8 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
     endpoint_epoch      rises when members whose state can be queried get other tasks
     shutdown_by         the member that requested the shutdown of the whole application
     task_offsets        that each member reported, by member id
+    tasks_epochs        by member id, the epoch whose first response had the member's present tasks; a member is missing
+                        if that is unknown, or if its tasks have changed within an epoch
     description         of the topology; None: no member has sent it to this coordinator
     description_requests, next_description_request_ms
                         how often members were asked for it, and when they may be asked again
@@ -66,6 +68,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
         self.endpoint_epoch = 0
         self.shutdown_by: str | None = None
         self.task_offsets: dict[str, TaskOffsets] = {}
+        self.tasks_epochs: dict[str, int] = {}
         self.described_epoch = self.undescribed_epoch = records.NO_DESCRIPTION
         self.description: TopologyDescription | None = None
         self.description_requests = self.next_description_request_ms = 0
@@ -176,6 +179,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
 
     def _remove_member(self, member_id: str) -> None:
         self.task_offsets.pop(member_id, None)
+        self.tasks_epochs.pop(member_id, None)
         member = self.members.pop(member_id, None)
         if member is not None:
             self._remove_holder(member)

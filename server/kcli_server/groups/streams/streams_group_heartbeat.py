@@ -88,8 +88,9 @@ def heartbeat(
         status=[messages.Status(*row) for row in _statuses(update, member, configured, delay_reason, api_version)],
     )
     has_new_tasks = request.member_epoch == JOIN_EPOCH or member.assigned.keys() != former.assigned.keys()
-    missed_response = owned is not None and owned != member.assigned.keys()
-    if has_new_tasks or missed_response:
+    if has_new_tasks:
+        _note_new_tasks(group, member, former)
+    if has_new_tasks or _may_have_missed_tasks(group, member, request.member_epoch, owned):
         response.active_tasks, response.standby_tasks, response.warmup_tasks = (
             [messages.TaskIds(*row) for row in by_subtopology(member.assigned, role).items()] for role in Role
         )
@@ -118,6 +119,22 @@ def _leave(update: StreamsGroupUpdate, request: messages.StreamsGroupHeartbeatRe
     return StreamsHeartbeatResult(
         messages.StreamsGroupHeartbeatResponse(member_id=request.member_id, member_epoch=request.member_epoch)
     )
+
+
+def _note_new_tasks(group: StreamsGroup, member: StreamsGroupMember, former: StreamsGroupMember) -> None:
+    if member.epoch == former.epoch:
+        group.tasks_epochs.pop(member.member_id, None)
+    else:
+        group.tasks_epochs[member.member_id] = member.epoch
+
+
+def _may_have_missed_tasks(
+    group: StreamsGroup, member: StreamsGroupMember, request_epoch: int, owned: TaskCopies | None
+) -> bool:
+    """Whether the response with the member's tasks may have been lost. It was not if the member has its epoch."""
+    tasks_epoch = group.tasks_epochs.get(member.member_id)
+    has_received_tasks = tasks_epoch is not None and request_epoch >= tasks_epoch
+    return owned is not None and owned != member.assigned.keys() and not has_received_tasks
 
 
 def _note_shutdown(group: StreamsGroup, request: messages.StreamsGroupHeartbeatRequest) -> None:

@@ -310,6 +310,20 @@ def test_a_new_coordinator_continues_with_the_stored_state() -> None:
     assert (sim.assignments(), {name: client.epoch for name, client in sim.clients.items()}) == (shares, epochs)
 
 
+def test_a_new_epoch_begins_when_most_members_request_another_assignor() -> None:
+    """Users change the assignor by restarting their static members one after the other."""
+    sim = ConsumerGroupSimulation(t=3)
+    for name in "abc":
+        sim.consumer_heartbeat(name, 0, instance_id=name, server_assignor="uniform", **JOIN)
+    sim.advance_ms(1_000)
+    first_epoch, epochs = sim.group.epoch, []
+    for name in "abc":
+        sim.consumer_heartbeat(name, -2, instance_id=name)
+        sim.consumer_heartbeat(f"new {name}", 0, instance_id=name, server_assignor="range", **JOIN)
+        epochs.append(sim.group.epoch - first_epoch)
+    assert epochs == [0, 1, 1]
+
+
 def test_a_new_coordinator_notices_topics_that_changed_meanwhile() -> None:
     sim = ConsumerGroupSimulation(t=1)
     sim.add_client("a")

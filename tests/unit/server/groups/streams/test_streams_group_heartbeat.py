@@ -179,6 +179,28 @@ def test_a_lost_response_is_repeated() -> None:
     assert thread.owned == lost.owned
 
 
+def test_a_lost_response_is_repeated_if_the_tasks_have_changed_within_an_epoch() -> None:
+    sim = StreamsGroupSimulation(AT_ONCE, lines=2)
+    first = sim.add_thread("a")
+    sim.run_thread_rounds()
+    second = sim.add_thread("b")
+    sim.poll_thread(first)
+    sim.poll_thread(first)
+    lost = replace(second)
+    sim.poll_thread(lost)
+    assert (lost.epoch, bool(lost.owned), second.owned) == (second.epoch, True, frozenset())
+    sim.poll_thread(second)
+    assert second.owned == lost.owned
+
+
+def test_tasks_are_not_repeated_for_a_member_that_has_received_them() -> None:
+    sim = StreamsGroupSimulation(AT_ONCE, lines=1)
+    thread = sim.add_thread("a")
+    sim.poll_thread(thread)
+    assert thread.owned
+    assert sim.streams_heartbeat("a", thread.epoch, **NO_TASKS).response.active_tasks is None
+
+
 @pytest.mark.parametrize(
     ("epoch", "fields", "code"),
     [
