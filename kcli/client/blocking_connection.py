@@ -24,6 +24,8 @@ MAX_ANSWER_BYTES = 512 * 1024 * 1024
 # Users whose network is quicker set connections.max.idle.ms.
 IDLE_S, SHORTEST_IDLE_S = 60.0, 1.0
 RENEWED = 0.85  # of the lifetime of a login: brokers close the connection when it ends
+# ReadTelemetry: kcli's broker lists it only for a client that names itself, which the first request does not.
+UNLISTED_VERSIONS = {10714: (0, 0)}
 Clock = Callable[[], float]
 
 
@@ -108,7 +110,7 @@ class BlockingConnection:
         return self._version(codec(name))
 
     def _version(self, api_codec: ApiCodec) -> int | None:
-        low, high = self.versions.get(api_codec.key, (0, -1))
+        low, high = self.versions.get(api_codec.key) or UNLISTED_VERSIONS.get(api_codec.key, (0, -1))
         newest = min(high, api_codec.newest)
         return newest if newest >= max(low, api_codec.oldest) else None
 

@@ -1,19 +1,25 @@
 """Admin call for the metrics that clients have sent to a broker (KIP-714).
 
-ReadTelemetry is an API of kcli's own broker. Apache Kafka passes these metrics only to Java plugins in the broker.
+ReadTelemetry is an API of kcli's own broker, which lists it only for kcli. Apache Kafka passes these metrics only to
+Java plugins in the broker.
 """
 
+from kcli import __version__
 from kcli.client import response_values
 from kcli.client.routing import Routing
 from kcli.model.telemetry import ClientTelemetry
 from kcli_protocol.ids import uuid_text
+from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from kcli_protocol.messages.read_telemetry import ReadTelemetryRequest, ReadTelemetryResponse, TelemetryPush
 
+READ_TELEMETRY = 10714
 PAGE_BYTES = 4 << 20
 
 
 def read_telemetry(kafka: Routing, broker: int) -> tuple[ClientTelemetry, ...] | None:
-    if kafka.version_at(broker, "ReadTelemetry") < 0:
+    listed: ApiVersionsResponse = kafka.request_from(broker, ApiVersionsRequest("kcli", __version__))
+    response_values.raise_error(listed)
+    if not any(row.api_key == READ_TELEMETRY for row in listed.api_keys):
         return None
     pushes: list[ClientTelemetry] = []
     number, more = 0, True

@@ -60,6 +60,9 @@ class ClientTelemetry:
         self._size = 0
         self._next = 0
 
+    def has_subscriptions(self, image: Image) -> bool:
+        return self._subscriptions.has_subscriptions(image)
+
     def subscription(self, image: Image, ctx: RequestContext, instance: UUID) -> ClientMetricsSubscription:
         """The metrics that this client should send. Raises Rejected."""
         subscription = self._subscriptions.get_subscription(

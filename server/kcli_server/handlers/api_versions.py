@@ -3,6 +3,10 @@
 Made from the table of APIs, so that the two always agree. `dispatch` answers versions that this server does not have.
 The client may name its software, and the cluster and broker that it expects at this address.
 
+Two kinds of APIs are served, but not always listed. Those that Apache Kafka does not have are listed only for kcli's
+own programs. Those for client metrics are listed while a subscription exists: Apache Kafka lists them only if it has a
+plugin for the metrics, and clients that find them ask at once, and log a line.
+
 Errors: INVALID_REQUEST (an invalid software name or version; a cluster without a node, or the reverse),
 REBOOTSTRAP_REQUIRED (this is another broker).
 Source: KIP-35, KIP-511 (v3), KIP-584 (features), KIP-1022 (v4: features whose lowest level is 0),
@@ -24,10 +28,13 @@ from kcli_server.broker.broker import Broker
 from kcli_server.model.features import KRAFT_VERSION, SUPPORTED
 from kcli_server.request_context import RequestContext
 
-NODES = "kcli-kafka"  # how our nodes name themselves
+# How our nodes and our commands name themselves.
+NODES, COMMANDS = "kcli-kafka", "kcli"
 GET_REPLICA_LOG_INFO = 10966  # served to our nodes only, because Apache Kafka does not have it
 # Nodes of version 0.2 send GetReplicaLogInfo with this key. Without the key in the response, they do not send it.
 FORMER_GET_REPLICA_LOG_INFO = 93
+READ_TELEMETRY = 10714
+CLIENT_METRICS_APIS = frozenset({71, 72})
 FIRST_NAMED_VERSION, FIRST_ZERO_LEVEL_VERSION = 3, 4
 ANY_NODE = -1
 SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
@@ -44,8 +51,9 @@ def handle(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> 
     levels = dict(image.features)
     if broker.controller.kraft_version:  # the quorum keeps the level of this feature
         levels[KRAFT_VERSION] = broker.controller.kraft_version
+    unlisted = _unlisted_keys(ctx.client.software_name, has_subscriptions=broker.telemetry.has_subscriptions(image))
     return ApiVersionsResponse(
-        api_keys=_api_keys(tuple(ctx.advertised.items()), for_node=ctx.client.software_name == NODES),
+        api_keys=_api_keys(tuple(ctx.advertised.items()), unlisted),
         supported_features=[
             SupportedFeatureKey(name, low, high)
             for name, (low, high) in sorted(SUPPORTED.items())
@@ -60,10 +68,18 @@ def handle(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> 
     )
 
 
+def _unlisted_keys(software: str, *, has_subscriptions: bool) -> frozenset[int]:
+    keys = {FORMER_GET_REPLICA_LOG_INFO if software == NODES else GET_REPLICA_LOG_INFO}
+    if software != COMMANDS:
+        keys.add(READ_TELEMETRY)
+    if not has_subscriptions:
+        keys |= CLIENT_METRICS_APIS
+    return frozenset(keys)
+
+
 @cache  # every connection asks, and hundreds may open at once
-def _api_keys(advertised: tuple[tuple[int, tuple[int, int]], ...], *, for_node: bool) -> tuple[ApiVersion, ...]:
-    hidden = FORMER_GET_REPLICA_LOG_INFO if for_node else GET_REPLICA_LOG_INFO
-    return tuple(ApiVersion(key, low, high) for key, (low, high) in sorted(advertised) if key != hidden)
+def _api_keys(advertised: tuple[tuple[int, tuple[int, int]], ...], unlisted: frozenset[int]) -> tuple[ApiVersion, ...]:
+    return tuple(ApiVersion(key, low, high) for key, (low, high) in sorted(advertised) if key not in unlisted)
 
 
 def _check_destination(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> None:

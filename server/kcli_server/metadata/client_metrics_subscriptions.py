@@ -89,6 +89,10 @@ class ClientMetricsSubscriptions:
     def __len__(self) -> int:
         return len(self._clients)
 
+    def has_subscriptions(self, image: Image) -> bool:
+        self._update_subscriptions(image)
+        return bool(self._subscriptions)
+
     def get_subscription(
         self, image: Image, instance_id: UUID, client: MetricsClient, now_ms: int
     ) -> ClientMetricsSubscription:
