@@ -89,7 +89,7 @@ async def answer_forwarded(broker: Broker, client: ClientConnection, frame: memo
     if key >= 0 and route(CONTROLLER, key, version) is None:
         raise Rejected(ErrorCode.UNSUPPORTED_VERSION, f"api key {key} version {version} is not served")
     try:
-        answer = client_session(broker, client, CONTROLLER)(frame)
+        answer = client_session(broker, replace(client, connected=False, forwarded=True), CONTROLLER)(frame)
         pieces = await answer if isinstance(answer, Awaitable) else answer
     except Disconnect as e:
         raise Rejected(ErrorCode.INVALID_REQUEST, str(e)) from e

@@ -16,6 +16,7 @@ class ClientConnection:
     on_disconnect           called when the connection has ended
     mute                    stops reading from the connection for some seconds
     connected               whether this is an open connection to this node
+    forwarded               the request has come through a broker, which has checked its own part of it
     """
 
     host: str
@@ -28,6 +29,7 @@ class ClientConnection:
     on_disconnect: list[Callable[[], None]] = field(default_factory=list, repr=False, compare=False)
     mute: Callable[[float], None] = field(default=lambda seconds: None, repr=False, compare=False)
     connected: bool = field(default=False, repr=False, compare=False)
+    forwarded: bool = field(default=False, repr=False, compare=False)
 
     def disconnected(self) -> None:
         self.connected = False

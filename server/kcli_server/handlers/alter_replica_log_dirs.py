@@ -4,9 +4,10 @@ An answer without an error means that a move has begun, or was cancelled because
 DescribeLogDirs returns its progress. The directory for a replica that does not exist yet is remembered until it is
 created.
 
-Errors, each partition its own: INVALID_TOPIC_EXCEPTION (too long a name), KAFKA_STORAGE_ERROR, LOG_DIR_NOT_FOUND,
-REPLICA_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION (for replicas that do not exist yet).
-Source: KIP-113.
+Errors, each partition its own: INVALID_REPLICA_ASSIGNMENT (a cordoned directory), INVALID_TOPIC_EXCEPTION (too long a
+name), KAFKA_STORAGE_ERROR, LOG_DIR_NOT_FOUND, REPLICA_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION (for replicas that do
+not exist yet).
+Source: KIP-113, KIP-1066.
 """
 
 from itertools import count

@@ -2,7 +2,7 @@
 
 An offline directory has KAFKA_STORAGE_ERROR and nothing else. The lag of a log is its distance to the leader's high
 watermark, 0 for a leader. A copy that is moving to a directory has a row of its own, with its distance to the original
-log. The metadata log is left out.
+log. The metadata log is left out. No directory counts as cordoned while the metadata.version is too low for that.
 
 Errors: KAFKA_STORAGE_ERROR, for a directory.
 Source: KIP-113, KIP-827 (v4), KIP-1066 (v5).
@@ -20,6 +20,7 @@ from kcli_protocol.messages.describe_log_dirs import (
 from kcli_server.background.loop_turns import ROWS_PER_TURN
 from kcli_server.broker.broker import Broker
 from kcli_server.log.log_manager import DirDescription
+from kcli_server.model.features import CORDONED_SINCE
 from kcli_server.request_context import RequestContext
 
 
@@ -27,7 +28,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: DescribeLogDirsRe
     requested = None
     if request.topics is not None:
         requested = {(topic.topic, index) for topic in request.topics for index in topic.partitions}
-    cordoned = broker.logs.cordoned
+    cordoned = broker.logs.cordoned if broker.image.metadata_version >= CORDONED_SINCE else frozenset()
     results = [
         await _described(broker, directory, requested, is_cordoned=directory.path in cordoned)
         for directory in broker.logs.describe()

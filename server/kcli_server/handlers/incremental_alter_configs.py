@@ -13,10 +13,10 @@ from kcli_protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsResponse,
 )
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.requests.config_changes import change, check_own
+from kcli_server.broker.requests.config_changes import change
 from kcli_server.broker.settings import logger_levels as loggers
-from kcli_server.metadata import reconfiguration_checks
 from kcli_server.metadata.controller import configs
+from kcli_server.metadata.image import Image
 from kcli_server.model.settings.definition import ResourceType
 from kcli_server.request_context import RequestContext
 
@@ -32,11 +32,10 @@ async def handle(
         if resource.resource_type == ResourceType.BROKER_LOGGER:
             loggers.change(config.node_id, resource, validate_only=request.validate_only)
             return True
-        if resource.resource_type == ResourceType.BROKER and not ctx.controller:
-            reconfiguration_checks.check_resource_name(config, resource.resource_name)
-            changes = configs.incremental_changes(broker.image, config.static, resource)
-            check_own(broker, resource.resource_name, changes)
         return False
+
+    def changes_of(image: Image, resource: AlterConfigsResource) -> configs.Changes:
+        return configs.incremental_changes(image, config.static, resource)
 
     async def others(rest: IncrementalAlterConfigsRequest) -> IncrementalAlterConfigsResponse:
         if ctx.controller:
@@ -50,7 +49,7 @@ async def handle(
         response: IncrementalAlterConfigsResponse = await broker.controller_channel.forward(ctx, KEY, rest)
         return response
 
-    answers = await change(request, own, others)
+    answers = await change(broker, ctx, request, changes_of, others, own)
     rows = [
         AlterConfigsResourceResponse(*answer, each.resource_type, each.resource_name)
         for each, answer in zip(request.resources, answers, strict=True)

@@ -71,13 +71,16 @@ class ReplicaMoves:
     def take_preferred_directory(self, topic: str, index: int) -> DirectoryId | None:
         """The directory that a user has chosen for a new replica; it is forgotten, since the replica is created now."""
         path = self._preferred.pop((topic, index), None)
+        if path in self._logs.cordoned:
+            return None
         return next((log_dir.directory_id for log_dir in self._logs.dirs if log_dir.path == path), None)
 
     def move(self, partition: Partition, path: str) -> None:
         """Move a replica to this directory. If it is there already, cancel its move to another one.
 
         Raises Rejected: INVALID_TOPIC_EXCEPTION (the name of the copy's folder would be too long), KAFKA_STORAGE_ERROR
-        (any directory is offline: the replica may have another log in there), LOG_DIR_NOT_FOUND.
+        (any directory is offline: the replica may have another log in there), LOG_DIR_NOT_FOUND,
+        INVALID_REPLICA_ASSIGNMENT (the directory is cordoned).
         """
         directory = self._check_directory(partition.topic, partition.index, path)
         if partition.log.failed:
@@ -105,6 +108,8 @@ class ReplicaMoves:
             raise Rejected(ErrorCode.LOG_DIR_NOT_FOUND)
         if directory.offline is not None:
             raise Rejected(ErrorCode.KAFKA_STORAGE_ERROR)
+        if path in self._logs.cordoned:
+            raise Rejected(ErrorCode.INVALID_REPLICA_ASSIGNMENT, f"Log directory {path} is cordoned")
         return directory
 
     # Moves

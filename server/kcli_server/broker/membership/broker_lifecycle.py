@@ -2,7 +2,7 @@
 
 All requests go to the active controller through the controller channel, on this node or another.
 
-Source: KIP-631 (registration, fencing, heartbeats), KIP-841 (shutdown), KIP-858 (directories).
+Source: KIP-631 (registration, fencing, heartbeats), KIP-841 (shutdown), KIP-858 (directories), KIP-1066 (cordons).
 """
 
 import asyncio
@@ -19,10 +19,12 @@ from kcli_server.active_controller.broker_heartbeat_manager import HEARTBEAT, RE
 from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.membership.controller_channel import ControllerChannel
 from kcli_server.log.log_dir import LogDir
+from kcli_server.metadata.controller.configs import CORDONED
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import EndPoint
-from kcli_server.model.features import SUPPORTED, unsupported_level
+from kcli_server.model.features import CORDONED_SINCE, SUPPORTED, unsupported_level
+from kcli_server.model.settings.definition import ResourceType
 
 logger = logging.getLogger(__name__)
 
@@ -33,6 +35,8 @@ SHUTDOWN_SEARCH_MS = 1_000  # how long a node that stops looks for an active con
 SHUTDOWN_ANSWER_MS = 10_000  # the controller's time to answer: it may elect thousands of leaders first
 SHUTDOWN_MS = 60_000  # how long a node that stops waits until others lead its partitions
 HEARTBEAT_MS = 3_000  # timeout of one heartbeat
+# How long the answer to a change of cordons waits until the controller knows them.
+CORDON_MS = 5_000
 NOT_REGISTERED = (ErrorCode.STALE_BROKER_EPOCH, ErrorCode.BROKER_ID_NOT_REGISTERED)
 RETRIABLE = (ErrorCode.NOT_CONTROLLER, ErrorCode.DUPLICATE_BROKER_REGISTRATION, ErrorCode.REQUEST_TIMED_OUT)
 
@@ -172,11 +176,14 @@ class BrokerLifecycle:
         """The image has changed.
 
         Where a broker has begun a controlled shutdown, report at once that this node knows: that broker waits for it.
+        Cordons are reported at once, too: until the controller knows them, it places new replicas there.
         """
         self._new_metadata.set()
         self._new_metadata = asyncio.Event()
         if delta.brokers_changed:
             self._hurry_for_shutdowns(delta.brokers_changed)
+        if (delta.configs_changed or delta.features_changed) and self._has_unreported_cordons(self._metadata.image):
+            self.heartbeat_now()
 
     def metadata_applied(self) -> None:
         """This node has applied the image: brokers that shut down need not wait for its next heartbeat."""
@@ -285,6 +292,26 @@ class BrokerLifecycle:
             for directory in dirs
             if directory.offline is not None and directory.directory_id is not None
         ]
+
+    async def wait_for_cordons(self, value: str | None) -> None:
+        """Wait until this broker has the new value of cordoned.log.dirs, and the controller knows these directories.
+
+        After CORDON_MS the wait ends all the same: the value is stored, and later heartbeats report it.
+        """
+
+        def is_in_effect(image: Image) -> bool:
+            has_value = image.config(ResourceType.BROKER, str(self._node_id)).get(CORDONED) == value
+            return has_value and not self._has_unreported_cordons(image)
+
+        with suppress(TimeoutError):
+            async with asyncio.timeout(CORDON_MS / 1000):
+                await self._wait_for_image(is_in_effect)
+
+    def _has_unreported_cordons(self, image: Image) -> bool:
+        registration = image.brokers.get(self._node_id)
+        if registration is None or image.metadata_version < CORDONED_SINCE:
+            return False
+        return set(registration.cordoned_directories) != set(self._cordoned_directories())
 
     def _cordoned_directories(self) -> Sequence[UUID]:
         logs = self._logs

@@ -5,8 +5,8 @@ checks whether it can run with its own new settings (`metadata/reconfiguration_c
 the cluster keeps eligible leader replicas (ELR), a change of min.insync.replicas clears them: "eligible" has a new
 meaning then. Log levels of brokers are not metadata, and not decided here.
 
-Source: KIP-226 (brokers), KIP-339 (incremental), KIP-133 (legacy), KIP-966 (min.insync.replicas); the error messages
-are Kafka's.
+Source: KIP-226 (brokers), KIP-339 (incremental), KIP-133 (legacy), KIP-966 (min.insync.replicas), KIP-1066 (cordoned
+directories); the error messages are Kafka's.
 """
 
 from collections import Counter
@@ -22,13 +22,14 @@ from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import ClearElrRecord, ConfigRecord, Record
 from kcli_server.metadata.settings_lookup import StaticSettings, broker_settings, group_bounds, topic_setting_default
 from kcli_server.model import topic_names
-from kcli_server.model.features import ELR_VERSION
+from kcli_server.model.features import CORDONED_SINCE, ELR_VERSION
 from kcli_server.model.settings import dynamic, group, topic
 from kcli_server.model.settings.broker import DYNAMIC
 from kcli_server.model.settings.definition import REQUIRED, ResourceType, Setting, Type, text_of
 
 MAX_VALUE_BYTES = 32_767
 MIN_INSYNC = "min.insync.replicas"
+CORDONED = "cordoned.log.dirs"
 CLUSTER = ""  # the resource name for the defaults of all brokers
 
 Changes = Mapping[str, str | None]  # new values by name; None restores the default
@@ -196,6 +197,11 @@ def _alter_resource(
     """Raises Rejected."""
     _check_resource(image, type_, name)
     _check_min_insync(image, type_, name, changes)
+    if type_ == ResourceType.BROKER and changes.get(CORDONED) is not None and image.metadata_version < CORDONED_SINCE:
+        raise Rejected(
+            ErrorCode.INVALID_CONFIG,
+            f"The {CORDONED} configuration value cannot be set because it requires metadata.version >= 4.3-IV0",
+        )
     current = image.config(type_, name)
     new_values = {key: value for key, value in {**current, **changes}.items() if value is not None}
     _check_values(image, static, type_, name, new_values, changes)
@@ -240,6 +246,23 @@ def _check_min_insync(image: Image, type_: int, name: str, changes: Changes) -> 
     if changes[MIN_INSYNC] is None:
         raise Rejected(
             ErrorCode.INVALID_CONFIG, "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
+        )
+
+
+def refuse_new_cordons(image: Image, name: str, changes: Changes) -> None:
+    """Check a change of a broker that has not come through that broker: only it knows the paths of its directories.
+
+    Raises Rejected(INVALID_CONFIG).
+    """
+
+    def paths(values: Changes) -> set[str]:
+        return {path.strip() for path in (values.get(CORDONED) or "").split(",")} - {""}
+
+    if image.metadata_version >= CORDONED_SINCE and paths(changes) - paths(image.config(ResourceType.BROKER, name)):
+        raise Rejected(
+            ErrorCode.INVALID_CONFIG,
+            f"When updating {CORDONED} via controllers,  the new value must be a subset of the current configuration "
+            "value.",
         )
 
 

@@ -27,13 +27,21 @@ from kcli_protocol.messages.init_producer_id import InitProducerIdRequest, InitP
 from kcli_protocol.messages.list_config_resources import ListConfigResourcesRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from kcli_server import apis
-from kcli_server.handlers.api_versions import FORMER_GET_REPLICA_LOG_INFO, GET_REPLICA_LOG_INFO, NODES
+from kcli_server.handlers.api_versions import (
+    CLIENT_METRICS_APIS,
+    COMMANDS,
+    FORMER_GET_REPLICA_LOG_INFO,
+    GET_REPLICA_LOG_INFO,
+    NODES,
+    READ_TELEMETRY,
+)
 from kcli_server.handlers.describe_topic_partitions import SORTED_AT_ONCE
 from kcli_server.handlers.metadata import PORTION
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata.metadata_records import ConfigRecord, FeatureLevelRecord
-from kcli_server.model.features import SUPPORTED
+from kcli_server.model.features import CORDONED_SINCE, SUPPORTED
 from kcli_server.model.settings import definition
+from kcli_server.model.settings.definition import ResourceType
 from tests.support.data_plane import DataPlane
 from tests.unit.server.handlers.worlds import memory, plane
 
@@ -81,10 +89,12 @@ async def test_a_failed_directory_says_so_and_the_others_go_on() -> None:
     assert {each.log_dir: each.error_code for each in results} == {failed: ErrorCode.KAFKA_STORAGE_ERROR, alive: 0}
 
 
-async def test_cordoned_directories() -> None:
+@pytest.mark.parametrize(("level", "is_cordoned"), [(CORDONED_SINCE, True), (CORDONED_SINCE - 1, False)])
+async def test_cordoned_directories(level: int, is_cordoned: bool) -> None:
     p = plane(dirs=("/d1", "/d2"), properties={"cordoned.log.dirs": "/d2"})
+    p.publish(FeatureLevelRecord("metadata.version", level))
     results = (await p.ask(DescribeLogDirsRequest(None), 5)).results
-    assert {each.log_dir: each.is_cordoned for each in results} == {"/d1": False, "/d2": True}
+    assert {each.log_dir: each.is_cordoned for each in results} == {"/d1": False, "/d2": is_cordoned}
 
 
 async def test_producers_of_a_partition() -> None:
@@ -126,17 +136,28 @@ async def test_api_versions_are_those_of_the_table() -> None:
         if api.planes & apis.BROKER
     ]
     answered = await versions(p, 3)
-    # Java clients that miss the requests for telemetry never ask again, also where somebody subscribes later.
-    assert list(answered.api_keys) == [row for row in table if row.api_key != GET_REPLICA_LOG_INFO]
-    assert list((await versions(p, 3, NODES)).api_keys) == [
-        row for row in table if row.api_key != FORMER_GET_REPLICA_LOG_INFO
-    ]
+    for software, unlisted in (
+        ("a-client", {GET_REPLICA_LOG_INFO, READ_TELEMETRY}),
+        (COMMANDS, {GET_REPLICA_LOG_INFO}),
+        (NODES, {FORMER_GET_REPLICA_LOG_INFO, READ_TELEMETRY}),
+    ):
+        expected = [row for row in table if row.api_key not in unlisted | CLIENT_METRICS_APIS]
+        assert list((await versions(p, 3, software)).api_keys) == expected
     assert {(row.api_key, row.min_version, row.max_version) for row in answered.api_keys} >= {
         (0, 0, 13),
         (1, 4, 18),
         (18, 0, 5),
         (22, 0, 5),
     }
+
+
+async def test_the_apis_for_client_metrics_are_listed_while_a_subscription_exists() -> None:
+    """librdkafka logs a line at its start if it finds them."""
+    p = plane()
+    for metrics, expected in ((None, set()), ("*", {71, 72}), (None, set())):
+        p.publish(ConfigRecord(ResourceType.CLIENT_METRICS, "all", "metrics", metrics))
+        listed = {row.api_key for row in (await versions(p, 3)).api_keys}
+        assert listed & {71, 72, READ_TELEMETRY} == expected
 
 
 async def test_features() -> None:
