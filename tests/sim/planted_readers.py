@@ -48,4 +48,13 @@ READER_BUGS = (
         "its last commit is refused, and the next member prints the same records",
         6,
     ),
+    (
+        "a-coordinator-that-was-down-stays-unknown",
+        "reader",
+        "kcli/pipeline/group/effect_runner.py",
+        "if node not in self._network.topology.nodes:",
+        "if False:",
+        "the member cannot commit and is expelled, and the same records come again",
+        45,
+    ),
 )

@@ -5,7 +5,8 @@ import pytest
 from tests.sim.reader_world import run
 
 
-@pytest.mark.parametrize("seed", [1, 3, 7, 41, 65])  # 65: the metadata lacks a coordinator that was down
+# With seed 45, the metadata lacks a coordinator that was down: it catches "a-coordinator-that-was-down-stays-unknown".
+@pytest.mark.parametrize("seed", [1, 3, 7, 41, 45])
 def test_every_record_is_printed_once(seed: int) -> None:
     report = run(seed)
     assert report.lives > 5
