@@ -7,6 +7,7 @@ import confluent_kafka
 import jsonschema
 import pytest
 
+from kcli.commands.copy import copier
 from tests.support.broker import Broker
 from tests.support.clients import consume, create_topic, librdkafka_admin, produce
 from tests.support.secured import Secured
@@ -55,33 +56,69 @@ def test_a_copy_is_exact_and_a_second_run_copies_only_new_records(broker, copy) 
     assert contents(broker, f"copy-{source}", 1) == contents(broker, source, 1)
 
 
-def test_a_copy_continues_at_the_record_that_the_target_refused(broker, copy, kcli) -> None:
+def test_a_record_that_the_target_refuses_is_named_and_left(broker, copy, kcli) -> None:
     source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, max_message_bytes="1000")
     produce(broker.bootstrap, source, [*VALUES[:70], bytes(2000), *VALUES[70:]], config={"linger.ms": 500})
-    failed = copy(f"{source} --to-topic {target}", exit_code=1)
-    assert failed["failed"][0].startswith(f"Cannot write to {target}-0: ")
-    produce(broker.bootstrap, target, [b"of another producer"])
+    data = copy(f"{source} --to-topic {target}", exit_code=1)
+    assert data["failed"][0].startswith(f"Not copied: 1 record.\n{source}-0 at offset 70: {target}-0 refuses it: ")
+    assert (data["result"]["complete"], data["result"]["comparedRecords"]) == (True, 100)
+    assert copy(f"{source} --to-topic {target}")["warnings"][0].endswith(f"{source}-0 at offset 70.")
     assert kcli(f"configs --alter --topic {target} --add-config max.message.bytes=9000")[2] == 0
-    continued = copy(f"{source} --to-topic {target}")
-    assert (continued["resumed"], continued["result"]["comparedRecords"]) == (True, 101)
+    copy(f"{source} --to-topic {target} --partition 0 --from-offset 70 --until-offset 71")
+    assert [value for _, _, value, _ in contents(broker, target)] == [*VALUES, bytes(2000)]
+
+
+def interrupted_copy(broker, copy, kcli) -> tuple[str, str]:
+    """The target accepts 70 records, refuses the next one, accepts 30, and then refuses too many; now it would not."""
+    source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, cleanup_policy="compact")
+    too_many = [b"later"] * (copier.MAX_REFUSED + 1)
+    for values, key in ((VALUES[:70], b"key"), ([b"no key"], None), (VALUES[70:], b"key"), (too_many, None)):
+        produce(broker.bootstrap, source, values, key=key, config={"linger.ms": 500, "compression.type": "gzip"})
+    failed = copy(f"{source} --to-topic {target}", exit_code=1)
+    assert failed["failed"][0].startswith(f"Cannot write to {target}-0: more than 1000 records are refused.")
+    assert kcli(f"configs --alter --topic {target} --add-config cleanup.policy=delete")[2] == 0
+    return source, target
+
+
+def test_a_copy_continues_where_the_target_refused_too_many_records(broker, copy, kcli) -> None:
+    source, target = interrupted_copy(broker, copy, kcli)
+    produce(broker.bootstrap, target, [b"of another producer"])
+    continued = copy(f"{source} --to-topic {target}", exit_code=1)
+    assert (continued["resumed"], continued["result"]["comparedRecords"]) == (True, 1101)
+    assert [left["range"]["startOffset"] for left in continued["result"]["left"]] == [70]
     assert continued["warnings"][0].startswith(f"Others write to {target}, too.")
-    copies = contents(broker, target)
-    assert copies.pop(70)[2] == b"of another producer"
-    assert copies == contents(broker, source)
+    copies, originals = contents(broker, target), contents(broker, source)
+    assert (copies.pop(100)[2], originals.pop(70)[2]) == (b"of another producer", b"no key")
+    assert copies == originals
+
+
+def delete_records(broker, topic: str, before: int) -> None:
+    admin = librdkafka_admin(broker.bootstrap)
+    for deletion in admin.delete_records([confluent_kafka.TopicPartition(topic, 0, before)]).values():
+        deletion.result(30)
 
 
 def test_records_that_the_source_deletes_during_an_interruption_are_reported(broker, copy, kcli) -> None:
-    source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, max_message_bytes="1000")
-    values = [*VALUES[:70], bytes(2000), *VALUES[70:]]
-    produce(broker.bootstrap, source, values)
-    copy(f"{source} --to-topic {target}", exit_code=1)
-    admin = librdkafka_admin(broker.bootstrap)
-    for deletion in admin.delete_records([confluent_kafka.TopicPartition(source, 0, 10)]).values():
-        deletion.result(30)
-    assert kcli(f"configs --alter --topic {target} --add-config max.message.bytes=9000")[2] == 0
-    result = copy(f"{source} --to-topic {target}", exit_code=1)["result"]
+    source, target = interrupted_copy(broker, copy, kcli)
+    delete_records(broker, source, 10)
+    data = copy(f"{source} --to-topic {target}", exit_code=1)
+    result = data["result"]
     assert (result["complete"], result["possibleDuplicates"], result["deleted"][0]["endOffset"]) == (True, 10, 10)
-    assert [value for _, _, value, _ in contents(broker, target)] == values
+    assert [value for _, _, value, _ in contents(broker, target)] == [*VALUES, *[b"later"] * 1001]
+    assert data["warnings"] == [], "the deleted offsets are no old records"
+
+
+def test_there_are_no_checksums_if_the_target_has_deleted_copies(broker, copy, kcli) -> None:
+    source, target = interrupted_copy(broker, copy, kcli)
+    delete_records(broker, target, 10)
+    data = copy(f"{source} --to-topic {target}", exit_code=1)
+    assert data["failed"][0] == f"The target has deleted copies again: {target}-0 from offset 0 to 9."
+    assert (data["result"]["sourceChecksum"], data["result"]["targetChecksum"]) == (None, None)
+
+
+def test_a_number_that_means_1970_is_refused_with_the_option_for_offsets(kcli) -> None:
+    _, err, code = kcli("copy orders --to-topic copies --until 500")
+    assert (code, "1970" in err, "--until-offset" in err) == (1, True, True)
 
 
 def test_aborted_records_are_left_out_and_open_transactions_are_named(broker, copy) -> None:
@@ -107,7 +144,7 @@ def test_keys_choose_the_partitions_as_other_producers_would(broker, copy) -> No
         for number, value in enumerate(VALUES):
             producer.produce(topic, value, key=value, timestamp=1000 + number)
     producer.flush(30)
-    data = copy(f"{source} --to-topic {target} --grep value-0 --until 1050 --last 30")
+    data = copy(f"{source} --to-topic {target} --grep value-0 --until 1970-01-01T00:00:01.050Z --last 30")
     assert data["result"]["comparedRecords"] == 30
     assert [warning.split(":")[0] for warning in data["warnings"]] == [
         f"{source} has 1 partition and {target} has 2",

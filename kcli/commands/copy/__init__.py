@@ -4,6 +4,7 @@ Kafka has MirrorMaker for permanent replication, and no tool for this.
 """
 
 from contextlib import ExitStack
+from functools import partial
 from typing import Any
 
 import click
@@ -21,7 +22,8 @@ from kcli.report import Report
 from kcli.serialization.decoder import RecordDecoder, record_decoder
 
 EXAMPLES = """
-    kcli copy orders --to-context staging --since -1h --create
+    kcli copy orders --to-context staging --since -1h --create --schemas
+    kcli copy orders --to-topic suspects --partition 4 --from-offset 2500 --until-offset 2600 --create
     kcli copy orders --to-topic orders-4711 --key 4711 --create
     kcli copy orders payments --to-prefix backup. --create --dry-run
     kcli copy orders --context prod --to-context staging --follow --limit-rate 20MB
@@ -33,6 +35,8 @@ DEFAULTS = {
 }
 TARGET_OPTIONS = ("to-topic", "to-prefix", "to-context", "to-bootstrap-server", "to-config")
 SELECTION = ("since", "until", "last", "partition", "key", "key_regex", "grep", "ignore_case", "header")
+# These are part of a selection only if they are given, so that the journals of earlier releases keep their names.
+OFFSETS = ("from_offset", "until_offset")
 
 
 def check_options(given: Given) -> None:
@@ -40,6 +44,8 @@ def check_options(given: Given) -> None:
         raise Usage("Name the target: --to-topic NAME, --to-prefix PREFIX or --to-context NAME")
     given.forbid("to-topic", "to-prefix")
     given.forbid("follow", "until")
+    given.forbid("follow", "until-offset")
+    given.forbid("schemas", "keep-schema-ids")
     for name in ("to-topic", "to-prefix", "grep"):
         if "" in given.values(name):  # from a variable that is not set
             raise Usage(f"The value of --{name} is empty")
@@ -52,7 +58,12 @@ def check_options(given: Given) -> None:
 @click.option("--to-prefix", metavar="PREFIX", help="Copy each topic to the one with this prefix before its name.")
 @second_cluster.cluster_options("to", "target")
 @click.option("--create", is_flag=True, help="Create missing targets with the source's partitions and settings.")
+@click.option(
+    "--schemas", is_flag=True, help="Register the records' schemas at the target, and give the copies their ids there."
+)
+@click.option("--keep-schema-ids", is_flag=True, help="Copy schema ids as they are, whatever they mean at the target.")
 @range_options.bounds
+@range_options.offset_bounds
 @click.option("--partition", type=INT, metavar="N", multiple=True, help="Only this partition; repeatable.")
 @range_options.filters
 @click.option(
@@ -83,14 +94,24 @@ def command(connection: Connection, **given: Any) -> Report:
         source,
         _target(given) or source,
         plan.target_names(sources, given["to_topic"], given["to_prefix"]),
-        {name: given[name] for name in (*SELECTION, "isolation_level")},
+        {name: given[name] for name in (*SELECTION, "isolation_level")}
+        | {name: given[name] for name in OFFSETS if given[name] is not None},
         given["partition"],
-        range_options.parse_bounds(given["since"], given["until"], given["last"]),
+        range_options.parse_bounds(
+            given["since"],
+            given["until"],
+            given["last"],
+            changes=True,
+            offsets=(given["from_offset"], given["until_offset"]),
+        ),
         _filter(given, decoder),
+        partial(_filter, given),
         decoder.problems,
         committed=given["isolation_level"] == "read_committed",
         rate=range_options.parse_bytes("--limit-rate", given["limit_rate"]),
         create=given["create"],
+        registers_schemas=given["schemas"],
+        keeps_schema_ids=given["keep_schema_ids"],
         follow=given["follow"],
         verify=not given["no_verify"],
         restart=given["restart"],

@@ -1,31 +1,42 @@
 """Copies in rounds: read some batches, save the round in the journal, write it, read it back and compare.
 
 Only the last round can be incomplete. The next run reads its ranges again, which gives the same batches, finds out how
-many records each target partition has of them, and writes the others.
+many records each target partition has of them, and writes the others. Records that the target refuses are taken out of
+the round in the journal before the records after them are written, so that these counts stay right.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from kcli.command_line.second_cluster import NamedCluster
-from kcli.commands.copy import packing, plan, render
+from kcli.commands.copy import packing, plan, render, topics
 from kcli.commands.copy.comparison import compare
 from kcli.commands.copy.journal import CopyState, Round, TargetWrite, to_document
-from kcli.commands.copy.plan import Comparison, Route
+from kcli.commands.copy.packing import Packed
+from kcli.commands.copy.plan import Comparison, LeftRecords, Route
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.reader import RangeReader
-from kcli.common.ranges.source import RangeSource
+from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.common.resumable.run_journal import RunJournal
 from kcli.common.resumable.target_writer import Arrived, TargetWriter
 from kcli.errors import Failure, Refused
-from kcli.pipeline.decoding import FetchedBatch
+from kcli.pipeline.batch_producer import RefusedRecords
+from kcli.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.pipeline.encoding import Batch
+from kcli.pipeline.truncation import LogTruncated
 from kcli.plan.record_filter import RecordFilter
 from kcli_protocol.errors import ErrorCode
 
 ROUND_BYTES, ROUND_MS = 32 << 20, 500.0  # a round ends with the response that exceeds one of them
+# If a target refuses more records in one run, its settings are the problem.
+MAX_REFUSED = 1_000
 Outgoing = Mapping[Key, Sequence[Batch]]
+
+
+class CopiesDiffer(Failure):
+    """The target has not stored a round as it was sent. The copy has moved on behind that round."""
 
 
 class CopyTask(NamedTuple):
@@ -36,26 +47,39 @@ class CopyTask(NamedTuple):
     follow: bool
     rate: int | None
     verify: bool
+    translate: packing.Translate | None = None
 
 
 class Sides(NamedTuple):
     source: RangeSource
+    target: RangeSource
     writer: TargetWriter
-    target: NamedCluster
+    target_cluster: NamedCluster
 
 
 class Copier:
-    """`state`, `deleted` and `warnings` are valid whenever `run` ends."""
+    """`state` and `deleted` are valid whenever `run` ends.
+
+    deleted         what the source has deleted before it was read
+    deleted_copies  what the target has deleted of this copy; None: it was not asked at the end whether it has all
+    """
 
     def __init__(
-        self, task: CopyTask, sides: Sides, journal: RunJournal, state: CopyState, bar: ReadProgressBar
+        self,
+        task: CopyTask,
+        sides: Sides,
+        journal: RunJournal,
+        state: CopyState,
+        bar: ReadProgressBar,
+        warn: Callable[[str], None],
     ) -> None:
-        self._task, self._journal, self._bar = task, journal, bar
-        self._source, self._writer, self._target = sides
-        self._verifies = task.verify
+        self._task, self._journal, self._bar, self._warn = task, journal, bar, warn
+        self._source, self._target, self._writer, self._target_cluster = sides
+        self._writer.written |= state.written
+        self._verifies, self._refused_count = task.verify, 0
         self.state = self._saved_state = state
         self.deleted: list[OffsetRange] = []
-        self.warnings: list[str] = []
+        self.deleted_copies: list[OffsetRange] | None = None
 
     def run(self) -> None:
         """Raises Failure, Stopped."""
@@ -63,26 +87,56 @@ class Copier:
             if self.state.round:
                 self._finish_interrupted(self.state.round)
             self._copy_remaining()
+            # A source that is deleted after it was read does no harm.
+            with suppress(UnknownTopic):
+                self._source.check_identity()
+            with topics.at_target(self._target_cluster):
+                self.deleted_copies = topics.check_copies(self._target, self.state)
+            self.state = self.state._replace(is_complete=True)
+        except LogTruncated as truncation:
+            truncation.advice = truncation.advice or render.after_truncation(truncation.key, truncation.offset)
+            raise
         finally:
             self._save()
 
     def _copy_remaining(self) -> None:
         task = self._task
         self._journal.save(to_document(self.state))
-        reader = self._source.read(list(self.state.remaining.values()), follow=task.follow, rate=task.rate)
+        remaining = list(self.state.remaining.values())
+        reader = self._source.read(remaining, follow=task.follow, rate=task.rate, after=self.state.read)
+        damaged = reader.pass_over_damaged()
         while not reader.is_finished:
             batches = self._read_round(reader)
             moved = [left._replace(end=reader.position(key)) for key, left in self.state.remaining.items()]
             ranges = [offset_range for offset_range in moved if offset_range.length > 0]
             if ranges:
+                # Brokers that take topics by name would not tell that one was replaced.
+                self._source.network.refresh_metadata()
                 self.deleted += reader.deleted
                 reader.deleted.clear()
-                self._write_round(ranges, packing.pack(batches, task.routes, task.filter))
+                self.state = self.state._replace(read={**self.state.read, **reader.log_positions()})
+                self._write_round(ranges, self._pack(batches, task.routes, ranges, damaged))
             else:
                 self._save()
             if task.follow:
                 self._check_partition_counts()
-        self.state = self.state._replace(is_complete=True)
+
+    def _pack(
+        self,
+        batches: Sequence[FetchedBatch],
+        routes: Mapping[str, Route],
+        ranges: Sequence[OffsetRange],
+        damaged: list[tuple[FetchedBatch, Corrupt]],
+    ) -> Packed:
+        """damaged: the reader's list of batches with a wrong CRC, which is emptied"""
+        packed = packing.pack(batches, routes, self._task.filter, self._task.translate)
+        ends = {part.key: part.end for part in ranges}
+        for batch, damage in damaged:
+            batch.end = min(batch.end, ends.get((batch.topic, batch.partition), 0))
+            if batch.end > max(batch.start, batch.head.base_offset):
+                packed.unreadable.append(packing.left_batch(batch, damage))
+        damaged.clear()
+        return packed
 
     def _read_round(self, reader: RangeReader) -> list[FetchedBatch]:
         now_ms = self._source.network.now_ms
@@ -97,33 +151,36 @@ class Copier:
             size += sum(batch.head.size for batch in response)
         return batches
 
-    def _write_round(self, ranges: Sequence[OffsetRange], outgoing: Outgoing) -> None:
-        with self._target.named_in_failures():
+    def _write_round(self, ranges: Sequence[OffsetRange], packed: Packed) -> None:
+        outgoing = packed.batches
+        with topics.at_target(self._target_cluster):
             starts = self._writer.starts(outgoing)
         writes = {key: TargetWrite(starts[key], packing.record_count(batches)) for key, batches in outgoing.items()}
-        self._write(Round(ranges, self._task.routes, writes), outgoing, outgoing)
+        self._write(Round(ranges, self._task.routes, writes), packed, dict.fromkeys(outgoing, 0))
 
     def _finish_interrupted(self, interrupted: Round) -> None:
-        reader = self._source.read(interrupted.ranges, rate=self._task.rate)
-        outgoing = packing.pack(reader, interrupted.routes, self._task.filter)
-        with self._target.named_in_failures():
+        reader = self._source.read(interrupted.ranges, rate=self._task.rate, after=self.state.read)
+        damaged = reader.pass_over_damaged()
+        packed = self._pack(list(reader), interrupted.routes, interrupted.ranges, damaged)
+        packed.leave_out(interrupted.refused)
+        with topics.at_target(self._target_cluster):
             arrived = self._read_interrupted(interrupted)
-            new_starts = self._writer.starts(outgoing)
-        writes, unsent, maybe_twice = dict[Key, TargetWrite](), dict[Key, list[Batch]](), 0
-        for key, batches in outgoing.items():
+            new_starts = self._writer.starts(packed.batches)
+        writes, written, maybe_twice = dict[Key, TargetWrite](), dict[Key, int](), 0
+        for key, batches in packed.batches.items():
             write, available = interrupted.writes.get(key), packing.record_count(batches)
             if write and write.records == available and arrived[key].is_known:
                 self._writer.continue_write(key, arrived[key])
-                writes[key], skipped = write, write.skipped + arrived[key].count
+                writes[key], written[key] = write, write.skipped + arrived[key].count
             else:  # other batches must not get the numbers of those that may still arrive
                 count = write.skipped + arrived[key].count if write else 0
-                skipped, uncertain = plan.records_to_skip(write.records if write else 0, available, count)
-                writes[key], maybe_twice = TargetWrite(new_starts[key], available, skipped), maybe_twice + uncertain
-            unsent[key] = packing.without_first(batches, skipped)
+                written[key], uncertain = plan.records_to_skip(write.records if write else 0, available, count)
+                writes[key] = TargetWrite(new_starts[key], available, written[key])
+                maybe_twice += uncertain
         self.deleted += reader.deleted
         totals = self.state.totals._replace(maybe_twice=self.state.totals.maybe_twice + maybe_twice)
         self.state = self.state._replace(totals=totals)
-        self._write(interrupted._replace(writes=writes), outgoing, unsent)
+        self._write(interrupted._replace(writes=writes), packed, written)
 
     def _read_interrupted(self, interrupted: Round) -> dict[Key, Arrived]:
         try:
@@ -133,28 +190,60 @@ class Copier:
             raise
         for key, partition in arrived.items():
             if not partition.is_known:
-                self.warn(render.end_was_deleted(key[0]))
+                self._warn(render.end_was_deleted(key[0]))
         return arrived
 
-    def _write(self, current: Round, outgoing: Outgoing, unsent: Outgoing) -> None:
-        """Write what the target lacks of a round, and move on behind it. Raises Failure."""
+    def _write(self, current: Round, packed: Packed, written: Mapping[Key, int]) -> None:
+        """Write what the target lacks of a round, and move on behind it. Raises Failure.
+
+        written  how many of its records each partition has already
+        """
         self.state = self.state._replace(round=current)
-        if current.writes:
-            self._save()
-        with self._target.named_in_failures():
-            self._writer.write(unsent)
-            comparison = self._compare(current, outgoing)
-        totals, remaining = self.state.totals, dict(self.state.remaining)
+        with topics.at_target(self._target_cluster):
+            while written:
+                self._save()
+                unsent = {key: packing.without_first(packed.batches[key], count) for key, count in written.items()}
+                refusals = self._writer.write_until_refused(unsent)
+                current = self._without_refused(current, packed, written, refusals)
+                self.state = self.state._replace(round=current)
+                written = {key: written[key] + refused.delivered for key, refused in refusals.items()}
+            comparison = self._compare(current, packed.batches)
+        state, remaining = self.state, dict(self.state.remaining)
         for done in current.ranges:
             remaining[done.key] = done._replace(start=done.end, end=max(done.end, remaining[done.key].end))
-        totals = totals._replace(
-            records=totals.records + sum(write.records for write in current.writes.values()),
-            bytes=totals.bytes + sum(batch.size for batches in outgoing.values() for batch in batches),
-            comparison=totals.comparison.plus(comparison),
+        totals = state.totals._replace(
+            records=state.totals.records + sum(write.records for write in current.writes.values()),
+            bytes=state.totals.bytes + sum(batch.size for batches in packed.batches.values() for batch in batches),
+            comparison=state.totals.comparison.plus(comparison),
         )
-        self.state = CopyState(remaining, totals)
+        first_offsets = {key: write.start.offset for key, write in current.writes.items() if write.records}
+        self.state = state._replace(
+            remaining=remaining,
+            totals=totals,
+            round=None,
+            written=dict(self._writer.written),
+            first_copies={**first_offsets, **state.first_copies},
+            left=[*state.left, *current.refused, *packed.unreadable],
+        )
         if comparison.different:
-            raise Failure(render.differences(comparison.different, current.ranges))
+            raise CopiesDiffer(render.differences(comparison.different, current.ranges))
+
+    def _without_refused(
+        self, current: Round, packed: Packed, written: Mapping[Key, int], refusals: Mapping[Key, RefusedRecords]
+    ) -> Round:
+        """Take refused records out of the round and its batches. Raises Refused: there are too many."""
+        writes, left = dict(current.writes), list[LeftRecords]()
+        for key, refused in refusals.items():
+            reasons = {written[key] + index: render.refused_by(key, text) for index, text in refused.reasons.items()}
+            records = packed.origins_of(key, reasons)
+            self._refused_count += len(records)
+            if self._refused_count > MAX_REFUSED:
+                raise Refused(refused.code, *render.too_many_refused(key, records[0], MAX_REFUSED))
+            writes[key] = writes[key]._replace(records=writes[key].records - len(records))
+            left += records
+        if left:
+            packed.leave_out(left)
+        return current._replace(writes=writes, refused=plan.joined([*current.refused, *left]))
 
     def _compare(self, current: Round, outgoing: Outgoing) -> Comparison:
         comparison = Comparison()
@@ -166,14 +255,14 @@ class Copier:
             if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise
             self._verifies = False
-            self.warn(render.NOT_READABLE)
+            self._warn(render.NOT_READABLE)
             return comparison
         for key, write in current.writes.items():
             stored = arrived[key]
             if stored.has_others:
-                self.warn(render.other_writers(key[0]))
+                self._warn(render.other_writers(key[0]))
             if stored.batches and stored.batches[0][1].head.has_append_time:
-                self.warn(render.replaces_timestamps(key[0]))
+                self._warn(render.replaces_timestamps(key[0]))
             comparison = comparison.plus(compare(packing.without_first(outgoing[key], write.skipped), stored.batches))
             if stored.is_known and (lost := write.records - write.skipped - stored.count) > 0:
                 comparison = comparison.plus(Comparison(different=lost))
@@ -186,11 +275,6 @@ class Copier:
             if count > route.source_partitions:
                 message = f"Topic {route.source} has {count} partitions now, and had {route.source_partitions}."
                 raise Failure(message, f"For records to keep their partitions, give {route.target} as many.")
-
-    def warn(self, text: str) -> None:
-        if text not in self.warnings:
-            self.warnings.append(text)
-            self._bar.notice(text)
 
     def _save(self) -> None:
         state = self.state

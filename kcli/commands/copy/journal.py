@@ -1,12 +1,13 @@
 """The state of a copy, and its form in the journal (schemas/journal-copy.schema.json)."""
 
-from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
-from kcli.commands.copy.plan import Comparison, Route, Totals
+from kcli.commands.copy.plan import Comparison, LeftRecords, Route, Totals
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.resumable.target_writer import WriteStart
 from kcli.files.journal import Document
+from kcli.pipeline.truncation import LogPosition
 
 
 class TargetWrite(NamedTuple):
@@ -18,20 +19,31 @@ class TargetWrite(NamedTuple):
 
 
 class Round(NamedTuple):
-    """What is being written: the records of `ranges`, packed for `routes`."""
+    """What is being written: the records of `ranges`, packed for `routes`, without those that were `refused`."""
 
     ranges: Sequence[OffsetRange]
     routes: Mapping[str, Route]
     writes: Mapping[Key, TargetWrite]
+    refused: Sequence[LeftRecords] = ()
 
 
 class CopyState(NamedTuple):
-    """`remaining` includes the ranges of `round`, which is None between two rounds."""
+    """`remaining` includes the ranges of `round`, which is None between two rounds.
+
+    read          how far each source partition was read, with the leader epoch there
+    written       the same for the writes to each target partition
+    first_copies  the offset from which on each target partition has the records of `totals`
+    left          the records that completed rounds could not copy
+    """
 
     remaining: Mapping[Key, OffsetRange]
     totals: Totals = Totals()
     round: Round | None = None
     is_complete: bool = False
+    read: Mapping[Key, LogPosition] = {}
+    written: Mapping[Key, LogPosition] = {}
+    first_copies: Mapping[Key, int] = {}
+    left: Sequence[LeftRecords] = ()
 
 
 def to_document(state: CopyState) -> Document:
@@ -39,18 +51,45 @@ def to_document(state: CopyState) -> Document:
         "ranges": state.round.ranges,
         "routes": list(state.round.routes.values()),
         "writes": [[*key, *write.start, write.records, write.skipped] for key, write in state.round.writes.items()],
+        "refused": state.round.refused,
     }
-    remaining = list(state.remaining.values())
-    return {"remaining": remaining, "totals": state.totals, "round": current, "complete": state.is_complete}
+    return {
+        "remaining": list(state.remaining.values()),
+        "totals": state.totals,
+        "round": current,
+        "complete": state.is_complete,
+        "read": [[*key, *position] for key, position in state.read.items()],
+        "written": [[*key, *position] for key, position in state.written.items()],
+        "firstCopies": [[*key, offset] for key, offset in state.first_copies.items()],
+        "left": state.left,
+    }
 
 
 def from_document(document: Document) -> CopyState:
+    """The journals of earlier releases have no positions, and no records that were left."""
     remaining = {(row[0], row[1]): OffsetRange(*row) for row in document["remaining"]}
     records, size, maybe_twice, comparison = document["totals"]
     current = document["round"] and Round(
         [OffsetRange(*row) for row in document["round"]["ranges"]],
         {row[0]: Route(*row) for row in document["round"]["routes"]},
         {(row[0], row[1]): TargetWrite(WriteStart(*row[2:6]), *row[6:]) for row in document["round"]["writes"]},
+        _left_records(document["round"].get("refused", ())),
     )
-    totals = Totals(records, size, maybe_twice, Comparison(*comparison))
-    return CopyState(remaining, totals, current, document["complete"])
+    return CopyState(
+        remaining,
+        Totals(records, size, maybe_twice, Comparison(*comparison)),
+        current,
+        document["complete"],
+        _positions(document.get("read", ())),
+        _positions(document.get("written", ())),
+        {(topic, partition): offset for topic, partition, offset in document.get("firstCopies", ())},
+        _left_records(document.get("left", ())),
+    )
+
+
+def _positions(rows: Iterable[Sequence[Any]]) -> dict[Key, LogPosition]:
+    return {(row[0], row[1]): LogPosition(*row[2:]) for row in rows}
+
+
+def _left_records(rows: Iterable[Sequence[Any]]) -> list[LeftRecords]:
+    return [LeftRecords(OffsetRange(*offsets), reason) for offsets, reason in rows]

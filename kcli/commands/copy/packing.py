@@ -2,16 +2,18 @@
 
 A batch keeps its bytes if it can. It is encoded anew, with the same compression, if a range or a filter cuts it, if
 compaction has left gaps in it, if its header overrides the timestamps of its records, if they go to several
-partitions, or if it is too large for the target.
+partitions, if they get other schema ids, or if it is too large for the target.
 """
 
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
-from itertools import chain
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import accumulate, chain
+from typing import NamedTuple
 
-from kcli.commands.copy.plan import Route
-from kcli.common.ranges.offset_range import Key
-from kcli.pipeline.decoding import FetchedBatch, own_records
+from kcli.commands.copy.plan import LeftRecords, Route
+from kcli.common.ranges.offset_range import Key, OffsetRange
+from kcli.pipeline.decoding import Corrupt, FetchedBatch, own_records
 from kcli.pipeline.encoding import Batch, BatchList
 from kcli.pipeline.partitioner import partition_for_key
 from kcli.plan.record_filter import RecordFilter
@@ -22,27 +24,131 @@ FEW_RECORDS, FEW_BYTES = 8, 1 << 13
 FILL = 0.8  # of the target's limit, for the parts of a batch that is too large
 
 
+# Gets a batch, and those of its records that a filter has selected, or None for all. Returns the records to write in
+# their place; None: they stay as they are. Raises Corrupt, Failure.
+Translate = Callable[[FetchedBatch, list[Record] | None], list[Record] | None]
+
+
+class _Origin(NamedTuple):
+    """The offsets of records of one source batch, in rising order."""
+
+    source: Key
+    offsets: Sequence[int]
+
+
+class Packed:
+    """The `batches` for each target partition, and where their records come from.
+
+    unreadable  the source batches whose records were needed and could not be decoded
+    """
+
+    def __init__(
+        self, batches: dict[Key, list[Batch]], origins: Mapping[Key, list[_Origin]], unreadable: list[LeftRecords]
+    ) -> None:
+        self.batches, self._origins, self.unreadable = batches, origins, unreadable
+
+    def origins_of(self, key: Key, reasons: Mapping[int, str]) -> list[LeftRecords]:
+        """The source records that have these indexes among the records for a target partition."""
+        origins, left = self._origins[key], []
+        first_indexes = list(accumulate((len(origin.offsets) for origin in origins), initial=0))
+        for index, reason in sorted(reasons.items()):
+            position = bisect_right(first_indexes, index) - 1
+            source, offsets = origins[position]
+            offset = offsets[index - first_indexes[position]]
+            left.append(LeftRecords(OffsetRange(*source, offset, offset + 1), reason))
+        return left
+
+    def leave_out(self, left: Iterable[LeftRecords]) -> None:
+        """Remove source records. Only the batches that had them are encoded anew."""
+        left_offsets = defaultdict[Key, list[int]](list)
+        for part, _ in sorted(left):
+            left_offsets[part.key] += range(part.start, part.end)
+        for key, origins in self._origins.items():
+            indexes, first_index = set[int](), 0
+            for position, (source, offsets) in enumerate(origins):
+                if removed := _indexes_of(offsets, left_offsets[source]):
+                    kept = [offset for index, offset in enumerate(offsets) if index not in removed]
+                    origins[position] = _Origin(source, kept)
+                    indexes |= {first_index + index for index in removed}
+                first_index += len(offsets)
+            self.batches[key] = _without(self.batches[key], sorted(indexes))
+
+
 def pack(
-    batches: Iterable[FetchedBatch], routes: Mapping[str, Route], record_filter: RecordFilter
-) -> dict[Key, list[Batch]]:
-    """The batches for each target partition. Those of each source partition must come in order."""
-    targets = defaultdict[Key, BatchList](BatchList)
-    selects_all = record_filter.selects_all
+    batches: Iterable[FetchedBatch],
+    routes: Mapping[str, Route],
+    record_filter: RecordFilter,
+    translate: Translate | None = None,
+) -> Packed:
+    """The batches of each source partition must come in order."""
+    targets, origins = defaultdict[Key, BatchList](BatchList), defaultdict[Key, list[_Origin]](list)
+    unreadable = []
     for batch in sorted(batches, key=lambda batch: (batch.topic, batch.partition)):
-        route, head = routes[batch.topic], batch.head
-        selected = None if selects_all else _selected_records(batch, record_filter)
-        if not route.by_key and _can_be_passed_on(batch) and (selected is None or len(selected) == head.count):
-            body = bytes(batch.data[HEADER_SIZE:])
-            whole = Batch(body, head.codec, head.count, head.base_timestamp, head.max_timestamp)
-            targets[route.target, batch.partition].add_batch(whole)
+        route, head, source = routes[batch.topic], batch.head, (batch.topic, batch.partition)
+        try:
+            records = _records_to_encode(batch, route, record_filter, translate)
+        except Corrupt as damage:
+            unreadable.append(left_batch(batch, damage))
             continue
-        for record in batch.records() if selected is None else selected:
-            targets[route.target, _partition(route, batch.partition, record.key)].add_record(record, head.codec)
+        if records is None:
+            key, body = (route.target, batch.partition), bytes(batch.data[HEADER_SIZE:])
+            targets[key].add_batch(Batch(body, head.codec, head.count, head.base_timestamp, head.max_timestamp))
+            origins[key].append(_Origin(source, range(head.base_offset, head.next_offset)))
+            continue
+        offsets = defaultdict[Key, list[int]](list)
+        for record in records:
+            key = route.target, _partition(route, batch.partition, record.key)
+            targets[key].add_record(record, head.codec)
+            offsets[key].append(record.offset)
+        for key, of_target in offsets.items():
+            origins[key].append(_Origin(source, of_target))
     limits = {route.target: route.max_batch_bytes for route in routes.values()}
-    return {
+    packed = {
         key: [part for batch in batch_list.close() for part in _split(batch, limits[key[0]])]
         for key, batch_list in targets.items()
     }
+    return Packed(packed, origins, unreadable)
+
+
+def left_batch(batch: FetchedBatch, damage: Corrupt) -> LeftRecords:
+    start = max(batch.start, batch.head.base_offset)
+    return LeftRecords(OffsetRange(batch.topic, batch.partition, start, batch.end), damage.message)
+
+
+def _records_to_encode(
+    batch: FetchedBatch, route: Route, record_filter: RecordFilter, translate: Translate | None
+) -> list[Record] | None:
+    """None: the batch keeps its bytes. Raises Corrupt."""
+    selected = None if record_filter.selects_all else _selected_records(batch, record_filter)
+    if translate and (translated := translate(batch, selected)) is not None:
+        return translated
+    fits = route.max_batch_bytes is None or batch.head.size <= route.max_batch_bytes
+    if not route.by_key and _can_be_passed_on(batch) and (selected is None or len(selected) == batch.head.count):
+        if not fits and selected is None:
+            # It is going to be split, which is possible only if it can be read.
+            batch.records()
+        return None
+    return batch.records() if selected is None else selected
+
+
+def _indexes_of(offsets: Sequence[int], searched: Sequence[int]) -> set[int]:
+    """Where `offsets` has one of `searched`. Both rise."""
+    within = searched[bisect_left(searched, offsets[0]) : bisect_right(searched, offsets[-1])] if offsets else ()
+    return {index for offset in within if offsets[index := bisect_left(offsets, offset)] == offset}
+
+
+def _without(batches: Sequence[Batch], indexes: Sequence[int]) -> list[Batch]:
+    """The batches without the records at these rising indexes."""
+    kept, first = list[Batch](), 0
+    for batch in batches:
+        removed = set(indexes[bisect_left(indexes, first) : bisect_left(indexes, first + batch.count)])
+        if removed:
+            records = enumerate(own_records(batch), first)
+            kept += _encode((record for index, record in records if index not in removed), batch.codec)
+        else:
+            kept.append(batch)
+        first += batch.count
+    return kept
 
 
 def without_first(batches: Sequence[Batch], count: int) -> list[Batch]:

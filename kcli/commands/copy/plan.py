@@ -1,6 +1,6 @@
 """The decisions of `kcli copy`: where records go, which ranges are left, and where an interrupted write continues."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
@@ -10,6 +10,9 @@ from kcli.model import INTERNAL_TOPICS, NewTopic, Setting, Topic
 TIMESTAMP_TYPE, APPEND_TIME = "message.timestamp.type", "LogAppendTime"
 MIN_ISR = "min.insync.replicas"
 KEPT_DEFAULTS = ("cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes")
+AFTER_MAX, BEFORE_MAX = "message.timestamp.after.max.ms", "message.timestamp.before.max.ms"
+# Before Kafka 3.6, one setting limited both directions.
+DIFFERENCE_MAX, NO_LIMIT = "message.timestamp.difference.max.ms", str((1 << 63) - 1)
 # Settings that would change or refuse copied timestamps, and those that refer to the source's brokers and storage.
 NOT_COPIED = (
     "message.timestamp.",
@@ -56,6 +59,25 @@ class Totals(NamedTuple):
     comparison: Comparison = Comparison()
 
 
+class LeftRecords(NamedTuple):
+    """Records of a source that are not copied, since they cannot be read or the target refuses them."""
+
+    offsets: OffsetRange
+    reason: str
+
+
+def joined(left: Iterable[LeftRecords]) -> list[LeftRecords]:
+    """The same records in order, and neighbours with one reason as one range."""
+    ranges: list[LeftRecords] = []
+    for offsets, reason in sorted(left):
+        last = ranges[-1].offsets if ranges and ranges[-1].reason == reason else None
+        if last and (last.key, last.end) == (offsets.key, offsets.start):
+            ranges[-1] = LeftRecords(last._replace(end=offsets.end), reason)
+        else:
+            ranges.append(LeftRecords(offsets, reason))
+    return ranges
+
+
 def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | None) -> dict[str, str]:
     """The target of each source. Raises Setup."""
     names = {source: (to_prefix or "") + source if to_topic is None else to_topic for source in sources}
@@ -93,7 +115,12 @@ def new_topic(name: str, source: Topic, settings: Sequence[Setting], brokers: in
 def needed_overrides(source: Sequence[Setting], target: Mapping[str, str | None]) -> dict[str, str]:
     """The settings that a new topic needs where its cluster's defaults would delete, refuse or change copies."""
     needed = {setting.name: setting.value for setting in source if setting.name in KEPT_DEFAULTS and setting.value}
-    needed[TIMESTAMP_TYPE] = "CreateTime"
+    # Copies are older than their originals were when the source accepted them.
+    needed |= {TIMESTAMP_TYPE: "CreateTime", BEFORE_MAX: NO_LIMIT, DIFFERENCE_MAX: NO_LIMIT}
+    values = {setting.name: setting.value for setting in source}
+    future_ms = values.get(AFTER_MAX) or values.get(DIFFERENCE_MAX)
+    if future_ms and int(future_ms) > int(target.get(AFTER_MAX) or NO_LIMIT):
+        needed[AFTER_MAX] = future_ms
     return {name: value for name, value in needed.items() if target.get(name, value) != value}
 
 
@@ -127,6 +154,8 @@ def remaining_ranges(
         else:
             has_moving_start = is_complete and (bounds.since_ms is not None or bounds.last is not None)
             start = max(left.start, now.start) if has_moving_start else left.start
+            # A partition that ended before --from-offset was left at its end.
+            start = max(start, min(bounds.from_offset or 0, now.start))
             ranges.append(now._replace(start=start, end=max(start, now.end)))
     return ranges
 

@@ -3,14 +3,27 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.commands.copy.plan import Route, Totals
+from kcli.commands.copy.plan import LeftRecords, Route, Totals
+from kcli.commands.copy.schema_ids import SchemaUse
 from kcli.common.ranges.offset_range import Estimate, Key, OffsetRange, describe_size
-from kcli.errors import few_of
+from kcli.errors import few_lines, few_of
 from kcli.model import NewTopic
 from kcli.render.units import count_of, format_duration, format_size
 
 CANNOT_CONTINUE = "Only the target can tell how far the interrupted copy has come. --restart copies everything again."
 NOT_READABLE = "The target may not be read: the copy is not compared, and cannot be continued after an interruption."
+TARGET_TRUNCATED = "Copies are missing there. --restart copies everything again, after the records that it still has."
+NEW_COPY = "This copy cannot be continued. The same command begins a new one, after the records that the target has."
+AFTER_DIFFERENCES = "The same command continues after these records. --from-offset and --until-offset copy them again."
+SCHEMA_CHOICES = (
+    "--schemas registers the schemas at the target, and gives the copies their ids there. "
+    "--keep-schema-ids copies the bytes as they are."
+)
+WITHOUT_COMPARISON = "--keep-schema-ids copies the bytes as they are, and asks no registry."
+NAME_TARGET_REGISTRY = (
+    "Name it: kcli context set NAME --schema-registry URL, or schema.registry.url=URL in the file of --to-config."
+)
+MAX_SHOWN = 10
 
 
 class CopyPlan(NamedTuple):
@@ -19,6 +32,8 @@ class CopyPlan(NamedTuple):
     target_cluster  its address; None: the source's cluster
     is_resumed      whether an interrupted copy is continued
     is_repeated     whether the same copy was completed before
+    expires         whether a target is going to delete copies since they are old
+    subjects        those of the target's registry in which schemas are going to be registered
     """
 
     routes: Mapping[str, Route]
@@ -30,10 +45,16 @@ class CopyPlan(NamedTuple):
     is_resumed: bool
     is_repeated: bool
     warnings: Sequence[str]
+    expires: bool = False
+    subjects: Sequence[str] = ()
 
 
 class CopyResult(NamedTuple):
-    """`earlier_records` of the totals are those of interrupted runs; `unconfirmed` ones may have arrived, too."""
+    """`earlier_records` of the totals are those of interrupted runs; `unconfirmed` ones may have arrived, too.
+
+    is_checked  whether the target has confirmed at the end that it still has the copies
+    schemas     how many schemas of the target's registry the copies of this run name; None: ids were not rewritten
+    """
 
     totals: Totals
     earlier_records: int
@@ -44,11 +65,83 @@ class CopyResult(NamedTuple):
     deleted: Sequence[OffsetRange]
     warnings: Sequence[str]
     errors: Sequence[str]
+    left: Sequence[LeftRecords]
+    is_checked: bool
+    schemas: int | None
+
+    @property
+    def has_checksums(self) -> bool:
+        """Whether the checksums say something about the target as it is now. Missing records are in neither sum."""
+        comparison = self.totals.comparison
+        hides_differences = comparison.different and comparison.source_sum == comparison.target_sum
+        return bool(comparison.records and self.is_checked and not hides_differences)
 
 
 def how_to_continue(*, is_restart: bool) -> str:
     command = "The same command without --restart" if is_restart else "The same command"
     return f"{command} continues the copy, without a gap or a duplicate."
+
+
+def after_truncation(key: Key, offset: int | None) -> str:
+    start = "OFFSET" if offset is None else offset
+    return (
+        "The target may have copies of the lost records. To append those that have their offsets now, add "
+        f"--partition {key[1]} --from-offset {start}. --restart copies everything again."
+    )
+
+
+def refused_by(key: Key, reason: str) -> str:
+    return f"{key[0]}-{key[1]} refuses it: {reason}"
+
+
+def too_many_refused(key: Key, example: LeftRecords, limit: int) -> tuple[str, str]:
+    return (
+        f"Cannot write to {key[0]}-{key[1]}: more than {limit} records are refused. {_left_line(example)}",
+        f"Change the settings of {key[0]}, so that it accepts them.",
+    )
+
+
+def left_earlier(left: Sequence[LeftRecords]) -> str:
+    return f"The last run could not copy these records, and they are not tried again: {few_of([*map(_place, left)])}."
+
+
+def copies_deleted(ranges: Sequence[OffsetRange]) -> str:
+    return f"The target has deleted copies again: {few_of(ranges)}."
+
+
+def schema_differs(use: SchemaUse, target: str, *, is_missing: bool) -> str:
+    problem = (
+        "which the target's registry does not have"
+        if is_missing
+        else f"which is another schema for {target} at the target"
+    )
+    return f"The {use.part}s of {use.topic} name schema {use.schema_id}, {problem}."
+
+
+def schema_refused(subject: str, reason: str) -> tuple[str, str]:
+    return (
+        f"The target's registry refuses a schema of the copies for subject {subject}: {reason}",
+        "Copy to another topic, or change the compatibility level or your rights for that subject.",
+    )
+
+
+def not_compared(reason: str) -> str:
+    return f"The schema ids of the records cannot be compared with those at the target: {reason}"
+
+
+def not_schemas(topic: str, part: str) -> str:
+    return f"Some {part}s of {topic} begin like a schema id, but fit no schema of the source: they keep their bytes."
+
+
+def registry_unknown(topic: str, side: str) -> str:
+    return (
+        f"Records of {topic} seem to name schemas, and no schema registry is known for the {side}: their ids are "
+        "copied as they are, and may mean other schemas at the target. If both contexts name one, --schemas maps them."
+    )
+
+
+def few_sentences(sentences: Sequence[str]) -> str:
+    return "\n".join(few_lines(sentences, MAX_SHOWN))
 
 
 def by_key(route: Route) -> str:
@@ -107,6 +200,9 @@ def plan_lines(plan: CopyPlan, *, dry_run: bool) -> list[str]:
         f"{count_of(topic.replication_factor or 0, 'replica')}."
         for topic in plan.new_topics
     ]
+    if plan.subjects:
+        verb = "Would register" if dry_run else "Registering"
+        lines.append(f"{verb} the schemas of the records at the target, in {few_of(plan.subjects)}.")
     if plan.is_resumed:
         lines.append("An earlier run of this command was interrupted; this one continues it.")
     if plan.is_repeated:
@@ -126,7 +222,9 @@ def text(result: CopyResult) -> str:
     lines = [f"{line} in {format_duration(result.seconds)}."]
     if result.unconfirmed:
         lines.append(f"Up to {result.unconfirmed} more may have arrived.")
-    if comparison.records:
+    if result.schemas:
+        lines.append(f"The copies name {count_of(result.schemas, 'schema')} of the target's registry.")
+    if result.has_checksums:
         lines += [
             f"Source: {count_of(comparison.records, 'record')}, checksum {_checksum(comparison.source_sum)}",
             f"Target: {count_of(comparison.records, 'record')}, checksum {_checksum(comparison.target_sum)}",
@@ -140,12 +238,27 @@ def failures(result: CopyResult) -> tuple[str, ...]:
     lines = list(result.errors)
     if result.deleted:
         lines.append(f"Not copied, since the source had deleted them: {few_of(result.deleted)}.")
+    if result.left:
+        lines.append(
+            f"Not copied: {count_of(sum(part.offsets.length for part in result.left), 'record')}.\n"
+            f"{few_sentences([*map(_left_line, result.left)])}\n"
+            "To try some again, add --partition, --from-offset and --until-offset. They are appended after the others."
+        )
     if result.totals.maybe_twice:
         lines.append(
             f"Up to {count_of(result.totals.maybe_twice, 'record')} may be in the target twice: the source removed "
             "some of those that were being written when the copy was interrupted."
         )
     return tuple(lines)
+
+
+def _place(left: LeftRecords) -> str:
+    topic, partition, start, _ = left.offsets
+    return f"{topic}-{partition} at offset {start}" if left.offsets.length == 1 else str(left.offsets)
+
+
+def _left_line(left: LeftRecords) -> str:
+    return f"{_place(left)}: {left.reason.rstrip('.')}."
 
 
 def data(plan: CopyPlan, result: CopyResult | None) -> dict[str, object]:
@@ -167,6 +280,7 @@ def data(plan: CopyPlan, result: CopyResult | None) -> dict[str, object]:
         ],
         "ranges": [_range_data(offset_range) for offset_range in plan.ranges],
         "estimate": {"records": plan.estimate.records, "bytes": plan.estimate.bytes, "exact": plan.estimate.is_exact},
+        "subjects": list(plan.subjects),
         "result": result and _result_data(result),
         "warnings": list(dict.fromkeys([*plan.warnings, *(result.warnings if result else ())])),
         "failed": list(failures(result)) if result else [],
@@ -184,11 +298,13 @@ def _result_data(result: CopyResult) -> dict[str, object]:
         "possibleDuplicates": totals.maybe_twice,
         "comparedRecords": comparison.records,
         "differentRecords": comparison.different,
-        "sourceChecksum": _checksum(comparison.source_sum) if comparison.records else None,
-        "targetChecksum": _checksum(comparison.target_sum) if comparison.records else None,
+        "sourceChecksum": _checksum(comparison.source_sum) if result.has_checksums else None,
+        "targetChecksum": _checksum(comparison.target_sum) if result.has_checksums else None,
         "seconds": round(result.seconds, 3),
         "remaining": [_range_data(offset_range) for offset_range in result.remaining.values() if offset_range.length],
         "deleted": [_range_data(offset_range) for offset_range in result.deleted],
+        "left": [{"range": _range_data(offsets), "reason": reason} for offsets, reason in result.left],
+        "schemas": result.schemas,
     }
 
 

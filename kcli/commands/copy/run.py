@@ -3,26 +3,35 @@
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from kcli.command_line import options, suggestions
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import journal, plan, render, topics
-from kcli.commands.copy.copier import Copier, CopyTask, Sides
+from kcli.commands.copy.copier import Copier, CopiesDiffer, CopyTask, Sides
 from kcli.commands.copy.journal import CopyState
 from kcli.commands.copy.plan import Route
 from kcli.commands.copy.render import CopyPlan, CopyResult
 from kcli.common import confirmation
-from kcli.common.ranges.offset_range import Bounds, OffsetRange, total
+from kcli.common.ranges.identity import Replaced
+from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange, total
 from kcli.common.ranges.options import confirm_size
 from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.source import RangeSource
+from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.common.resumable.run_journal import RunJournal
 from kcli.common.resumable.target_writer import TargetWriter, producer_settings
-from kcli.errors import Failure
+from kcli.errors import Failure, Setup, Unreachable
 from kcli.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.pipeline.truncation import LogPosition, LogTruncated
 from kcli.plan.record_filter import RecordFilter
 from kcli.report import Report
+from kcli.serialization.decoder import RecordDecoder
+
+if TYPE_CHECKING:
+    from kcli.commands.copy.schema_plan import SchemaPlan
+
+# How long a copy that was stopped, or has failed, waits for the target to confirm its copies.
+LAST_CHECK = {"default.api.timeout.ms": "3000"}
 
 
 class CopyRequest(NamedTuple):
@@ -30,6 +39,7 @@ class CopyRequest(NamedTuple):
 
     names            the target of each source
     selection        the options that choose records, as they were typed: other ones make another copy
+    new_filter       makes a filter like `filter` with another decoder
     filter_problems  returns sentences about the records that the filter could not decode
     """
 
@@ -40,10 +50,13 @@ class CopyRequest(NamedTuple):
     partitions: Sequence[int]
     bounds: Bounds
     filter: RecordFilter
+    new_filter: Callable[[RecordDecoder], RecordFilter]
     filter_problems: Callable[[], Sequence[str]]
     committed: bool
     rate: int | None
     create: bool
+    registers_schemas: bool
+    keeps_schema_ids: bool
     follow: bool
     verify: bool
     restart: bool
@@ -67,6 +80,9 @@ class CopyRun:
             self._target = stack.enter_context(RangeSource(target, committed=False, notice=notice))
             self._target_admin = stack.enter_context(options.open_admin(target))
             self._targets = topics.describe(self._target_admin, set(request.names.values()))
+            self._target.partitions(self._targets.topics)
+        self._warnings: list[str] = []
+        self._is_copying = False
         if self._sources.cluster_id == self._targets.cluster_id:
             plan.refuse_loops(self._sources.topics, self._targets.topics)
 
@@ -77,7 +93,10 @@ class CopyRun:
         run_journal = None if creations else self._open_journal()
         document = run_journal.load() if run_journal and not request.restart else None
         earlier = journal.from_document(document) if document else None
-        copy_plan = self._plan(creations, earlier)
+        state = self._continued(earlier)
+        copy_plan = self._plan(creations, earlier, list(state.remaining.values()))
+        schemas = None if request.keeps_schema_ids else self._plan_schemas(copy_plan.ranges)
+        copy_plan = copy_plan._replace(warnings=list(self._warnings), subjects=schemas.subjects if schemas else ())
         lines = render.plan_lines(copy_plan, dry_run=request.dry_run)
         if request.dry_run:
             text = "".join(f"{line}\n" for line in (*lines, *copy_plan.warnings))
@@ -87,12 +106,62 @@ class CopyRun:
         for line in (*lines, *copy_plan.warnings):
             self._bar.notice(line)
         confirm_size(copy_plan.estimate, yes=request.yes)
+        # A question may have waited for long.
+        self._check_unchanged(state.read, state.written)
+        if schemas:
+            schemas.register()
         if creations:
             with request.target.named_in_failures():
                 topics.create(self._target_admin, self._target, copy_plan.new_topics)
-        state = earlier if earlier and not earlier.is_complete else CopyState({})
-        state = state._replace(remaining={part.key: part for part in copy_plan.ranges})
-        return self._copy(copy_plan, run_journal or self._open_journal(), state)
+        return self._copy(copy_plan, run_journal or self._open_journal(), state, schemas)
+
+    def _continued(self, earlier: CopyState | None) -> CopyState:
+        """The state with which this run begins. Raises Failure: one side has lost records since the earlier run."""
+        request, source, read = self._request, self._source, dict[Key, LogPosition]()
+        ranges = source.resolve(self._keys, request.bounds)
+        if request.follow and any(part.start < (request.bounds.from_offset or 0) for part in ranges):
+            message = f"--follow cannot start at offset {request.bounds.from_offset}: a partition ends before it."
+            raise Setup(message, "Choose the partition with --partition, or an earlier offset.")
+        state = CopyState({})
+        if earlier:
+            # Journals of earlier releases have no leader epochs.
+            read = source.log_positions({key: part.start for key, part in earlier.remaining.items()})
+            read |= earlier.read
+            self._check_unchanged(read, earlier.written)
+            ranges = plan.remaining_ranges(ranges, request.bounds, earlier.remaining, is_complete=earlier.is_complete)
+            state = CopyState({}, written=earlier.written) if earlier.is_complete else earlier
+            if earlier.is_complete and earlier.left:
+                self._warn(render.left_earlier(plan.joined(earlier.left)))
+        starts = {part.key: part.start for part in ranges if part.key not in read or read[part.key].offset < part.start}
+        read |= source.log_positions(starts)
+        return state._replace(remaining={part.key: part for part in ranges}, read=read)
+
+    def _check_unchanged(self, read: Mapping[Key, LogPosition], written: Mapping[Key, LogPosition]) -> None:
+        """Raises Failure: a cluster or a topic was replaced, or a log has lost records before these positions."""
+        try:
+            self._source.check_unchanged(read)
+        except LogTruncated as truncation:
+            truncation.advice = render.after_truncation(truncation.key, truncation.offset)
+            raise
+        with topics.at_target(self._request.target):
+            self._target.check_unchanged(written)
+
+    def _plan_schemas(self, ranges: Sequence[OffsetRange]) -> "SchemaPlan":
+        # HTTP is slow to import.
+        from kcli.commands.copy.schema_plan import SchemaPlan, SchemaRequest
+
+        request = self._request
+        schema_request = SchemaRequest(
+            request.source, request.target, request.names, request.registers_schemas, request.new_filter, request.rate
+        )
+        return SchemaPlan(schema_request, self._source, ranges, self._warn)
+
+    def _warn(self, text: str) -> None:
+        """Warnings before the copy are printed with its plan."""
+        if text not in self._warnings:
+            self._warnings.append(text)
+            if self._is_copying:
+                self._bar.notice(text)
 
     def _plan_creations(self) -> dict[str, topics.Creation]:
         """By target. One with several sources is made like the first."""
@@ -121,11 +190,10 @@ class CopyRun:
             self._stack.enter_context(run_journal.locked())
         return run_journal
 
-    def _plan(self, creations: Mapping[str, topics.Creation], earlier: CopyState | None) -> CopyPlan:
-        request, source = self._request, self._source
-        ranges = source.resolve(self._keys, request.bounds)
-        if earlier:
-            ranges = plan.remaining_ranges(ranges, request.bounds, earlier.remaining, is_complete=earlier.is_complete)
+    def _plan(
+        self, creations: Mapping[str, topics.Creation], earlier: CopyState | None, ranges: Sequence[OffsetRange]
+    ) -> CopyPlan:
+        request, source, now_ms, expires = self._request, self._source, options.now_ms(), False
         new_topics = [creation.topic for creation in creations.values()]
         counts = {topic.name: topic.partitions or 0 for topic in new_topics}
         counts |= {name: len(topic.partitions) for name, topic in self._targets.topics.items()}
@@ -135,9 +203,17 @@ class CopyRun:
             settings = creations[target].settings if target in creations else existing
             partitions = len(self._sources.topics[name].partitions)
             route = routes[name] = Route(name, target, partitions, counts[target], plan.max_batch_bytes(settings))
-            warnings += topics.target_warnings(source, _of(route, ranges), route, settings, options.now_ms())
-        if not request.follow and request.bounds.until_ms is None:
+            warnings += topics.target_warnings(route, settings)
+            retention_ms = plan.retention_ms(settings)
+            if retention_ms is None or retention_ms >= now_ms:
+                continue
+            if old := topics.count_older(source, _of(route, ranges), now_ms - retention_ms):
+                warnings.append(render.expired(route, old, retention_ms))
+                expires = True
+        if not request.follow and (request.bounds.until_ms, request.bounds.until_offset) == (None, None):
             warnings += source.open_transactions(self._keys)
+        for warning in warnings:
+            self._warn(warning)
         return CopyPlan(
             routes,
             request.target.connection.named if request.target.label else None,
@@ -147,7 +223,8 @@ class CopyRun:
             is_filtered=not request.filter.selects_all,
             is_resumed=earlier is not None and not earlier.is_complete,
             is_repeated=earlier is not None and earlier.is_complete,
-            warnings=list(dict.fromkeys(warnings)),
+            warnings=(),
+            expires=expires,
         )
 
     def _ask_if_copied_before(self, copy_plan: CopyPlan) -> None:
@@ -167,23 +244,33 @@ class CopyRun:
                 consequences, "Copy records a second time?", yes=self._request.yes, where=self._request.target.name
             )
 
-    def _copy(self, copy_plan: CopyPlan, run_journal: RunJournal, state: CopyState) -> Report:
-        request, started_s = self._request, time.monotonic()
-        task = CopyTask(copy_plan.routes, request.filter, request.follow, request.rate, request.verify)
-        sides = Sides(self._source, TargetWriter(self._target, self._settings), request.target)
-        copier = Copier(task, sides, run_journal, state, self._bar)
-        copier.warnings += copy_plan.warnings
-        errors, exit_code = list[str](), 0
+    def _copy(
+        self, copy_plan: CopyPlan, run_journal: RunJournal, state: CopyState, schemas: "SchemaPlan | None"
+    ) -> Report:
+        request, started_s, self._is_copying = self._request, time.monotonic(), True
+        translate = schemas.translate if schemas else None
+        task = CopyTask(copy_plan.routes, request.filter, request.follow, request.rate, request.verify, translate)
+        sides = Sides(self._source, self._target, TargetWriter(self._target, self._settings), request.target)
+        copier = Copier(task, sides, run_journal, state, self._bar, self._warn)
+        failure, exit_code = None, 0
         try:
             with stop_on_signals(), request.source.named_in_failures():
                 copier.run()
         except Stopped as stopped:
             exit_code = stopped.exit_code
-        except Failure as failure:
-            errors.append(suggestions.failure_text(failure))
+        except Failure as error:
+            failure = error
+        last, deleted_copies = copier.state, copier.deleted_copies
+        if deleted_copies is None and last.totals.comparison.records and not isinstance(failure, Unreachable):
+            deleted_copies, loss = self._check_after_stop(last)
+            failure = failure or loss
+        errors = [suggestions.failure_text(failure)] if failure else []
+        if deleted_copies and (request.follow or copy_plan.expires):
+            self._warn(render.copies_deleted(deleted_copies))
+        elif deleted_copies:
+            errors.append(render.copies_deleted(deleted_copies))
         for problem in request.filter_problems():
-            copier.warn(problem)
-        last = copier.state
+            self._warn(problem)
         result = CopyResult(
             last.totals,
             state.totals.records,
@@ -192,12 +279,40 @@ class CopyRun:
             last.is_complete,
             time.monotonic() - started_s,
             copier.deleted,
-            copier.warnings,
+            self._warnings,
             errors,
+            plan.joined([*last.left, *(last.round.refused if last.round else ())]),
+            is_checked=deleted_copies == [],
+            schemas=schemas.registered_count if schemas else None,
         )
-        advice = None if last.is_complete else render.how_to_continue(is_restart=request.restart)
+        advice = None if last.is_complete else _advice_after(failure, is_restart=request.restart)
         data = render.data(copy_plan, result)
         return Report(render.text(result), data, render.failures(result), exit_code=exit_code, advice=advice)
+
+    def _check_after_stop(self, state: CopyState) -> tuple[list[OffsetRange] | None, Failure | None]:
+        """The copies that the target has deleted, or None if it does not tell; and whether it has lost some.
+
+        This needs new connections: the others may have been left in the middle of a request.
+        """
+        cluster = self._request.target
+        connection = cluster.connection._replace(settings={**cluster.connection.settings, **LAST_CHECK})
+        try:
+            with (
+                topics.at_target(cluster),
+                RangeSource(connection, committed=False, identity=self._target.identity) as target,
+            ):
+                return topics.check_copies(target, state), None
+        except Failure as failure:
+            return None, failure if isinstance(failure, Replaced | UnknownTopic | LogTruncated) else None
+
+
+def _advice_after(failure: Failure | None, *, is_restart: bool) -> str | None:
+    """How an incomplete copy goes on; None: the failure says that itself."""
+    if isinstance(failure, Replaced | UnknownTopic):
+        return render.NEW_COPY
+    if isinstance(failure, CopiesDiffer):
+        return render.AFTER_DIFFERENCES
+    return None if isinstance(failure, LogTruncated | Setup) else render.how_to_continue(is_restart=is_restart)
 
 
 def _of(route: Route, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:

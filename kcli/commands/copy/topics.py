@@ -1,18 +1,23 @@
-"""The topics of a copy: looking at both sides before it, and creating targets."""
+"""The topics of a copy: looking at both sides before it, creating targets, and checking them afterwards."""
 
-from collections.abc import Collection, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from itertools import islice
 from typing import NamedTuple
 
 from kcli.client import Admin
+from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import plan, render
+from kcli.commands.copy.journal import CopyState
 from kcli.commands.copy.plan import Route
-from kcli.common.ranges.offset_range import Bounds, OffsetRange
+from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
 from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.errors import Failure, Refused
 from kcli.model import ConfigResource, CreatedTopic, NewTopic, Setting, Topic
 from kcli.names import spelling
+from kcli.pipeline.api_versions import EARLIEST
+from kcli.pipeline.decoding import Corrupt
+from kcli.pipeline.truncation import LogTruncated
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
@@ -82,28 +87,74 @@ def create(admin: Admin, cluster: RangeSource, topics: Sequence[NewTopic]) -> No
     cluster.partitions(names)
 
 
-def target_warnings(
-    source: RangeSource, ranges: Sequence[OffsetRange], route: Route, settings: Mapping[str, str | None], now_ms: int
-) -> list[str]:
-    """What a target with these settings does to the records of a source's ranges."""
+@contextmanager
+def at_target(cluster: NamedCluster) -> Iterator[None]:
+    """Let the failures of this block refer to the target."""
+    with cluster.named_in_failures():
+        try:
+            yield
+        except LogTruncated as truncation:
+            truncation.advice = render.TARGET_TRUNCATED
+            raise
+
+
+def check_copies(target: RangeSource, state: CopyState) -> list[OffsetRange]:
+    """The offsets of the copies that the target has deleted. Raises Failure: it was replaced, or has lost copies."""
+    target.check_identity({topic for topic, _ in state.written})
+    target.check_positions(state.written)
+    starts = target.offsets(dict.fromkeys(state.first_copies, EARLIEST))
+    return [
+        OffsetRange(*key, first, min(starts[key], state.written[key].offset))
+        for key, first in sorted(state.first_copies.items())
+        if starts[key] > first
+    ]
+
+
+def target_warnings(route: Route, settings: Mapping[str, str | None]) -> list[str]:
+    """How a target with these settings changes records."""
     warnings = [render.by_key(route)] if route.by_key else []
     if settings.get(plan.TIMESTAMP_TYPE) == plan.APPEND_TIME:
         warnings.append(render.replaces_timestamps(route.target))
-    retention_ms = plan.retention_ms(settings)
-    if retention_ms is not None and retention_ms < now_ms:
-        kept_from = source.offsets({part.key: now_ms - retention_ms for part in ranges})
-        ends = [part.end if kept_from[part.key] < 0 else min(kept_from[part.key], part.end) for part in ranges]
-        if expired := sum(max(end - part.start, 0) for part, end in zip(ranges, ends, strict=True)):
-            warnings.append(render.expired(route, expired, retention_ms))
     return warnings
 
 
+def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> int:
+    """How many records the ranges have at most before their first one of this time."""
+    newer = _first_offsets_since(source, ranges, time_ms)
+    older = [
+        part._replace(end=part.end if newer[part.key] < 0 else min(max(newer[part.key], part.start), part.end))
+        for part in ranges
+        if part.key in newer
+    ]
+    # A range may begin with offsets that retention or compaction has emptied.
+    reader, count = source.read(source.existing_parts(older)), 0
+    reader.pass_over_damaged()
+    ends = {part.key: part.end for part in older}
+    for batch in reader:
+        if (key := (batch.topic, batch.partition)) in ends:
+            count += batch.count + ends.pop(key) - batch.end
+            reader.drop(key)
+    return count
+
+
+def _first_offsets_since(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> dict[Key, int]:
+    """Empty if a broker cannot read a batch that it has to search: the copy passes that on, or names it."""
+    try:
+        return source.offsets({part.key: time_ms for part in ranges})
+    except Refused as refusal:
+        if refusal.code != ErrorCode.CORRUPT_MESSAGE:
+            raise
+        return {}
+
+
 def last_records(target: RangeSource, topic: str) -> list[Record]:
-    """The last record of a few partitions; none if the topic is empty or may not be read."""
+    """The last record of a few partitions; none if the topic is empty or cannot be read."""
     try:
         filled = (part for part in target.resolve(target.partitions([topic])) if part.length)
         ranges = target.resolve([part.key for part in islice(filled, PROBED_PARTITIONS)], Bounds(last=1))
         return [record for batch in target.read(ranges) for record in batch.records()]
+    except Corrupt:
+        return []
     except Refused as refusal:
         if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
             raise
@@ -114,11 +165,17 @@ def has_record(source: RangeSource, ranges: Sequence[OffsetRange], record: Recor
     """Whether ranges have the same record, with the same timestamp, near the first record of that time."""
     if record.timestamp < 0:
         return False
-    starts = source.offsets({part.key: record.timestamp for part in ranges})
-    ends = source.offsets({part.key: record.timestamp + 1 for part in ranges})
+    starts = _first_offsets_since(source, ranges, record.timestamp)
+    ends = _first_offsets_since(source, ranges, record.timestamp + 1)
     near = []
     for part in ranges:
-        if starts[part.key] >= 0:
+        if starts.get(part.key, -1) >= 0 and part.key in ends:
             start, end = max(starts[part.key], part.start), part.end if ends[part.key] < 0 else ends[part.key]
             near.append(part._replace(start=start, end=max(start, min(end, part.end, start + PROBED_OFFSETS))))
-    return any(other[1:] == record[1:] for batch in source.read(near) for other in batch.records())
+    reader = source.read(near)
+    reader.pass_over_damaged()
+    for batch in reader:
+        with suppress(Corrupt):
+            if any(other[1:] == record[1:] for other in batch.records()):
+                return True
+    return False

@@ -17,6 +17,13 @@ since = click.option(
 until = click.option("--until", metavar="TIME", help="Stop before the first record of this time or later.")
 last = click.option("--last", type=options.LONG, metavar="N", help="Only the last N records of each partition.")
 bounds = options.together(since, until, last)
+from_offset = click.option(
+    "--from-offset", type=options.LONG, metavar="OFFSET", help="Start at this offset of each partition."
+)
+until_offset = click.option(
+    "--until-offset", type=options.LONG, metavar="OFFSET", help="Stop before this offset of each partition."
+)
+offset_bounds = options.together(from_offset, until_offset)
 filters = options.together(
     click.option("--key", metavar="TEXT", help="Only records with this key, as bytes or decoded."),
     click.option("--key-regex", metavar="REGEX", help="Only records with keys that match as a whole."),
@@ -33,17 +40,38 @@ limit_rate = click.option("--limit-rate", metavar="RATE", help="Read at most so 
 
 
 def parse_bounds(
-    since: str | None = None, until: str | None = None, last: int | None = None, *, changes: bool = False
+    since: str | None = None,
+    until: str | None = None,
+    last: int | None = None,
+    *,
+    changes: bool = False,
+    offsets: tuple[int | None, int | None] | None = None,
 ) -> Bounds:
-    """The bounds that the options describe. Raises Setup. `changes` is that of `parse_time`."""
+    """The bounds that the options describe. Raises Setup. `changes` is that of `parse_time`.
+
+    offsets  the values of --from-offset and --until-offset; None: the command does not have these options
+    """
+    from_option, until_option = ("--from-offset", "--until-offset") if offsets else (None, None)
     since_word = "earliest" if since is None else since.strip().lower()
-    since_ms = SINCE_WORDS[since_word] if since_word in SINCE_WORDS else parse_time(since or "", changes=changes)
-    until_ms = None if until is None or until.strip().lower() == "latest" else parse_time(until, changes=changes)
+    until_ms = None
+    if since_word in SINCE_WORDS:
+        since_ms = SINCE_WORDS[since_word]
+    else:
+        since_ms = parse_time(since or "", changes=changes, offset_option=from_option)
+    if until is not None and until.strip().lower() != "latest":
+        until_ms = parse_time(until, changes=changes, offset_option=until_option)
     if since_ms is not None and until_ms is not None and since_ms >= until_ms:
         raise Setup(f"--since {since} is not before --until {until}", "No record can be between them.")
     if last is not None and last < 0:
         raise Setup(f"--last {last} is not a number of records", "Write it as --last 100.")
-    return Bounds(since_ms, until_ms, last)
+    start, end = offsets or (None, None)
+    for option, offset in ((from_option, start), (until_option, end)):
+        if offset is not None and offset < 0:
+            raise Setup(f"{option} {offset} is not an offset", "Offsets begin at 0.")
+    if start is not None and end is not None and start >= end:
+        advice = f"--until-offset is the first offset that is left out: for one record, write {start + 1}."
+        raise Setup(f"--from-offset {start} is not before --until-offset {end}", advice)
+    return Bounds(since_ms, until_ms, last, start, end)
 
 
 def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None) -> int:

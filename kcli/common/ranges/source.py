@@ -84,6 +84,11 @@ class RangeSource:
         """Ask now whether the cluster and these topics are still the same; None: all topics that were used."""
         self._describe(sorted(self._topics if topics is None else set(topics)))
 
+    def check_unchanged(self, positions: Mapping[Key, LogPosition]) -> None:
+        """Ask whether the cluster and all its topics are the same, and the logs have the records before positions."""
+        self.check_identity()
+        self.check_positions(positions)
+
     def log_positions(self, offsets: Mapping[Key, int]) -> dict[Key, LogPosition]:
         """Offsets that were just looked up, with the present leader epochs: for `check_positions` and `read`."""
         leaders = {key: self.network.topology.topics[key[0]].leaders.get(key[1]) for key in offsets}
@@ -136,6 +141,11 @@ class RangeSource:
         ranges = [OffsetRange(*key, starts[key], ends[key]) for key in keys]
         return ranges if bounds.last is None else self._last_records(ranges, bounds.last)
 
+    def existing_parts(self, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
+        """The ranges without the offsets that were deleted from the starts of their logs."""
+        firsts = self.offsets({part.key: EARLIEST for part in ranges if part.length})
+        return [part._replace(start=min(max(part.start, firsts.get(part.key, 0)), part.end)) for part in ranges]
+
     def offsets(self, times: Mapping[Key, int], *, committed: bool | None = None) -> dict[Key, int]:
         """Look up offsets by timestamp, EARLIEST or LATEST; -1: no record is that new."""
         network, fetcher = self.network, Fetcher(self.network, self._settings)
@@ -164,6 +174,7 @@ class RangeSource:
         for index in range(SAMPLES):
             parts = [_part(offset_range, index) for offset_range in ranges]
             reader = RangeReader(self.network, self._settings._replace(partition_bytes=SAMPLE_BYTES), parts)
+            reader.pass_over_damaged()
             while not reader.is_finished:
                 batches = reader.poll()
                 for batch in batches:

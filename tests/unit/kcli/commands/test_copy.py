@@ -1,16 +1,22 @@
 """The decisions of kcli copy: which batches keep their bytes, what is compared, and where a copy continues."""
 
+import json
+import random
+
 import pytest
 
-from kcli.commands.copy import plan
+from kcli.commands.copy import journal, plan, schema_ids
 from kcli.commands.copy.comparison import compare
 from kcli.commands.copy.packing import pack, without_first
-from kcli.commands.copy.plan import Route
+from kcli.commands.copy.plan import LeftRecords, Route
+from kcli.commands.copy.schema_ids import Registered
 from kcli.common.ranges.offset_range import Bounds, OffsetRange
 from kcli.errors import Setup
 from kcli.model import NewTopic, Partition, Setting, Topic
 from kcli.pipeline.decoding import FetchedBatch, own_records
+from kcli.pipeline.truncation import LogPosition
 from kcli.plan.record_filter import RecordFilter, record_filter
+from kcli.serialization import KEY, VALUE, framing
 from kcli_protocol.records.batch import GZIP, HEADER_SIZE, ZSTD, Record, header
 from kcli_protocol.records.build import build, rebuild, recompress, restamp_append_time
 
@@ -27,14 +33,14 @@ def contents(records: list[Record]) -> list[tuple]:
 
 
 def packed(batch: FetchedBatch, key: str | None = None) -> list[tuple]:
-    (result,) = pack([batch], SAME, record_filter(key))["b", 0]
+    (result,) = pack([batch], SAME, record_filter(key)).batches["b", 0]
     assert result.codec == batch.head.codec
     return contents(own_records(result))
 
 
 def test_a_compressed_transactional_batch_keeps_its_bytes_and_loses_its_producer() -> None:
     data = build(RECORDS, codec=GZIP, level=1, producer_id=7, producer_epoch=0, base_sequence=3, transactional=True)
-    (result,) = pack([fetched(data)], SAME, RecordFilter())["b", 0]
+    (result,) = pack([fetched(data)], SAME, RecordFilter()).batches["b", 0]
     front, body = result.pieces((9, 0, 0))
     assert body == data[HEADER_SIZE:]
     assert (header(front).attributes, header(front).producer_id) == (GZIP, 9)
@@ -55,12 +61,14 @@ def test_the_time_of_the_source_broker_becomes_that_of_the_records() -> None:
 
 def test_tiny_uncompressed_batches_are_joined() -> None:
     batches = [fetched(build([record], base_offset=record.offset)) for record in RECORDS]
-    (result,) = pack(batches, SAME, RecordFilter())["b", 0]
+    (result,) = pack(batches, SAME, RecordFilter()).batches["b", 0]
     assert own_records(result) == RECORDS
 
 
 def test_a_batch_that_is_too_large_for_the_target_is_split() -> None:
-    parts = pack([fetched(build(RECORDS))], {"a": Route("a", "b", 1, 1, max_batch_bytes=150)}, RecordFilter())["b", 0]
+    parts = pack([fetched(build(RECORDS))], {"a": Route("a", "b", 1, 1, max_batch_bytes=150)}, RecordFilter()).batches[
+        "b", 0
+    ]
     assert max(part.size for part in parts) <= 150
     assert contents([record for part in parts for record in own_records(part)]) == contents(RECORDS)
 
@@ -69,19 +77,19 @@ def test_the_order_in_which_partitions_arrive_does_not_change_the_batches() -> N
     """An interrupted round is packed again, and has to give the same batches."""
     batches = [fetched(build(RECORDS[partition::2]), partition=partition) for partition in (0, 1)]
     routes = {"a": Route("a", "b", 2, 3)}
-    assert pack(batches, routes, RecordFilter()) == pack(batches[::-1], routes, RecordFilter())
+    assert pack(batches, routes, RecordFilter()).batches == pack(batches[::-1], routes, RecordFilter()).batches
 
 
 @pytest.mark.parametrize("count", [0, 3, 10, 14, 20, 25])
 def test_the_first_records_are_left_out_also_inside_a_batch(count: int) -> None:
-    batches = pack([fetched(build(RECORDS))] * 2, SAME, RecordFilter())["b", 0]
+    batches = pack([fetched(build(RECORDS))] * 2, SAME, RecordFilter()).batches["b", 0]
     rest = [record for batch in without_first(batches, count) for record in own_records(batch)]
     assert contents(rest) == contents((RECORDS * 2)[count:])
 
 
 def test_the_form_in_which_the_target_stores_records_does_not_matter_but_their_content_does() -> None:
     data = build(RECORDS)
-    sent = pack([fetched(data)], SAME, RecordFilter())["b", 0]
+    sent = pack([fetched(data)], SAME, RecordFilter()).batches["b", 0]
 
     def compared(*stored: tuple[int, bytes]) -> tuple[int, int, bool]:
         result = compare(sent, [(index, fetched(batch)) for index, batch in stored])
@@ -142,3 +150,97 @@ def test_a_new_topic_fits_its_cluster_and_keeps_what_the_source_keeps() -> None:
     assert plan.new_topic("b", source, settings, brokers=1) == expected
     defaults = {"retention.ms": "1000", "message.timestamp.type": "LogAppendTime"}
     assert plan.needed_overrides(settings, defaults) == {"retention.ms": "-1", "message.timestamp.type": "CreateTime"}
+
+
+@pytest.mark.parametrize(("source_ms", "expected"), [("86400000", "86400000"), ("60000", None)])
+def test_a_new_topic_accepts_the_timestamps_that_the_source_accepts(source_ms: str, expected: str | None) -> None:
+    defaults = {plan.AFTER_MAX: "3600000", plan.BEFORE_MAX: "3600000"}
+    overrides = plan.needed_overrides([Setting(plan.AFTER_MAX, source_ms, "DYNAMIC_TOPIC_CONFIG")], defaults)
+    assert (overrides.get(plan.AFTER_MAX), overrides[plan.BEFORE_MAX]) == (expected, plan.NO_LIMIT)
+
+
+def test_a_partition_that_ended_before_the_first_offset_continues_there() -> None:
+    chosen, earlier = [OffsetRange("a", 0, 70, 200)], {("a", 0): OffsetRange("a", 0, 40, 40)}
+    assert plan.remaining_ranges(chosen, Bounds(from_offset=70), earlier, is_complete=True) == chosen
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_refused_records_are_traced_to_their_offsets_and_a_later_run_leaves_out_the_same(seed: int) -> None:
+    rng = random.Random(seed)
+    batches = [
+        fetched(
+            build([record._replace(value=b"%d %d" % (partition, record.offset)) for record in RECORDS]), 0, partition
+        )
+        for partition in (0, 1)
+    ]
+    routes = {"a": Route("a", "b", 2, rng.randint(1, 3), rng.choice([None, 150]))}
+    first, later = (pack(batches, routes, RecordFilter()) for _ in range(2))
+
+    def values(result, key) -> list[bytes]:
+        return [record.value for batch in result.batches[key] for record in own_records(batch)]
+
+    refused: list[LeftRecords] = []
+    for _ in range(4):
+        key = rng.choice([key for key in first.batches if values(first, key)])
+        expected = values(first, key)
+        index = rng.randrange(len(expected))
+        (left,) = first.origins_of(key, {index: "refused"})
+        first.leave_out([left])
+        assert expected.pop(index) == b"%d %d" % (left.offsets.partition, left.offsets.start)
+        assert values(first, key) == expected
+        refused.append(left)
+    later.leave_out(plan.joined(refused))
+    assert later.batches == first.batches
+
+
+def test_a_batch_that_cannot_be_decoded_is_named_and_the_others_are_packed() -> None:
+    data = build(RECORDS, codec=GZIP)
+    damaged = data[:HEADER_SIZE] + bytes(len(data) - HEADER_SIZE)
+    later = build([record._replace(offset=record.offset + 10) for record in RECORDS], base_offset=10)
+    result = pack([fetched(damaged), fetched(later)], SAME, record_filter("key-3"))
+    assert [left.offsets for left in result.unreadable] == [OffsetRange("a", 0, 0, 10)]
+    assert contents(own_records(result.batches["b", 0][0])) == contents(RECORDS[3:4])
+
+
+GUID, OTHER_GUID = (f"{digit * 8}-0000-0000-0000-000000000000" for digit in "12")
+
+
+@pytest.mark.parametrize("part", [KEY, VALUE])
+@pytest.mark.parametrize(
+    ("header_before", "guid", "header_after"),
+    [
+        (None, OTHER_GUID, None),
+        (framing.prefix(1, [2]), OTHER_GUID, framing.prefix(70000, [2])),
+        (framing.header_value(GUID, [2]), OTHER_GUID, framing.header_value(OTHER_GUID, [2])),
+        (framing.header_value(GUID), None, framing.prefix(70000)),
+    ],
+)
+def test_only_the_name_of_the_schema_changes(
+    part: str, header_before: bytes | None, guid: str | None, header_after: bytes | None
+) -> None:
+    def record(schema_id: int, content: bytes | None) -> Record:
+        data = b"payload" if content else framing.prefix(schema_id, [2]) + b"payload"
+        headers = (("other", framing.prefix(1)), *([(framing.HEADERS[part], content)] if content else []))
+        return Record(0, 0, data if part == KEY else b"text", data if part == VALUE else None, headers)
+
+    original = record(1, header_before)
+    copy = schema_ids.with_schema(original, part, schema_ids.frame_of(original, part), Registered(70000, guid))
+    assert copy == record(70000, header_after)
+
+
+def test_the_journal_of_an_earlier_release_is_read_and_new_fields_are_kept() -> None:
+    released = {
+        "remaining": [["a", 0, 5, 9]],
+        "totals": [5, 50, 0, [5, 0, 7, 7]],
+        "round": {
+            "ranges": [["a", 0, 5, 7]],
+            "routes": [["a", "b", 1, 1, None]],
+            "writes": [["b", 0, 1, 0, 5, 5, 2, 0]],
+        },
+        "complete": False,
+    }
+    state = journal.from_document(released)
+    assert (state.remaining["a", 0].start, state.round.writes["b", 0].records, state.read) == (5, 2, {})
+    left = [LeftRecords(OffsetRange("a", 0, 3, 4), "too large")]
+    state = state._replace(read={("a", 0): LogPosition(7, 2, is_exact=True)}, first_copies={("b", 0): 0}, left=left)
+    assert journal.from_document(json.loads(json.dumps(journal.to_document(state)))) == state

@@ -1,0 +1,224 @@
+"""The schemas of a copy at the source's registry and at the target's. An id means something only in its own."""
+
+import json
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from typing import NamedTuple
+
+from kcli.commands.copy import render, schema_ids
+from kcli.commands.copy.schema_ids import Registered, SchemaUse
+from kcli.common.record_schemas import records_with_schemas, versions_of
+from kcli.errors import Failure, Setup
+from kcli.pipeline.decoding import FetchedBatch
+from kcli.registry import NOT_FOUND, Reference, RegistryRefused, Schema, SchemaSource, subjects
+from kcli.registry.client import RegistryClient
+from kcli.registry.references import referenced_schemas
+from kcli.serialization import KEY, VALUE
+from kcli.serialization.decoder import RecordDecoder
+from kcli.serialization.framing import Frame
+from kcli.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
+from kcli_protocol.records.batch import Record
+
+
+class SchemasDiffer(Setup):
+    """Copies would be read with other schemas than their originals, or not at all."""
+
+
+class _SourceSchema(NamedTuple):
+    """subject, version: where the source has it, without the context; None and 0 if that is unknown"""
+
+    schema: Schema
+    subject: str | None
+    version: int
+
+
+class SourceSchemas:
+    """The schemas that the records of the sources name. The methods raise Failure: the registry cannot be used.
+
+    Numbers and other binary data may begin like an id. So a prefix counts only if the topic's subject has that schema,
+    or if the rest can be decoded with it.
+    """
+
+    def __init__(self, registry: SchemaSource, decoder: RecordDecoder, warn: Callable[[str], None]) -> None:
+        self.registry, self._decoder, self.warn = registry, decoder, warn
+        self.schemas: dict[SchemaUse, _SourceSchema] = {}
+        self._unknown: set[SchemaUse] = set()
+        self._unknown_counts = Counter[tuple[str, str]]()
+
+    def named_by(self, topic: str, record: Record) -> Iterator[tuple[SchemaUse, Frame]]:
+        for part, decode in ((KEY, self._decoder.key), (VALUE, self._decoder.value)):
+            frame = schema_ids.frame_of(record, part)
+            if frame is None:
+                continue
+            use = SchemaUse(topic, part, frame.schema_id)
+            known = self.schemas.get(use) or self._fetch(use)
+            if known is None:
+                continue
+            is_certain = frame.header_indexes is not None or known.subject == subjects.of_topic(topic, part)
+            if is_certain or decode(schema_ids.data_of(record, part), record.headers, topic):
+                yield use, frame
+            else:
+                self.warn(render.not_schemas(topic, part))
+
+    def _fetch(self, use: SchemaUse) -> _SourceSchema | None:
+        topic, part, schema_id = use
+        if use in self._unknown or self._unknown_counts[topic, part] >= MAX_UNKNOWN_SCHEMAS:
+            return None
+        subject = subjects.of_topic(topic, part)
+        schema = _find(self.registry, schema_id, subject)
+        if schema is None:
+            self._unknown.add(use)
+            self._unknown_counts[topic, part] += 1
+            self.warn(render.not_schemas(topic, part))
+            return None
+        versions = versions_of(self.registry, schema_id, schema.context, subject)
+        name, version = (subjects.split(versions[0][0])[1], versions[0][1]) if versions else (None, 0)
+        self.schemas[use] = _SourceSchema(schema, name, version)
+        return self.schemas[use]
+
+
+class SchemaCheck:
+    """Lets records pass unchanged, if their ids mean the same at the target. names: the target of each source"""
+
+    def __init__(self, source: SourceSchemas, target: SchemaSource, names: Mapping[str, str]) -> None:
+        self._source, self._target, self._names = source, target, names
+        self._same: set[SchemaUse] = set()
+
+    def check(self, uses: Iterable[SchemaUse]) -> None:
+        """Raises SchemasDiffer, Failure."""
+        differences = []
+        for use in uses:
+            if use in self._same:
+                continue
+            schema = self._source.schemas[use].schema
+            other = _find(self._target, use.schema_id, subjects.of_topic(self._names[use.topic], use.part))
+            if other and _meaning(self._target, other) == _meaning(self._source.registry, schema):
+                self._same.add(use)
+            else:
+                differences.append(render.schema_differs(use, self._names[use.topic], is_missing=other is None))
+        if differences:
+            raise SchemasDiffer(render.few_sentences(differences), render.SCHEMA_CHOICES)
+
+    def translate(self, batch: FetchedBatch, selected: list[Record] | None) -> list[Record] | None:
+        """See `packing.Translate`."""
+        records = records_with_schemas(batch) if selected is None else selected
+        self.check({use: None for record in records for use, _ in self._source.named_by(batch.topic, record)})
+        return None
+
+
+class SchemaTransfer:
+    """Registers the schemas of records at the target, and gives the copies their ids there.
+
+    The subject of a source's keys or values becomes that of its target. Other subjects keep their names. All are
+    registered in the default context. The methods raise Failure.
+    """
+
+    def __init__(self, source: SourceSchemas, target: RegistryClient, names: Mapping[str, str]) -> None:
+        self._source, self._target, self._names = source, target, names
+        self.registered: dict[SchemaUse, Registered] = {}
+        self._references: dict[tuple[str, int], int] = {}
+
+    def subject(self, use: SchemaUse) -> str:
+        """The subject of a schema at the target."""
+        subject = self._source.schemas[use].subject
+        if subject in (None, subjects.of_topic(use.topic, use.part)):
+            return subjects.of_topic(self._names[use.topic], use.part)
+        return str(subject)
+
+    def check(self, uses: Iterable[SchemaUse]) -> None:
+        """Ask, without a change, whether each subject would accept the first schema that it lacks."""
+        checked = set[str]()
+        for use in self._oldest_first(uses):
+            subject, schema = self.subject(use), self._for_target(self._source.schemas[use].schema, registers=False)
+            if subject in checked or (schema and self._target.lookup(subject, schema)):
+                continue
+            checked.add(subject)
+            try:
+                reasons = self._target.incompatibilities(subject, schema) if schema else []
+            except RegistryRefused as refusal:
+                reasons = [] if refusal.status == NOT_FOUND else [refusal.message]
+            if reasons:
+                raise SchemasDiffer(*render.schema_refused(subject, reasons[0]))
+
+    def register(self, uses: Iterable[SchemaUse]) -> None:
+        for use in self._oldest_first(uses):
+            subject = self.subject(use)
+            schema_id = self._register(subject, self._source.schemas[use].schema)
+            self.registered[use] = Registered(schema_id, self._target.schema_by_id(schema_id, subject).guid)
+
+    def translate(self, batch: FetchedBatch, selected: list[Record] | None) -> list[Record] | None:
+        """See `packing.Translate`."""
+        records = records_with_schemas(batch) if selected is None else selected
+        copies = [self._copy_of(batch.topic, record) for record in records]
+        return None if copies == records else copies
+
+    def _copy_of(self, topic: str, record: Record) -> Record:
+        copy = record
+        for use, frame in self._source.named_by(topic, record):
+            if use not in self.registered:
+                self.register([use])
+            copy = schema_ids.with_schema(copy, use.part, frame, self.registered[use])
+        return copy
+
+    def _oldest_first(self, uses: Iterable[SchemaUse]) -> list[SchemaUse]:
+        """The latest version of a subject has to stay its latest."""
+        return sorted(uses, key=lambda use: self._source.schemas[use].version)
+
+    def _register(self, subject: str, schema: Schema) -> int:
+        """Returns the id. A login that may only read is enough if the subject has the schema."""
+        translated = self._for_target(schema, registers=True)
+        assert translated, "its references were registered"
+        try:
+            existing = self._target.lookup(subject, translated)
+            return existing.id if existing else self._target.register(subject, translated)
+        except RegistryRefused as refusal:
+            raise SchemasDiffer(*render.schema_refused(subject, refusal.message)) from refusal
+
+    def _for_target(self, schema: Schema, *, registers: bool) -> Schema | None:
+        """The schema with the target's versions in its references; None: the target lacks one of them."""
+        references = []
+        for reference in schema.references:
+            place = schema.target(reference)
+            subject = subjects.split(place[0])[1]
+            if place not in self._references:
+                referenced = self._source.registry.version(*place, deleted=True).schema
+                version = self._version_at_target(subject, referenced, registers=registers)
+                if version is None:
+                    return None
+                self._references[place] = version
+            references.append(Reference(reference.name, subject, self._references[place]))
+        return schema.content._replace(references=tuple(references))
+
+    def _version_at_target(self, subject: str, schema: Schema, *, registers: bool) -> int | None:
+        if not registers:
+            translated = self._for_target(schema, registers=False)
+            existing = translated and self._target.lookup(subject, translated)
+            return existing.version if existing else None
+        schema_id = self._register(subject, schema)
+        versions = dict(self._target.subjects_of_id(schema_id, subject))
+        if subject not in versions:
+            raise Failure(f"The target's registry has accepted a schema for {subject}, but does not list it.")
+        return versions[subject]
+
+
+def _find(registry: SchemaSource, schema_id: int | str, subject: str) -> Schema | None:
+    try:
+        if isinstance(schema_id, int):
+            return registry.schema_by_id(schema_id, subject)
+        return registry.schema_by_guid(schema_id, subject)
+    except RegistryRefused as refusal:
+        if refusal.status != NOT_FOUND:
+            raise
+        return None
+
+
+def _meaning(registry: SchemaSource, schema: Schema) -> dict[str, object]:
+    """What decides how a record is read: neither blanks, nor the subjects and versions of references."""
+    return {name: _content(part) for name, part in {**referenced_schemas(registry, schema), "": schema}.items()}
+
+
+def _content(schema: Schema) -> object:
+    with suppress(ValueError, RecursionError):
+        return schema.type, json.loads(schema.text)
+    return schema.type, schema.text.split()

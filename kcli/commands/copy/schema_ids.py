@@ -1,0 +1,46 @@
+"""Finds and replaces the ids and GUIDs of schemas in a record. Pure."""
+
+from typing import NamedTuple
+
+from kcli.serialization import KEY, framing
+from kcli.serialization.framing import Frame
+from kcli_protocol.records.batch import Record
+
+
+class SchemaUse(NamedTuple):
+    """A schema that the keys or the values of a source topic name. The topic decides in which context the id counts."""
+
+    topic: str
+    part: str
+    schema_id: int | str
+
+
+class Registered(NamedTuple):
+    """guid: None if the registry has no GUIDs"""
+
+    id: int
+    guid: str | None
+
+
+def data_of(record: Record, part: str) -> bytes | None:
+    return record.key if part == KEY else record.value
+
+
+def frame_of(record: Record, part: str) -> Frame | None:
+    data = data_of(record, part)
+    return None if data is None else framing.frame_of(data, record.headers, part)
+
+
+def with_schema(record: Record, part: str, frame: Frame, registered: Registered) -> Record:
+    """The record with another schema in the place of `frame`. The payload and the message indexes keep their bytes."""
+    if frame.header_indexes is None:
+        data = framing.prefix(registered.id) + frame.body
+        return record._replace(key=data) if part == KEY else record._replace(value=data)
+    if isinstance(frame.schema_id, int):
+        former, new = framing.prefix(frame.schema_id), framing.prefix(registered.id)
+    else:
+        former = framing.header_value(frame.schema_id)
+        new = framing.header_value(registered.guid) if registered.guid else framing.prefix(registered.id)
+    old_header = framing.HEADERS[part], former + frame.header_indexes
+    new_header = framing.HEADERS[part], new + frame.header_indexes
+    return record._replace(headers=tuple(new_header if header == old_header else header for header in record.headers))

@@ -1,0 +1,146 @@
+"""Decides before a copy what happens to the schema ids of its records, from the first and the last records."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from kcli.command_line.second_cluster import NamedCluster
+from kcli.commands.copy import packing, render, schema_ids
+from kcli.commands.copy.registries import SchemaCheck, SchemasDiffer, SchemaTransfer, SourceSchemas
+from kcli.commands.copy.schema_ids import SchemaUse
+from kcli.common.ranges.offset_range import OffsetRange
+from kcli.common.ranges.source import RangeSource
+from kcli.common.record_schemas import records_with_schemas
+from kcli.errors import Failure, Setup
+from kcli.pipeline.decoding import Corrupt
+from kcli.plan.record_filter import RecordFilter
+from kcli.registry import SchemaSource, discovery
+from kcli.registry.client import RegistryClient
+from kcli.serialization import KEY, VALUE
+from kcli.serialization.decoder import RecordDecoder
+from kcli_protocol.records.batch import Record
+
+# How much is searched for schemas before the copy: if every round is checked anyway, and if only a warning follows.
+SEARCHED_BYTES, SAMPLED_BYTES = 16 << 20, 1 << 18
+LAST_OFFSETS = 10
+
+
+class SchemaRequest(NamedTuple):
+    """registers: --schemas was given. new_filter makes the copy's filter with a decoder."""
+
+    source: NamedCluster
+    target: NamedCluster
+    names: Mapping[str, str]
+    registers: bool
+    new_filter: Callable[[RecordDecoder], RecordFilter]
+    rate: int | None
+
+
+class SchemaPlan:
+    """Changes nothing before `register`. Raises SchemasDiffer, Failure.
+
+    translate  for the batches of the copy; None: they pass unseen
+    subjects   those in which schemas are going to be registered, as far as they are known yet
+    """
+
+    def __init__(
+        self, request: SchemaRequest, source: RangeSource, ranges: Sequence[OffsetRange], warn: Callable[[str], None]
+    ) -> None:
+        self._request, self._source, self._ranges, self._warn = request, source, ranges, warn
+        self.translate: packing.Translate | None = None
+        self.subjects: list[str] = []
+        self._transfer: SchemaTransfer | None = None
+        self._first_uses: list[SchemaUse] = []
+        self._registry = discovery.schema_source(request.source.connection)
+        self._decoder = RecordDecoder(lambda: self._registry, on_outage=_raise)
+        self._filter = request.new_filter(self._decoder)
+        if request.registers:
+            self._plan_transfer()
+            return
+        with request.target.named_in_failures():
+            target = discovery.schema_source(request.target.connection) if request.target.label else self._registry
+        if self._registry is not None and target is not None:
+            self._plan_check(self._registry, target)
+        elif self._registry is not None or target is not None:
+            self._warn_of_unknown_registry()
+
+    @property
+    def registered_count(self) -> int | None:
+        """How many schemas of the target the copies name; None: their ids are not rewritten."""
+        return len({row.id for row in self._transfer.registered.values()}) if self._transfer else None
+
+    def register(self) -> None:
+        """Register the schemas of the first records. Later ones are registered when the copy reaches them."""
+        if self._transfer:
+            self._transfer.register(self._first_uses)
+
+    def _plan_transfer(self) -> None:
+        request = self._request
+        if self._registry is None:
+            message = f"--schemas: no schema registry is known for the cluster at {request.source.connection.named}"
+            raise Setup(message, discovery.HOW_TO_NAME_ONE)
+        with request.target.named_in_failures():
+            target = discovery.find_registry(request.target.connection)
+        if target is None:
+            message = f"--schemas: no schema registry is known for the cluster at {request.target.connection.named}"
+            raise Setup(message, render.NAME_TARGET_REGISTRY)
+        schemas = SourceSchemas(self._registry, self._decoder, self._warn)
+        transfer = self._transfer = SchemaTransfer(schemas, target, request.names)
+        self._first_uses = self._uses(schemas, self._ranges, SEARCHED_BYTES)
+        uses = dict.fromkeys([*self._first_uses, *self._uses(schemas, self._last_offsets(), SEARCHED_BYTES)])
+        transfer.check(uses)
+        self.subjects, self.translate = sorted(set(map(transfer.subject, uses))), transfer.translate
+
+    def _plan_check(self, registry: SchemaSource, target: SchemaSource) -> None:
+        """Within one registry an id changes its meaning only if the names of the topics lead to other contexts."""
+        names = self._request.names
+        is_shared = registry is target or (
+            isinstance(registry, RegistryClient) and isinstance(target, RegistryClient) and registry.url == target.url
+        )
+        if is_shared and all(source == name for source, name in names.items()):
+            return
+        schemas = SourceSchemas(registry, self._decoder, lambda text: None)
+        check, limit = SchemaCheck(schemas, target, names), SAMPLED_BYTES if is_shared else SEARCHED_BYTES
+        try:
+            uses = [*self._uses(schemas, self._ranges, limit), *self._uses(schemas, self._last_offsets(), limit)]
+            check.check(dict.fromkeys(uses))
+        except SchemasDiffer:
+            raise
+        except Failure as failure:
+            if not is_shared:
+                raise Setup(render.not_compared(failure.message), render.WITHOUT_COMPARISON) from failure
+            self._warn(render.not_compared(failure.message))
+        self.translate = None if is_shared else check.translate
+
+    def _warn_of_unknown_registry(self) -> None:
+        self._filter = RecordFilter()
+        for topic, record in self._records(self._ranges, SAMPLED_BYTES):
+            if schema_ids.frame_of(record, KEY) or schema_ids.frame_of(record, VALUE):
+                self._warn(render.registry_unknown(topic, "source" if self._registry is None else "target"))
+                return
+
+    def _last_offsets(self) -> list[OffsetRange]:
+        return [part._replace(start=max(part.start, part.end - LAST_OFFSETS)) for part in self._ranges]
+
+    def _uses(self, schemas: SourceSchemas, ranges: Sequence[OffsetRange], limit: int) -> list[SchemaUse]:
+        records = self._records(ranges, limit)
+        return list({use: None for topic, record in records for use, _ in schemas.named_by(topic, record)})
+
+    def _records(self, ranges: Sequence[OffsetRange], limit: int) -> Iterator[tuple[str, Record]]:
+        """The chosen records that may name schemas, in the first `limit` bytes, or in a second's worth of the rate."""
+        remaining = min(limit, self._request.rate or limit)
+        reader = self._source.read(self._source.existing_parts(ranges), rate=self._request.rate)
+        # The copy itself names the batches that cannot be read.
+        reader.pass_over_damaged()
+        for batch in reader:
+            with suppress(Corrupt):
+                for record in records_with_schemas(batch):
+                    if self._filter.selects_all or self._filter.selects(record, batch.topic):
+                        yield batch.topic, record
+            remaining -= batch.head.size
+            if remaining <= 0:
+                return
+
+
+def _raise(failure: Failure) -> None:
+    raise failure
