@@ -1,14 +1,17 @@
 """kcli dead-letters with a real broker: what a replay sends, what it leaves, and what a second run does."""
 
 import json
+import random
 from pathlib import Path
 
 import jsonschema
 import pytest
 
 from tests.support.clients import consume, create_topic, produce
+from tests.support.nodes import OPEN_WITH_ACLS
 
 SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/dead-letters.schema.json").read_text())
+NOISE = random.Random(0).randbytes(2000)
 
 
 @pytest.fixture
@@ -63,15 +66,55 @@ def test_letters_that_cannot_be_replayed_are_listed_and_the_others_are_sent(brok
     assert values(broker, origin) == [b"original", b"original"]
 
 
-def test_after_a_refusal_the_next_run_sends_only_what_has_not_arrived(broker, kcli) -> None:
+def reasons(data: dict) -> dict[int, str]:
+    return {letter["offset"]: row["reason"] for row in data["left"] for letter in row["letters"]}
+
+
+def test_a_letter_that_is_too_large_is_left_until_its_origin_takes_it(broker, kcli) -> None:
     origin, letters = create_topic(broker.bootstrap, max_message_bytes="1000"), create_topic(broker.bootstrap)
-    sent = [b"a", b"b", bytes(2000), b"d"]
-    produce(broker.bootstrap, letters, sent, headers=failed_in(origin))
-    refused = kcli(f"dead-letters replay {letters}", exit_code=1)
-    assert (refused["replayed"], refused["unconfirmed"]) == ([], 4)
+    produce(broker.bootstrap, letters, [b"a", NOISE, bytes(50_000), b"d"], headers=failed_in(origin))
+    for dry_run in ("--dry-run", ""):
+        assert reasons(kcli(f"dead-letters replay {letters} {dry_run}", exit_code=1)) == {1: "refused"}
     kcli(f"configs --alter --topic {origin} --add-config max.message.bytes=9000")
-    assert kcli(f"dead-letters replay {letters}")["replayedBefore"] == 2
-    assert values(broker, origin) == sent
+    assert kcli(f"dead-letters replay {letters}")["replayedBefore"] == 3
+    assert values(broker, origin) == [b"a", bytes(50_000), b"d", NOISE]
+
+
+def test_a_compacted_origin_keeps_its_newer_values_unless_the_user_asks(broker, kcli) -> None:
+    origin, letters = create_topic(broker.bootstrap, cleanup_policy="compact"), create_topic(broker.bootstrap)
+    for offset, key in enumerate((b"changed", b"deleted", b"same")):
+        produce(broker.bootstrap, origin, [b"old"], key=key)
+        produce(broker.bootstrap, letters, [b"old"], key=key, headers=failed_in(origin, offset=str(offset)))
+    produce(broker.bootstrap, letters, [b"no key"], headers=failed_in(origin))
+    produce(broker.bootstrap, origin, [b"new"], key=b"changed")
+    produce(broker.bootstrap, origin, [None], key=b"deleted")
+    left = reasons(kcli(f"dead-letters replay {letters}", exit_code=1))
+    assert left == {0: "superseded", 1: "superseded", 3: "refused"}
+    kcli(f"dead-letters replay {letters} --letter 0/1 --overwrite")
+    assert [record.key for record in consume(broker.bootstrap, origin)[5:]] == [b"same", b"deleted"]
+
+
+def test_a_user_who_may_only_write_learns_of_refusals_from_the_broker(calls, broker_kind, tmp_path) -> None:
+    with broker_kind(tmp_path / "broker", OPEN_WITH_ACLS) as broker:
+
+        def call(line: str):
+            return calls.kcli([*line.split(), "--bootstrap-server", broker.bootstrap], b"", tmp_path)
+
+        create_topic(broker.bootstrap, "orders", max_message_bytes="1000", cleanup_policy="compact")
+        for topic in ("closed", "letters"):
+            create_topic(broker.bootstrap, topic)
+        produce(broker.bootstrap, "letters", [b"a"], key=b"k", headers=failed_in("closed"))
+        produce(broker.bootstrap, "letters", [b"b", NOISE, bytes(50_000)], key=b"k", headers=failed_in("orders"))
+        produce(broker.bootstrap, "letters", [b"no key"], headers=failed_in("orders"))
+        produce(broker.bootstrap, "letters", [b"c"], key=b"k", headers=failed_in("orders"))
+        grant = "acls --add --allow-principal User:ANONYMOUS --operation"
+        call(f"{grant} Describe --topic closed")
+        call(f"{grant} Write --topic orders")
+        result = call("dead-letters replay letters --output json")
+        assert (result.returncode, reasons(json.loads(result.stdout))) == (1, dict.fromkeys((0, 2, 4), "refused"))
+        assert b"If orders is compacted, a replay may replace newer values." in result.stderr
+        call(f"{grant} Read --topic orders")
+        assert values(broker, "orders") == [b"b", bytes(50_000), b"c"]
 
 
 def test_single_letters_are_chosen_by_their_place_key_or_text(broker, kcli) -> None:

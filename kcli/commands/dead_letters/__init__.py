@@ -83,6 +83,7 @@ def check_options(given: Given) -> None:
     help=f"Leave records that have failed after so many replays. Default: {MAX_ATTEMPTS}.",
 )
 @click.option("--again", is_flag=True, help="Also send the letters that were replayed from this machine before.")
+@click.option("--overwrite", is_flag=True, help="Also send letters whose key has changed since in a compacted origin.")
 @click.option("--dry-run", is_flag=True, help="Show what would be sent, and send nothing.")
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output
@@ -92,7 +93,7 @@ def replay(connection: Connection, **given: Any) -> Report:
     Each letter is sent once: a second run leaves out what this machine has replayed. Nothing is deleted.
     """
     selection = _selection(given, record_decoder(connection))
-    rules = ReplayRules(given["max_records"], given["max_attempts"], given["again"])
+    rules = ReplayRules(given["max_records"], given["max_attempts"], given["again"], given["overwrite"])
     with ExitStack() as stack:
         run = Replay(connection, selection, rules, stack, yes=given["yes"])
         return run.dry_run() if given["dry_run"] else run.run()
@@ -118,24 +119,24 @@ class _DeadLettersTool(options.ToolWithSubcommands):
 def command(connection: Connection, **given: Any) -> Report:
     """Group the records of a dead letter topic by origin, exception and stage.
 
-    The headers of Kafka Connect, Kafka Streams, share groups and Spring are known.
+    The headers of Kafka Connect, Kafka Streams, share groups, Spring and Spring Cloud Stream are known.
     """
     decoder = record_decoder(connection)
     selection = _selection(given, decoder)
     with ReadProgressBar() as bar, RangeSource(connection, committed=True, notice=bar.notice) as source:
         letters = LetterTopic(source, selection, bar, yes=given["yes"])
-        journal = letters.journal(connection)
+        with options.open_admin(connection) as admin:
+            journal = letters.journal(admin)
         journal.load()
-        groups = plan.group_letters(
-            (letter, journal.is_replayed(letter.partition, letter.record.offset)) for letter in letters
-        )
+        groups = plan.group_letters((letter, journal.is_replayed(*letter.position)) for letter in letters)
     examples = [
         _example(group.example.record, group.example.cause.origin or selection.topic, decoder) for group in groups
     ]
     text = render.summary_text(selection.topic, groups, examples, is_filtered=selection.is_filtered)
     has_unknown = any(group.example.cause.origin is None for group in groups)
     advice = "\n".join([*decoder.problems(), *([render.UNKNOWN_HEADERS] if has_unknown else [])])
-    return Report(text, render.summary_data(selection.topic, groups, examples), advice=advice or None)
+    data = render.summary_data(selection.topic, groups, examples)
+    return Report(text, data, tuple(letters.unreadable.values()), advice=advice or None)
 
 
 def _selection(given: dict[str, Any], decoder: RecordDecoder) -> Selection:

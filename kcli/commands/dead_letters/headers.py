@@ -1,6 +1,7 @@
 """What the headers of a dead letter say: where it comes from, and why it failed. Pure.
 
-Source: KIP-298 (Connect), KIP-1034 (Streams), KIP-1191 (share groups), KafkaHeaders of Spring for Apache Kafka.
+Source: KIP-298 (Connect), KIP-1034 (Streams), KIP-1191 (share groups), KafkaHeaders of Spring for Apache Kafka,
+KafkaMessageChannelBinder of Spring Cloud Stream.
 """
 
 from collections.abc import Sequence
@@ -82,6 +83,20 @@ FORMATS = (
         consumer="__dlq.errors.group",
         prefixes=("__dlq.errors.",),
         keeps_headers=False,
+    ),
+    HeaderFormat(
+        "Spring Cloud Stream",
+        "x-original-topic",
+        "x-original-partition",
+        "x-original-offset",
+        exception=("x-exception-fqcn",),
+        message=("x-exception-message",),
+        # Applications have headers of their own that begin with x-original-.
+        prefixes=(
+            *(f"x-original-{name}" for name in ("topic", "partition", "offset", "timestamp")),
+            *(f"x-exception-{name}" for name in ("fqcn", "message", "stacktrace")),
+        ),
+        is_binary=True,
     ),
     _spring("kafka_dlt-"),
     _spring("kafka_"),  # of retry topics

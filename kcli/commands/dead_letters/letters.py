@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kcli.command_line import options
+from kcli.client import Admin
 from kcli.commands.dead_letters.headers import HeaderReader
 from kcli.commands.dead_letters.journal import ReplayJournal
 from kcli.commands.dead_letters.plan import Letter, LetterFilter, Position
@@ -12,9 +12,10 @@ from kcli.common.ranges.offset_range import Bounds, OffsetRange, ReadProgress, t
 from kcli.common.ranges.options import confirm_size
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.source import RangeSource
-from kcli.connection import Connection
 from kcli.errors import Failure, few_of
+from kcli.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.plan.record_filter import RecordFilter
+from kcli_protocol.records.batch import Record
 
 
 class Selection(NamedTuple):
@@ -36,8 +37,8 @@ class Selection(NamedTuple):
 class LetterTopic:
     """The chosen letters that the topic has now; later ones are never read. Methods raise Failure.
 
-    read_count    how many letters the last iteration has read
-    chosen_count  how many of them were chosen
+    unmatched   after an iteration that has chosen no letter: how many it has read
+    unreadable  the batches that an iteration has left out, with the reason
     """
 
     def __init__(self, source: RangeSource, selection: Selection, bar: ReadProgressBar, *, yes: bool) -> None:
@@ -46,32 +47,49 @@ class LetterTopic:
         self._ranges: Sequence[OffsetRange] = source.resolve(keys, selection.bounds)
         if selection.positions:
             self._ranges = _ranges_of(selection.positions, self._ranges)
-        self.read_count = self.chosen_count = 0
+        self._topic_id = source.topic_id(selection.topic)
+        self.unmatched = 0
+        self.unreadable: dict[OffsetRange, str] = {}
         for line in source.open_transactions(keys):
             bar.notice(line)
         if not selection.positions:
             confirm_size(total(source.estimate(self._ranges).values()), yes=yes)
 
-    def journal(self, connection: Connection) -> ReplayJournal:
-        with options.open_admin(connection) as admin:
-            topic = self._selection.topic
-            return ReplayJournal(admin.cluster_id(), topic, str(self._source.topic_id(topic)))
+    def journal(self, admin: Admin) -> ReplayJournal:
+        return ReplayJournal(admin.cluster_id(), self._selection.topic, str(self._topic_id))
 
     def __iter__(self) -> Iterator[Letter]:
         """One partition after the other, so that --max chooses the same letters in a dry run and in the real one."""
-        offsets, offsets_before, size = sum(part.length for part in self._ranges), 0, 0
-        self.read_count = self.chosen_count = 0
+        # A question may have waited for long, and the ranges and the journal belong to the topic of before.
+        self._source.check_identity([self._selection.topic])
+        offsets, offsets_before, count, size = sum(part.length for part in self._ranges), 0, 0, 0
+        has_chosen = False
         for part in self._ranges:
             for batch in self._source.read([part]):
-                for record in batch.records():
+                records = self._records(batch)
+                for record in records:
                     letter = Letter(part.partition, record, self._selection.headers.cause(record.headers))
-                    if self._selection.filter.selects(letter.cause) and self._selection.records.selects(record):
-                        self.chosen_count += 1
+                    if self._is_chosen(letter):
+                        has_chosen = True
                         yield letter
-                self.read_count, size = self.read_count + batch.count, size + batch.head.size
-                offsets_read = offsets_before + batch.end - part.start
-                self._bar.show(partial(ReadProgress, offsets_read, offsets, self.read_count, size))
+                count, size = count + len(records), size + batch.head.size
+                self._bar.show(partial(ReadProgress, offsets_before + batch.end - part.start, offsets, count, size))
             offsets_before += part.length
+        self.unmatched = 0 if has_chosen else count
+
+    def _is_chosen(self, letter: Letter) -> bool:
+        """A letter has the schemas of its origin."""
+        selection = self._selection
+        topic = letter.cause.origin or selection.topic
+        return selection.filter.selects(letter.cause) and selection.records.selects(letter.record, topic)
+
+    def _records(self, batch: FetchedBatch) -> list[Record]:
+        try:
+            return batch.records()
+        except Corrupt as corrupt:
+            start = max(batch.start, batch.head.base_offset)
+            self.unreadable[OffsetRange(batch.topic, batch.partition, start, batch.end)] = corrupt.message
+            return []
 
 
 def _ranges_of(positions: Collection[Position], ranges: Sequence[OffsetRange]) -> list[OffsetRange]:

@@ -1,27 +1,47 @@
-"""The topics that letters came from: their partitions, and the records that letters refer to."""
+"""The topics that letters came from: their partitions and settings, and the records that letters refer to."""
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import NamedTuple
 
+from kcli.client import Admin
 from kcli.commands.dead_letters import plan
 from kcli.commands.dead_letters.plan import Letter
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.errors import Refused
-from kcli.plan.internal_topics import is_internal
+from kcli.model import ConfigResource
+from kcli.pipeline.decoding import Corrupt
+from kcli.plan.internal_topics import POLICY, is_internal
+from kcli.transport import request_trace
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
 MAX_GAP = 1_000  # offsets between two originals that are read to save a request
 MAX_NAME_LENGTH = 249
+# The bytes of the originals that are in memory at once, unless a single one has more.
+MAX_ORIGINALS_BYTES = 32 << 20
+MAX_BYTES_SETTING = "max.message.bytes"
+
+# The topic, partition and offset that the headers of a letter name.
+Place = tuple[str | None, int | None, int | None]
+
+
+class OriginSettings(NamedTuple):
+    """max_bytes: of a batch; None: unknown"""
+
+    is_compacted: bool = False
+    max_bytes: int | None = None
 
 
 class Origins:
     """`problems` says why nothing can be sent to a topic; `unreadable` topics may not be read."""
 
-    def __init__(self, cluster: RangeSource) -> None:
-        self._cluster = cluster
+    def __init__(self, cluster: RangeSource, admin: Admin, notice: Callable[[str], None]) -> None:
+        self._cluster, self._admin, self._notice = cluster, admin, notice
+        self._settings: dict[str, OriginSettings] = {}
         self._partitions: dict[str, int] = {}
         self.problems: dict[str, str] = {}
         self.unreadable: set[str] = set()
@@ -39,17 +59,46 @@ class Origins:
                 self.problems[topic] = failure.message
         return self._partitions[topic]
 
-    def originals(self, letters: Iterable[Letter]) -> dict[tuple[str | None, int | None, int | None], Record]:
-        """The records that are still there, by topic, partition and offset. Raises Failure."""
+    def settings(self, topic: str) -> OriginSettings:
+        """A user may write to a topic without the right to see its settings. Raises Failure."""
+        if topic not in self._settings:
+            resource = ConfigResource("topic", topic)
+            with request_trace.optional_requests():
+                response = self._admin.describe_configs([resource], [POLICY, MAX_BYTES_SETTING])[resource]
+            if isinstance(response, Refused):
+                self._notice(f"If {topic} is compacted, a replay may replace newer values. {response.message}")
+                response = ()
+            values = {setting.name: setting.value or "" for setting in response}
+            max_bytes = int(values[MAX_BYTES_SETTING]) if values.get(MAX_BYTES_SETTING, "").isdecimal() else None
+            self._settings[topic] = OriginSettings("compact" in values.get(POLICY, ""), max_bytes)
+        return self._settings[topic]
+
+    def with_originals(self, letters: Sequence[Letter]) -> Iterator[tuple[Letter, Record | None]]:
+        """Each letter with the record at its place in the origin, if it needs one and there is one. Raises Failure."""
+        originals = self._originals([*filter(plan.needs_original, letters)])
+        if originals is None:
+            yield from self.with_originals(letters[: len(letters) // 2])
+            yield from self.with_originals(letters[len(letters) // 2 :])
+            return
+        for letter in letters:
+            place = letter.cause.origin, letter.cause.partition, letter.cause.offset
+            yield letter, originals.get(place) if plan.needs_original(letter) else None
+
+    def _originals(self, letters: Sequence[Letter]) -> dict[Place, Record] | None:
+        """None: they are too large together."""
         offsets = defaultdict[str, defaultdict[Key, set[int]]](lambda: defaultdict(set))
         for letter in letters:
             _, topic, partition, offset, *_ = letter.cause
             if topic and partition is not None and offset is not None and partition < self.partitions(topic):
                 offsets[topic][topic, partition].add(offset)
-        records: dict[tuple[str | None, int | None, int | None], Record] = {}
+        records, size = dict[Place, Record](), 0
         for topic in offsets.keys() - self.unreadable:
             try:
-                records |= {(*key, record.offset): record for key, record in self._read(offsets[topic])}
+                for key, record in self._read(offsets[topic]):
+                    size += plan.size_of(record)
+                    if records and size > MAX_ORIGINALS_BYTES:
+                        return None
+                    records[*key, record.offset] = record
             except Refused as refusal:
                 if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                     raise
@@ -62,7 +111,9 @@ class Origins:
             for start, end in plan.offset_runs(present, MAX_GAP):
                 for batch in self._cluster.read([OffsetRange(*log.key, start, end)]):
                     if _has_any(present, batch.start, batch.end):
-                        yield from ((log.key, row) for row in batch.records() if row.offset in offsets[log.key])
+                        # The letters of a damaged batch are reported as those without an original.
+                        with suppress(Corrupt):
+                            yield from ((log.key, row) for row in batch.records() if row.offset in offsets[log.key])
 
 
 def _has_any(offsets: Sequence[int], start: int, end: int) -> bool:

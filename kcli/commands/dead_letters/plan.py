@@ -2,19 +2,24 @@
 
 import re
 from bisect import bisect_right
-from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import NamedTuple, TypeVar
 
 from kcli.commands.dead_letters.headers import Cause
 from kcli.errors import Failure, Usage
+from kcli.pipeline.encoding import OpenBatch, max_encoded_size
 from kcli.pipeline.partitioner import partition_for_key
-from kcli_protocol.records.batch import Record
+from kcli_protocol.records.batch import GZIP, NONE, ZSTD, Record
 
+Item = TypeVar("Item")
 # The partition and the offset of a letter.
 Position = tuple[int, int]
 
 MAX_GROUPS, MAX_CONSUMERS = 10_000, 20
-CLOCK_SKEW_MS = 3_600_000  # brokers accept timestamps that are this far ahead
+# A record may seem this much younger than its letter, since different clocks gave them their times.
+CLOCK_SKEW_MS = 5_000
+# A record is compressed only if it is too large otherwise, and by zstd only if gzip, which all clients know, fails.
+CODECS_TO_TRY = (NONE, GZIP, ZSTD)
 
 
 class Letter(NamedTuple):
@@ -124,10 +129,41 @@ def record_to_replay(letter: Record, original: Record | None) -> Record | None:
     """
     if original is not None:
         is_same = letter.key in (None, original.key) and letter.value in (None, original.value)
-        is_newer = letter.value is None and original.timestamp > letter.timestamp + CLOCK_SKEW_MS
+        is_newer = letter.value is None and is_younger(original.timestamp, letter)
         if is_same and not is_newer:
             return original
     return letter if letter.value is not None else None
+
+
+def is_younger(timestamp_ms: int, letter: Record) -> bool:
+    """Whether a record of this time was written after the letter, so that it cannot be the one that failed."""
+    return timestamp_ms > letter.timestamp + CLOCK_SKEW_MS
+
+
+def size_of(record: Record) -> int:
+    return max_encoded_size(record.key, record.value, record.headers)
+
+
+def fitting_codec(record: Record, max_bytes: int) -> int | None:
+    """The first of CODECS_TO_TRY with which a batch of this record has at most `max_bytes`; None: there is none."""
+    if size_of(record) <= max_bytes:
+        return NONE
+    batch = OpenBatch(record.timestamp)
+    batch.add(record.key, record.value, record.headers, record.timestamp)
+    return next((codec for codec in CODECS_TO_TRY if batch.close(codec).size <= max_bytes), None)
+
+
+def portions(items: Iterable[Item], size: Callable[[Item], int], max_bytes: int) -> Iterator[list[Item]]:
+    """The items in order. A portion ends with the item with which it reaches `max_bytes`."""
+    portion, total = list[Item](), 0
+    for item in items:
+        portion.append(item)
+        total += size(item)
+        if total >= max_bytes:
+            yield portion
+            portion, total = [], 0
+    if portion:
+        yield portion
 
 
 def replay_partition(letter: Letter, key: bytes | None, partitions: int) -> int:

@@ -45,6 +45,37 @@ def no_original(origin: str, *, is_readable: bool) -> Reason:
     return Reason("no-original", f"there is no value, and {origin} {problem}")
 
 
+def younger_original(origin: str) -> Reason:
+    problem = "is younger than the letter: the topic may have been deleted and created again"
+    return Reason("no-original", f"there is no value, and the record at that offset of {origin} {problem}")
+
+
+def unreadable(problem: str) -> Reason:
+    return Reason("unreadable", problem)
+
+
+def refused(origin: str, problem: str) -> Reason:
+    return Reason("refused", f"{origin} refuses the record. {printable(problem).rstrip('.')}")
+
+
+def too_large(origin: str, max_bytes: int) -> Reason:
+    return refused(origin, f"Even compressed, it is larger than the topic's max.message.bytes, {max_bytes}")
+
+
+def no_key(origin: str) -> Reason:
+    return refused(origin, "It has no key, and the topic is compacted")
+
+
+def superseded(origin: str) -> Reason:
+    problem = "the key has a newer value there, or was deleted"
+    return Reason("superseded", f"{origin} is compacted, and {problem}. To send it anyway: --overwrite", False)
+
+
+def maybe_superseded(origin: str) -> Reason:
+    problem = "cannot be read to see whether the key has a newer value"
+    return Reason("superseded", f"{origin} is compacted, and {problem}. To send it anyway: --overwrite")
+
+
 def too_many_attempts(limit: int) -> Reason:
     return Reason("max-attempts", f"replayed {count_of(limit, 'time')} or more already (--max-attempts)", False)
 

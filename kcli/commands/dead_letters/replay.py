@@ -1,46 +1,41 @@
 """kcli dead-letters replay: send letters back to their origins, each once."""
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack
-from itertools import islice
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
 from typing import NamedTuple
 
 from kcli.command_line import options, suggestions
 from kcli.commands.dead_letters import headers, plan, render
-from kcli.commands.dead_letters.journal import PendingWrite, ReplayJournal
+from kcli.commands.dead_letters.delivery import Delivery, Outgoing
 from kcli.commands.dead_letters.letters import LetterTopic, Selection
+from kcli.commands.dead_letters.newer_values import NewerValues
 from kcli.commands.dead_letters.origins import Origins
-from kcli.commands.dead_letters.plan import Letter, Position
-from kcli.commands.dead_letters.render import ReplayResult
+from kcli.commands.dead_letters.plan import Letter
+from kcli.commands.dead_letters.render import Reason, ReplayResult
 from kcli.common import confirmation
-from kcli.common.ranges.offset_range import Key
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.source import RangeSource
-from kcli.common.resumable.target_writer import TargetWriter, producer_settings
 from kcli.connection import Connection
 from kcli.errors import Failure
-from kcli.pipeline.encoding import BatchList, max_encoded_size
 from kcli.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.report import Report
-from kcli_protocol.records.batch import Record
+from kcli_protocol.records.batch import NONE, Record
 
-LOOKED_UP_TOGETHER = 500  # letters whose originals are in memory at once
-WRITE_BYTES = 4 << 20  # between two saves of the journal
+# The bytes of the letters that are prepared together, and of those that are written between two saves of the journal.
+PORTION_BYTES = 4 << 20
 
 
 class ReplayRules(NamedTuple):
-    """again: whether to send letters that were replayed before"""
+    """What the user has chosen.
+
+    again      whether to send letters that were replayed before
+    overwrite  whether to send letters whose keys have changed since in a compacted origin
+    """
 
     max_records: int | None
     max_attempts: int
     again: bool
-
-
-class Outgoing(NamedTuple):
-    letter: Position
-    target: Key
-    record: Record
+    overwrite: bool
 
 
 class Replay:
@@ -50,12 +45,17 @@ class Replay:
         self, connection: Connection, selection: Selection, rules: ReplayRules, stack: ExitStack, *, yes: bool
     ) -> None:
         self._selection, self._rules, self._stack, self._yes = selection, rules, stack, yes
-        settings, self._bar = producer_settings(connection.settings), stack.enter_context(ReadProgressBar())
-        source = stack.enter_context(RangeSource(connection, committed=True, notice=self._bar.notice))
-        cluster = stack.enter_context(RangeSource(connection, committed=False, notice=self._bar.notice))
-        self._letters = LetterTopic(source, selection, self._bar, yes=yes)
-        self._journal: ReplayJournal = self._letters.journal(connection)
-        self._origins, self._writer = Origins(cluster), TargetWriter(cluster, settings)
+        self._bar = bar = stack.enter_context(ReadProgressBar())
+        admin = stack.enter_context(options.open_admin(connection))
+        source = stack.enter_context(RangeSource(connection, committed=True, notice=bar.notice))
+        cluster = stack.enter_context(
+            RangeSource(connection, committed=False, notice=bar.notice, identity=source.identity)
+        )
+        self._letters = LetterTopic(source, selection, bar, yes=yes)
+        self._journal = self._letters.journal(admin)
+        self._origins = Origins(cluster, admin, bar.notice)
+        self._newer_values = NewerValues(cluster, self._origins, bar, self._records_for_compacted_origins)
+        self._delivery = stack.enter_context(closing(Delivery(connection, source.identity, self._journal, bar.notice)))
 
     def dry_run(self) -> Report:
         self._load_journal()
@@ -69,12 +69,16 @@ class Replay:
             self._bar.clear()
             question = "Every consumer of these topics will get the records again. Replay them?"
             confirmation.confirm_plan(render.replay_lines(preview), question, yes=False)
+            self._newer_values.look_again()
         result = ReplayResult(self._selection.topic, dry_run=False)
         advice = render.STARTS_OVER if self._rules.again else render.CONTINUE
         try:
             with stop_on_signals():
-                for records in _portions(self._outgoing(result)):
-                    self._write(records, result)
+                for records in plan.portions(
+                    self._outgoing(result), lambda row: plan.size_of(row.record), PORTION_BYTES
+                ):
+                    self._delivery.send(records, result)
+                    self._newer_values.look_again()
         except Stopped as stopped:
             return render.replay_report(result, exit_code=stopped.exit_code)._replace(advice=advice)
         except Failure as failure:
@@ -94,7 +98,7 @@ class Replay:
             return False
         starts = {key: write.start for key, write in pending.items() if key[1] < self._origins.partitions(key[0])}
         try:
-            arrived = self._writer.read_back(starts)
+            arrived = self._delivery.read_back(starts)
         except Failure as failure:
             if not self._rules.again:
                 failure.advice = "An interrupted replay may have written there. --again sends all chosen letters."
@@ -105,72 +109,73 @@ class Replay:
 
     def _outgoing(self, result: ReplayResult) -> Iterator[Outgoing]:
         """The records to send; the letters that stay are counted in `result`."""
-        letters, count = self._not_replayed(result), 0
-        while portion := list(islice(letters, LOOKED_UP_TOGETHER)):
-            originals = self._origins.originals(filter(plan.needs_original, portion))
-            for letter in portion:
-                cause = letter.cause
-                outgoing = self._prepare(letter, originals.get((cause.origin, cause.partition, cause.offset)), result)
-                if outgoing is None:
-                    continue
-                if count == self._rules.max_records:
-                    result.has_more = True
-                    return
+        count = 0
+        for letter, original in self._with_originals(result):
+            record = self._record_of(letter, original)
+            outgoing = record if isinstance(record, Reason) else self._prepare(letter, record)
+            if isinstance(outgoing, Reason):
+                result.leave(letter.position, outgoing)
+            elif count == self._rules.max_records:
+                result.has_more = True
+                break
+            else:
                 count += 1
                 yield outgoing
+        result.unmatched = self._letters.unmatched
+        for part, problem in self._letters.unreadable.items():
+            for offset in range(part.start, part.end):
+                result.leave((part.partition, offset), render.unreadable(problem))
+
+    def _with_originals(self, result: ReplayResult) -> Iterator[tuple[Letter, Record | None]]:
+        letters = self._not_replayed(result)
+        for portion in plan.portions(letters, lambda letter: plan.size_of(letter.record), PORTION_BYTES):
+            yield from self._origins.with_originals(portion)
 
     def _not_replayed(self, result: ReplayResult) -> Iterator[Letter]:
         for letter in self._letters:
-            if not self._rules.again and self._journal.is_replayed(letter.partition, letter.record.offset):
+            if not self._rules.again and self._journal.is_replayed(*letter.position):
                 result.replayed_before += 1
             else:
                 yield letter
-        if not self._letters.chosen_count:
-            result.unmatched = self._letters.read_count
 
-    def _prepare(self, letter: Letter, original: Record | None, result: ReplayResult) -> Outgoing | None:
-        origin, position = letter.cause.origin, (letter.partition, letter.record.offset)
-        record = plan.record_to_replay(letter.record, original)
+    def _records_for_compacted_origins(self) -> Iterator[tuple[Letter, Record]]:
+        for letter, original in self._with_originals(ReplayResult(self._selection.topic, dry_run=True)):
+            record = self._record_of(letter, original)
+            if isinstance(record, Record) and self._origins.settings(str(letter.cause.origin)).is_compacted:
+                yield letter, record
+
+    def _record_of(self, letter: Letter, original: Record | None) -> Record | Reason:
+        """The record that has failed, or why it cannot go back to an origin."""
+        origin, record = letter.cause.origin, plan.record_to_replay(letter.record, original)
         if origin is None:
-            result.leave(position, render.NO_ORIGIN)
-        elif origin == self._selection.topic:
-            result.leave(position, render.OWN_ORIGIN)
-        elif not self._origins.partitions(origin):
-            result.leave(position, render.bad_origin(self._origins.problems[origin]))
-        elif record is None:
-            result.leave(position, render.no_original(origin, is_readable=origin not in self._origins.unreadable))
-        elif headers.attempts(record.headers) >= self._rules.max_attempts:
-            result.leave(position, render.too_many_attempts(self._rules.max_attempts))
-        else:
-            partition = plan.replay_partition(letter, record.key, self._origins.partitions(origin))
-            new_headers = self._selection.headers.replay_headers(record.headers)
-            return Outgoing(position, (origin, partition), record._replace(headers=new_headers))
-        return None
+            return render.NO_ORIGIN
+        if origin == self._selection.topic:
+            return render.OWN_ORIGIN
+        if not self._origins.partitions(origin):
+            return render.bad_origin(self._origins.problems[origin])
+        if record is None and original is not None and plan.is_younger(original.timestamp, letter.record):
+            return render.younger_original(origin)
+        if record is None:
+            return render.no_original(origin, is_readable=origin not in self._origins.unreadable)
+        if headers.attempts(record.headers) >= self._rules.max_attempts:
+            return render.too_many_attempts(self._rules.max_attempts)
+        return record
 
-    def _write(self, records: Sequence[Outgoing], result: ReplayResult) -> None:
-        batches, letters = defaultdict[Key, BatchList](BatchList), defaultdict[Key, list[Position]](list)
-        now_ms = options.now_ms()
-        for letter, target, record in records:
-            batches[target].add_record(record._replace(timestamp=now_ms), codec=0)
-            letters[target].append(letter)
-        starts = self._writer.starts(batches)
-        self._journal.pending = {key: PendingWrite(starts[key], letters[key]) for key in batches}
-        self._journal.save()
-        result.unconfirmed = len(records)
-        self._writer.write({key: batch_list.close() for key, batch_list in batches.items()})
-        result.sent.update(outgoing.target[0] for outgoing in records)
-        result.unconfirmed = 0
-        self._journal.end_write(outgoing.letter for outgoing in records)
-        self._journal.save()
-
-
-def _portions(records: Iterable[Outgoing]) -> Iterator[list[Outgoing]]:
-    portion, size = list[Outgoing](), 0
-    for outgoing in records:
-        portion.append(outgoing)
-        size += max_encoded_size(outgoing.record.key, outgoing.record.value, outgoing.record.headers)
-        if size >= WRITE_BYTES:
-            yield portion
-            portion, size = [], 0
-    if portion:
-        yield portion
+    def _prepare(self, letter: Letter, record: Record) -> Outgoing | Reason:
+        """The record as it is sent, or why its origin would refuse it or must not get it."""
+        origin = str(letter.cause.origin)
+        is_compacted, max_bytes = self._origins.settings(origin)
+        if is_compacted and record.key is None:
+            return render.no_key(origin)
+        if is_compacted and not self._rules.overwrite:
+            is_superseded = self._newer_values.is_superseded(letter, record)
+            if is_superseded is not False:
+                return render.superseded(origin) if is_superseded else render.maybe_superseded(origin)
+        record = record._replace(headers=self._selection.headers.replay_headers(record.headers))
+        target = origin, plan.replay_partition(letter, record.key, self._origins.partitions(origin))
+        if max_bytes is None:
+            return Outgoing(letter.position, target, record, NONE)
+        codec = plan.fitting_codec(record, max_bytes)
+        return (
+            render.too_large(origin, max_bytes) if codec is None else Outgoing(letter.position, target, record, codec)
+        )

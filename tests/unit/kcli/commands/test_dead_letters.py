@@ -7,8 +7,10 @@ import pytest
 
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.headers import Cause, HeaderReader
+from kcli.commands.dead_letters.key_history import KeyHistory
 from kcli.commands.dead_letters.plan import Letter, LetterFilter, OffsetSet
-from kcli_protocol.records.batch import Record
+from kcli.errors import Usage
+from kcli_protocol.records.batch import GZIP, NONE, Record
 
 CONNECT = (
     ("__connect.errors.topic", b"orders"),
@@ -50,6 +52,22 @@ def test_connect_writes_numbers_as_text() -> None:
 def test_spring_writes_binary_numbers_and_names_the_origin_first_and_the_exception_last() -> None:
     cause = HeaderReader().cause(spring(b"orders", 0x31, 1 << 40) + spring(b"orders-retry", 0, 3))
     assert cause[1:5] == ("orders", 0x31, 1 << 40, "Cause of orders-retry")
+
+
+def test_spring_cloud_stream_writes_binary_numbers_and_other_headers_of_that_prefix_stay() -> None:
+    headers = (
+        ("x-original-url", b"/orders"),
+        ("x-original-topic", b"orders"),
+        ("x-original-partition", struct.pack(">i", 2)),
+        ("x-original-offset", struct.pack(">q", 4711)),
+        ("x-original-timestamp", struct.pack(">q", 5)),
+        ("x-original-timestamp-type", b"CreateTime"),
+        ("x-exception-fqcn", b"x.Timeout"),
+        ("x-exception-message", b"late"),
+        ("x-exception-stacktrace", b"at x"),
+    )
+    assert HeaderReader().cause(headers)[1:6] == ("orders", 2, 4711, "x.Timeout", "late")
+    assert HeaderReader().replay_headers(headers) == (("x-original-url", b"/orders"), ("kcli.replay.attempts", b"1"))
 
 
 def test_of_two_frameworks_the_later_one_counts() -> None:
@@ -104,7 +122,8 @@ def test_an_original_is_used_only_if_it_can_be_the_record_of_the_letter() -> Non
     original = Record(7, 4000, b"k", b"v", (("trace", b"1"),))
     assert plan.record_to_replay(empty, original) == plan.record_to_replay(full, original) == original
     assert plan.record_to_replay(full, original._replace(value=b"other")) == full
-    assert plan.record_to_replay(empty, original._replace(timestamp=1 << 40)) is None
+    assert plan.record_to_replay(empty, original._replace(timestamp=11_000)) is None
+    assert plan.record_to_replay(empty, original._replace(timestamp=7000)) is not None
     assert plan.record_to_replay(empty, None) is None
 
 
@@ -118,3 +137,41 @@ def test_an_offset_set_behaves_like_a_set(seed: int) -> None:
         assert {offset for offset in range(42) if offset in offsets} == expected
     offsets.add(range(40))
     assert offsets.bounds == [0, 40]
+
+
+def test_a_letter_is_named_by_its_partition_and_offset() -> None:
+    assert plan.parse_positions(["0/96", " 2:7 "]) == {(0, 96), (2, 7)}
+    with pytest.raises(Usage, match="--letter 96 is not the place of a letter"):
+        plan.parse_positions(["96"])
+
+
+def test_a_topic_without_the_headers_of_letters_is_not_said_to_have_some() -> None:
+    groups = plan.group_letters([(letter(0, 0, ()), False)])
+    text = render.summary_text("orders", groups, [render.Example("k", "v")], is_filtered=False)
+    assert text.startswith("orders has 1 record without the headers of dead letters. Is it a dead letter topic?\n")
+
+
+def test_a_record_is_compressed_only_if_it_is_too_large_otherwise() -> None:
+    values = (bytes(900), bytes(50_000), random.Random(0).randbytes(1000))
+    assert [plan.fitting_codec(Record(0, 0, None, value), 1000) for value in values] == [NONE, GZIP, None]
+
+
+def test_portions_are_limited_by_their_bytes() -> None:
+    assert [*plan.portions([1, 2, 30, 30, 9, 1, 1], int, 10)] == [[1, 2, 30], [30], [9, 1], [1]]
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_a_replay_never_changes_what_a_compacted_topic_says_about_a_key(seed: int) -> None:
+    """Whatever compaction has removed so far, and whether or not the letter names the offset of its record."""
+    rng = random.Random(seed)
+    log = [Record(offset, 0, b"%d" % rng.randrange(5), rng.choice([b"a", b"b", None])) for offset in range(15)]
+    latest = {record.key: record for record in log}
+    cleaned_up_to = rng.randrange(len(log) + 1)
+    kept = [row for row in log if row.offset >= cleaned_up_to or (latest[row.key] == row and row.value is not None)]
+    history = KeyHistory(latest.keys(), range(len(log)))
+    history.add(kept)
+    history.end = len(log)
+    for record in filter(lambda record: record.value is not None, log):
+        for offset in (record.offset, None):
+            is_superseded = history.supersedes(Letter(0, record, Cause(offset=offset)), record)
+            assert is_superseded == (latest[record.key].value != record.value)

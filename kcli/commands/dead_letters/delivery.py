@@ -1,0 +1,122 @@
+"""Writes records to their origins and keeps the journal. A record that its origin refuses does not stop the others."""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
+from functools import partial
+from typing import NamedTuple
+
+from kcli.command_line import options
+from kcli.commands.dead_letters import plan, render
+from kcli.commands.dead_letters.journal import PendingWrite, ReplayJournal
+from kcli.commands.dead_letters.plan import Position
+from kcli.commands.dead_letters.render import ReplayResult
+from kcli.common.ranges.identity import ClusterIdentity
+from kcli.common.ranges.offset_range import Key
+from kcli.common.ranges.source import RangeSource
+from kcli.common.resumable.target_writer import Arrived, TargetWriter, WriteStart, producer_settings
+from kcli.connection import Connection
+from kcli.errors import Refused, error_message
+from kcli.pipeline.batch_producer import RefusedRecords
+from kcli.pipeline.encoding import Batch, BatchList
+from kcli.pipeline.partition_queue import TOO_LARGE
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records.batch import Record
+
+# With these errors, brokers refuse every record of a topic.
+TOPIC_ERRORS = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EXCEPTION, ErrorCode.POLICY_VIOLATION)
+
+
+class Outgoing(NamedTuple):
+    """The record of a letter, with the partition and the compression that it is sent with."""
+
+    letter: Position
+    target: Key
+    record: Record
+    codec: int
+
+
+class Delivery:
+    """Methods raise Failure. identity: the cluster and the topics that the letters were prepared for"""
+
+    def __init__(
+        self, connection: Connection, identity: ClusterIdentity, journal: ReplayJournal, notice: Callable[[str], None]
+    ) -> None:
+        self._open_cluster = partial(RangeSource, connection, committed=False, notice=notice, identity=identity)
+        self._settings, self._journal = producer_settings(connection.settings), journal
+        self._stack = ExitStack()
+        self._open_writer: TargetWriter | None = None
+        self._closed_origins: dict[str, render.Reason] = {}
+
+    def close(self) -> None:
+        """Close the connections. The next write opens new ones."""
+        self._open_writer = None
+        self._stack.close()
+
+    @property
+    def _writer(self) -> TargetWriter:
+        if self._open_writer is None:
+            self._open_writer = TargetWriter(self._stack.enter_context(self._open_cluster()), self._settings)
+        return self._open_writer
+
+    def read_back(self, starts: Mapping[Key, WriteStart]) -> dict[Key, Arrived]:
+        """What has arrived of an interrupted write."""
+        return self._writer.read_back(starts)
+
+    def send(self, records: Iterable[Outgoing], result: ReplayResult) -> None:
+        """Count each record in `result`, as sent or as left."""
+        by_origin = defaultdict[str, list[Outgoing]](list)
+        for outgoing in records:
+            by_origin[outgoing.target[0]].append(outgoing)
+        for origin, waiting in by_origin.items():
+            while waiting and origin not in self._closed_origins:
+                waiting = self._write(origin, waiting, result)
+            for outgoing in waiting:
+                result.leave(outgoing.letter, self._closed_origins[origin])
+
+    def _write(self, origin: str, records: list[Outgoing], result: ReplayResult) -> list[Outgoing]:
+        """Write each partition up to its first refused record. Returns the records that are still to be sent."""
+        queues = defaultdict[Key, list[Outgoing]](list)
+        for outgoing in records:
+            queues[outgoing.target].append(outgoing)
+        starts = self._writer.starts(queues)
+        self._journal.pending = {key: PendingWrite(starts[key], [row.letter for row in queues[key]]) for key in queues}
+        self._journal.save()
+        result.unconfirmed = len(records)
+        arrived, waiting = list[Outgoing](), list[Outgoing]()
+        try:
+            refusals = self._writer.write_until_refused({key: _batches(queue) for key, queue in queues.items()})
+        except Refused as refused:
+            # If the origin has taken records before, it may also have taken some of these.
+            if refused.code not in TOPIC_ERRORS or result.sent[origin]:
+                raise
+            self._closed_origins[origin], waiting = render.refused(origin, error_message(refused.code)), records
+            self.close()
+        else:
+            for key, queue in queues.items():
+                arrived += queue[: refusals[key].delivered] if key in refusals else queue
+                waiting += _after_refusal(queue, refusals[key], result) if key in refusals else ()
+        result.sent.update(outgoing.target[0] for outgoing in arrived)
+        result.unconfirmed = 0
+        self._journal.end_write(outgoing.letter for outgoing in arrived)
+        self._journal.save()
+        return waiting
+
+
+def _after_refusal(queue: Sequence[Outgoing], refusal: RefusedRecords, result: ReplayResult) -> Iterator[Outgoing]:
+    """The records of a partition that are sent again. One that is too large is tried with the next codec."""
+    for index, outgoing in enumerate(queue[refusal.delivered :], start=refusal.delivered):
+        further_codecs = plan.CODECS_TO_TRY[plan.CODECS_TO_TRY.index(outgoing.codec) + 1 :]
+        if index not in refusal.reasons:
+            yield outgoing
+        elif refusal.code in TOO_LARGE and further_codecs:
+            yield outgoing._replace(codec=further_codecs[0])
+        else:
+            result.leave(outgoing.letter, render.refused(outgoing.target[0], refusal.reasons[index]))
+
+
+def _batches(records: Sequence[Outgoing]) -> list[Batch]:
+    batches, now_ms = BatchList(), options.now_ms()
+    for outgoing in records:
+        batches.add_record(outgoing.record._replace(timestamp=now_ms), outgoing.codec)
+    return batches.close()

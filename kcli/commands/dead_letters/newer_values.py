@@ -1,0 +1,88 @@
+"""Reads compacted origins, to find the letters whose keys have changed since their records failed."""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable
+
+from kcli.commands.dead_letters.key_history import KeyHistory
+from kcli.commands.dead_letters.origins import Origins
+from kcli.commands.dead_letters.plan import Letter
+from kcli.common.ranges.offset_range import Key
+from kcli.common.ranges.progress import ReadProgressBar
+from kcli.common.ranges.source import RangeSource
+from kcli.errors import Refused
+from kcli.pipeline.decoding import Corrupt
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records.batch import Record
+
+
+class NewerValues:
+    """A partition is read when a letter needs it first, and later only from there on. Methods raise Failure.
+
+    all_records  returns all letters that may be sent to compacted origins, with their records. Only their keys are
+                 kept in memory
+    """
+
+    def __init__(
+        self,
+        cluster: RangeSource,
+        origins: Origins,
+        bar: ReadProgressBar,
+        all_records: Callable[[], Iterable[tuple[Letter, Record]]],
+    ) -> None:
+        self._cluster, self._origins, self._bar, self._all_records = cluster, origins, bar, all_records
+        self._histories: dict[Key, KeyHistory] | None = None
+        self._up_to_date: set[Key] = set()
+        self._unreadable: set[Key] = set()
+
+    def look_again(self) -> None:
+        """Let the next answers include the records that have arrived meanwhile."""
+        self._up_to_date.clear()
+
+    def is_superseded(self, letter: Letter, record: Record) -> bool | None:
+        """Whether sending the record would replace a newer value or a deletion; None: the origin cannot be read."""
+        if self._histories is None:
+            self._histories = self._empty_histories()
+        for key in self._partitions_of(letter):
+            if key not in self._up_to_date and key not in self._unreadable:
+                self._read_on(key, self._histories[key])
+            if key in self._unreadable:
+                return None
+            if self._histories[key].supersedes(letter, record):
+                return True
+        return False
+
+    def _partitions_of(self, letter: Letter) -> list[Key]:
+        """If the headers name no partition, any may have the key: producers differ in how they choose one."""
+        topic, partition = str(letter.cause.origin), letter.cause.partition
+        indexes = range(self._origins.partitions(topic))
+        return [
+            (topic, index) for index in ([partition] if partition is not None and partition in indexes else indexes)
+        ]
+
+    def _empty_histories(self) -> dict[Key, KeyHistory]:
+        keys, offsets = defaultdict[str, set[bytes]](set), defaultdict[Key, set[int]](set)
+        for letter, record in self._all_records():
+            _, topic, partition, offset, *_ = letter.cause
+            if topic is not None and record.key is not None:
+                keys[topic].add(record.key)
+                if partition is not None and offset is not None:
+                    offsets[topic, partition].add(offset)
+        return {
+            (topic, index): KeyHistory(keys[topic], offsets[topic, index])
+            for topic in keys
+            for index in range(self._origins.partitions(topic))
+        }
+
+    def _read_on(self, key: Key, history: KeyHistory) -> None:
+        (log,) = self._cluster.resolve([key])
+        try:
+            reader = self._cluster.read([log._replace(start=max(log.start, history.end))])
+            for batch in reader:
+                history.add(batch.records())
+                self._bar.show(reader.progress)
+        except (Corrupt, Refused) as failure:
+            if isinstance(failure, Refused) and failure.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+                raise
+            self._unreadable.add(key)
+        history.end = log.end
+        self._up_to_date.add(key)
