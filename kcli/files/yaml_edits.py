@@ -54,7 +54,9 @@ def _edits(text: str, mapping: Any, new_values: Mapping[str, Any]) -> Iterator[_
             yield _removal(text, mapping, key, node, new_values)
             continue
         value, new_value = yaml_values.value_of(node), new_values[name]
-        if isinstance(node, yaml.MappingNode) and isinstance(new_value, Mapping):
+        if value == {} and new_value and key.start_mark.column == 0 and not mapping.flow_style:
+            yield _Edit(key.start_mark.index, _end(node), _line_end(text).join(_section_lines(name, new_value)))
+        elif isinstance(node, yaml.MappingNode) and isinstance(new_value, Mapping):
             yield from _edits(text, node, new_value)
         elif value == new_value:
             continue

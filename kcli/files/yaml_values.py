@@ -6,11 +6,11 @@ Source: YAML 1.1, as PyYAML reads it.
 """
 
 from collections.abc import Hashable
-from typing import Any
+from typing import Any, NamedTuple
 
 import yaml
 
-MAX_VALUES = 1_000_000
+MAX_VALUES, MAX_CHARACTERS, MAX_DEPTH = 1_000_000, 64 << 20, 50
 MERGE = "tag:yaml.org,2002:merge"
 TIMESTAMP = "tag:yaml.org,2002:timestamp"
 
@@ -21,6 +21,23 @@ class InvalidYaml(ValueError):
     def __init__(self, message: str, line: int | None = None) -> None:
         super().__init__(message)
         self.line = line
+
+
+class Extent(NamedTuple):
+    """The size of a value if each alias is replaced by what it stands for. depth: 0 for a scalar"""
+
+    values: int
+    characters: int
+    depth: int
+
+    def check(self, line: int | None = None) -> None:
+        """Raises InvalidYaml: it is too large."""
+        if self.values > MAX_VALUES:
+            raise InvalidYaml(f"it has more than {MAX_VALUES} values", line)
+        if self.characters > MAX_CHARACTERS:
+            raise InvalidYaml(f"with its aliases it has more than {MAX_CHARACTERS} characters", line)
+        if self.depth > MAX_DEPTH:
+            raise InvalidYaml("it is nested too deeply", line)
 
 
 class _Loader(yaml.SafeLoader):
@@ -55,7 +72,7 @@ class _Loader(yaml.SafeLoader):
 
 
 def read_yaml(text: str) -> Any:
-    """Raises NotReadable."""
+    """Raises InvalidYaml."""
     try:
         value = yaml.load(text, _Loader)
         _check_size(value)
@@ -77,20 +94,25 @@ def value_of(node: Any) -> Any:
 
 
 def _check_size(value: Any) -> None:
-    """Raises InvalidYaml: a value contains too many others, counting each use of an alias, or contains itself."""
-    sizes: dict[int, int] = {}
+    """Raises InvalidYaml: a value is too large, counting each use of an alias, or contains itself."""
+    extents: dict[int, Extent] = {}
     in_progress: set[int] = set()
 
-    def size(part: Any) -> int:
+    def extent(part: Any) -> Extent:
         if not isinstance(part, dict | list):
-            return 1
+            return Extent(1, len(part) if isinstance(part, str | bytes) else 0, 0)
         if id(part) in in_progress:
             raise InvalidYaml("an alias refers to itself")
-        if id(part) not in sizes:
+        if id(part) not in extents:
             in_progress.add(id(part))
-            sizes[id(part)] = 1 + sum(map(size, part.values() if isinstance(part, dict) else part))
+            children = [*map(extent, part.values() if isinstance(part, dict) else part)]
             in_progress.remove(id(part))
-        return sizes[id(part)]
+            name_characters = sum(map(len, part)) if isinstance(part, dict) else 0
+            extents[id(part)] = Extent(
+                1 + sum(child.values for child in children),
+                name_characters + sum(child.characters for child in children),
+                max((child.depth + 1 for child in children), default=0),
+            )
+        return extents[id(part)]
 
-    if size(value) > MAX_VALUES:
-        raise InvalidYaml(f"it has more than {MAX_VALUES} values")
+    extent(value).check()

@@ -80,13 +80,22 @@ class Catalog(NamedTuple):
 Scope = Mapping[str, tuple[str, ...]]  # `manages`: patterns of names for topics, users, groups, quotas and brokers
 
 
+class Gap(NamedTuple):
+    """A sign that a file is incomplete. section: the only one that may lack something; None: any"""
+
+    message: str
+    section: str | None = None
+
+
 class Manifest(NamedTuple):
     """What some files say together.
 
-    scope       None: they have no `manages`
-    passwords   for each user and mechanism what the file says; variables and files are read only to set a password
-    defaults    the fields that topics have unless they say otherwise; they are in `resources` already
-    cluster_id  the only cluster that the files are for
+    scope            None: they have no `manages`
+    passwords        for each user and mechanism what the file says; variables and files are read only to set a password
+    defaults         the fields that topics have unless they say otherwise; they are in `resources` already
+    cluster_id       the only cluster that the files are for
+    empty_sections   those that are written as {}
+    ends_with_scope  whether each `manages` is the last name of its document
     """
 
     resources: State
@@ -95,6 +104,9 @@ class Manifest(NamedTuple):
     defaults: Mapping[str, str] = {}
     cluster_id: str | None = None
     problems: tuple[Problem, ...] = ()
+    empty_sections: frozenset[str] = frozenset()
+    ends_with_scope: bool = True
+    gaps: tuple[Gap, ...] = ()
 
 
 class Step(IntEnum):

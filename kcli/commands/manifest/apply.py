@@ -74,8 +74,9 @@ def apply(connection: Connection, paths: tuple[str, ...], apply_options: ApplyOp
     --throttle and the options after it are for topics whose number of replicas changes.
     """
     manifest, mode = files.load(paths), Mode(**flags, moves=apply_options)
-    if mode.prune and manifest.scope is None:
+    if mode.prune and not manifest.scope:
         advice = 'Name what the files are responsible for: manages: {topics: ["orders.*"], users: [billing]}'
+        advice = manifest.gaps[0].message if manifest.gaps else advice
         raise Setup("A manifest without `manages` can never prune", advice)
     with options.open_admin(connection) as admin:
         target = applying.target_of(admin, connection)

@@ -1,7 +1,9 @@
 """kcli manifest export: a running cluster as a manifest."""
 
 import os
+import re
 from collections.abc import Sequence
+from contextlib import suppress
 
 import click
 
@@ -14,6 +16,7 @@ from kcli.commands.manifest.plan.update import Update
 from kcli.common.manifests import files
 from kcli.common.manifests.cluster_state import StateReader, read_state
 from kcli.common.manifests.plan import diff, names
+from kcli.common.manifests.plan.pruning import EXPORT_COMMENT
 from kcli.errors import Failure, Refused, Setup, Usage, few_of
 from kcli.files import atomic_writes, yaml_edits, yaml_nodes, yaml_values
 from kcli.formats.settings_catalog import catalog
@@ -31,6 +34,7 @@ from kcli.model.manifests import (
     Severity,
     State,
 )
+from kcli.plan.topics import topic_matcher
 from kcli.report import Report
 
 EXAMPLES = """
@@ -76,7 +80,7 @@ def export(
     document = document_of(state, scope, catalog().releases)
     for note in notes:
         print_safely(note, err=True)
-    return Report(render.yaml_text(document, [SCOPE_COMMENT, *notes]), document)
+    return Report(render.yaml_text(document, [EXPORT_COMMENT, SCOPE_COMMENT, *notes]), document)
 
 
 def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
@@ -94,12 +98,22 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
         notes.append(f"Left out: the replicas of {few_of(uneven)}, whose number differs between partitions.")
     if TOPICS in scope and not topics:
         notes.append("No topics were found. Brokers hide those that a user may not describe.")
-    return state, notes + _unmatched(scope.get(TOPICS, ()), [*topics])
+    patterns = [text for text in scope.get(TOPICS, ()) if not text.startswith("!") and text not in EVERYTHING]
+    notes += [f"No topic matches {text}." for text in patterns if not any(map(names.matcher((text,)), topics))]
+    if patterns and (missed := _matched_only_as_expression(patterns, [topic.name for topic in admin.list_topics()])):
+        notes.append(f"Left out: {few_of(missed)}. Patterns are no regular expressions: * is any text, a dot is a dot.")
+    return state, notes
 
 
-def _unmatched(patterns: Sequence[str], topics: Sequence[str]) -> list[str]:
-    included = [pattern for pattern in patterns if not pattern.startswith("!") and pattern not in EVERYTHING]
-    return [f"No topic matches {pattern}." for pattern in included if not any(map(names.matcher((pattern,)), topics))]
+def _matched_only_as_expression(patterns: Sequence[str], topics: Sequence[str]) -> list[str]:
+    """The topics that `kcli topics` would choose for these patterns, and a manifest does not: orders for orders.*"""
+    matched = set[str]()
+    for pattern in filter(re.compile(r"[^\w.-]").search, patterns):
+        # Most patterns that begin with a star are no regular expressions at all.
+        with suppress(Failure):
+            matched.update(filter(topic_matcher(pattern), topics))
+    is_included = names.matcher(tuple(patterns))
+    return sorted(name for name in matched if not is_included(name) and not names.is_internal(Resource(TOPICS, name)))
 
 
 def _update(admin: Admin, path: str) -> Report:

@@ -4,7 +4,9 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence, Sized
 
-from kcli.commands.manifest.plan.document import Value
+import yaml
+
+from kcli.commands.manifest.plan.document import OneLine, Value
 from kcli.common.manifests.plan.diff import NOUNS
 from kcli.model.manifests import ACLS, FEATURES, SECTIONS, Resource
 from kcli.render.units import count_of
@@ -16,13 +18,17 @@ MAX_SIMPLE_KEY = 1000  # bytes; YAML needs a question mark before a longer name
 # Texts that every reader of YAML takes for these texts, also inside of braces.
 PLAIN = re.compile(r"[A-Za-z_][\w.*/+=@ -]*(?<! )|[0-9]+(?:[a-df-np-wyzA-DF-Z%][A-Za-z/]*)|[0-9.]+-IV[0-9]+", re.ASCII)
 RESERVED = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
-LINE_SECTIONS = ("manages", "defaults")
+
+# For --output yaml.
+yaml.SafeDumper.add_representer(
+    OneLine, lambda dumper, mapping: dumper.represent_mapping("tag:yaml.org,2002:map", mapping, flow_style=True)
+)
 
 
 def yaml_text(document: Mapping[str, Value], comments: Sequence[str] = ()) -> str:
     lines = [f"# {printable(comment)}" for comment in comments]
     for key, value in document.items():
-        lines += _lines(key, value, "", may_be_one_line=key in LINE_SECTIONS)
+        lines += _lines(key, value, "", may_be_one_line=key == "defaults")
     return "".join(f"{line}\n" for line in lines) + ("" if document else "{}\n")
 
 
@@ -31,7 +37,7 @@ def _lines(key: str, value: Value, indent: str, *, may_be_one_line: bool = True)
     if len(name.encode()) > MAX_SIMPLE_KEY:
         yield f"{indent}? {name}"
         name = ""
-    is_collection = isinstance(value, Mapping | list) and bool(value)
+    is_collection = isinstance(value, Mapping | list) and bool(value) and not isinstance(value, OneLine)
     line = f"{indent}{name}: {_flow(value)}" if may_be_one_line or not is_collection else None
     if line is not None and (len(line) <= WIDTH or not is_collection):
         yield line

@@ -104,5 +104,5 @@ def _plan(target: Target, run: Run, mode: Mode) -> Plan:
         plan = plan._replace(
             refusals=(f"The replicas of {few_of(moving)} are still moving. Wait until that has ended.",)
         )
-    plan = preview.with_effects(target.admin, plan, target.principal)
-    return plan if mode.prune else without_losses(plan, run.id)
+    plan = preview.with_effects(target.admin, plan, target.login.principal)
+    return without_losses(plan, run.id, prune=mode.prune)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from kcli.client import Admin
+from kcli.cluster.security_settings import NODE
 from kcli.command_line import suggestions
 from kcli.command_line.printing import print_safely
 from kcli.common import confirmation
@@ -14,16 +15,19 @@ from kcli.common.manifests import files, journal, preview, render
 from kcli.common.manifests.cluster_state import read_state
 from kcli.common.manifests.execution import Execution, Result
 from kcli.common.manifests.journal import Recorder, Task
-from kcli.common.manifests.plan import diff
+from kcli.common.manifests.plan import diff, names, pruning
+from kcli.common.manifests.plan.pruning import Login
 from kcli.common.manifests.requests import Credentials
 from kcli.common.reassignments.batches import ApplyOptions
 from kcli.common.reassignments.output import is_text_output
 from kcli.connection import Connection, sasl
-from kcli.errors import Failure
-from kcli.model.manifests import Edits, Manifest, Plan
+from kcli.errors import Failure, Refused
+from kcli.model import ConfigResource
+from kcli.model.manifests import USERS, Edits, Manifest, Plan, Resource
 from kcli.report import Report
 
 OUTDATED_S, RETRY_S = 5.0, 0.2  # how long a plan is made again while the controller knows more than the brokers
+BROKERS_MECHANISM = "sasl.mechanism.inter.broker.protocol"
 
 
 class Mode(NamedTuple):
@@ -37,12 +41,12 @@ class Mode(NamedTuple):
 
 
 class Target(NamedTuple):
-    """The cluster of a command. principal: as whom the command is logged in, if that is known"""
+    """The cluster of a command. login: that of the command"""
 
     admin: Admin
     cluster_id: str | None
     address: str
-    principal: str | None
+    login: Login
 
     @property
     def description(self) -> str:
@@ -50,7 +54,8 @@ class Target(NamedTuple):
 
 
 def target_of(admin: Admin, connection: Connection) -> Target:
-    return Target(admin, admin.cluster_id(), connection.named, sasl.principal(connection.settings))
+    login = Login(sasl.principal(connection.settings), connection.settings.get("sasl.mechanism"))
+    return Target(admin, admin.cluster_id(), connection.named, login)
 
 
 def plan_for(target: Target, manifest: Manifest, mode: Mode) -> Plan:
@@ -58,7 +63,19 @@ def plan_for(target: Target, manifest: Manifest, mode: Mode) -> Plan:
     diff.check_cluster(manifest, target.cluster_id)
     state = read_state(target.admin, manifest.resources, manifest.scope)
     plan = diff.make_plan(manifest, state, prune=mode.prune, set_passwords=mode.set_passwords)
-    return preview.with_effects(target.admin, plan, target.principal)
+    if mode.prune:
+        plan = pruning.with_safeguards(plan, manifest, target.login, _login_of_brokers(target.admin, plan))
+    return preview.with_effects(target.admin, plan, target.login.principal)
+
+
+def _login_of_brokers(admin: Admin, plan: Plan) -> Login:
+    """Brokers report only their mechanism. The name is the one in the clusters that kcli sets up."""
+    if Resource(USERS, NODE) not in plan.seen:
+        return Login(None)
+    broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
+    settings = admin.describe_configs([broker], [BROKERS_MECHANISM])[broker]
+    mechanism = None if isinstance(settings, Refused) else next((setting.value for setting in settings), None)
+    return Login(names.USER_TYPE + NODE, mechanism)
 
 
 def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:

@@ -36,7 +36,6 @@ from kcli_protocol.errors import ErrorCode
 KINDS = {TOPICS: "topic", GROUPS: "group", BROKERS: "broker"}
 OWN_SOURCES = {TOPICS: "DYNAMIC_TOPIC_CONFIG", GROUPS: "DYNAMIC_GROUP_CONFIG", BROKERS: "DYNAMIC_BROKER_CONFIG"}
 ALL_BROKERS_SOURCE = "DYNAMIC_DEFAULT_BROKER_CONFIG"
-SCOPE_KEYS = {ACLS: (USERS,), QUOTAS: (USERS, QUOTAS)}  # where they are not the section itself
 UNSUPPORTED = (ErrorCode.SECURITY_DISABLED, ErrorCode.UNSUPPORTED_VERSION)
 NO_AUTHORIZER = "ACLs need a cluster with an authorizer, such as that of 'kcli cluster up --secure'."
 
@@ -88,7 +87,7 @@ class StateReader:
         named_sections = {resource.section for resource in self._named}
         state = dict[Resource, Values]()
         for section, read_section in readers.items():
-            if section in named_sections or any(map(self._scope.get, SCOPE_KEYS.get(section, (section,)))):
+            if section in named_sections or names.covers_section(self._scope, section):
                 try:
                     state.update((resource, fields) for resource, fields in read_section().items() if fields)
                 except Refused as refused:

@@ -50,9 +50,10 @@ class Execution:
         try:
             with self._stop_requests:
                 self._continue_earlier_run()
-                for batch in _batches(self._plan.changes):
+                batches = [*_batches(self._plan.changes)]
+                for number, batch in enumerate(batches, start=1):
                     self._stop_requests.check()
-                    self._apply(batch, credentials)
+                    self._apply(batch, credentials, render.progress(batch[0].step, number, len(batches)))
                 if self._plan.changes:
                     self._wait_for(diff.outcome(self._plan.changes, expected), FINAL_VISIBLE_S)
             outcome = journal.DONE
@@ -68,7 +69,7 @@ class Execution:
         self._recorder.confirm((), self._plan.seen)
         replicas.clear_throttles(self._admin, undo.moved_topics(self._recorder.record))
 
-    def _apply(self, batch: Sequence[Change], credentials: requests.Credentials) -> None:
+    def _apply(self, batch: Sequence[Change], credentials: requests.Credentials, progress: str) -> None:
         """Raises Failure, Stopped."""
         state = read_state(self._admin, [change.resource for change in batch])
         changes, conflicts = diff.still_to_do(batch, self._plan.seen, state)
@@ -77,7 +78,7 @@ class Execution:
             raise _failure("Somebody else has changed the cluster since the plan was made:", conflicts)
         if not changes:
             return
-        print_message(render.progress(changes, self._made, self._plan.changes))
+        print_message(progress)
         self._recorder.intend(changes, state)
         refusals = (
             self._move(changes)

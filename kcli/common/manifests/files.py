@@ -5,25 +5,34 @@ from collections.abc import Iterable, Sequence
 
 from kcli.command_line.printing import print_safely
 from kcli.common.manifests import render
-from kcli.common.manifests.plan import layers, reading
+from kcli.common.manifests.plan import layers, pruning, reading
 from kcli.common.scram_credentials import new_credential
 from kcli.connection import properties
 from kcli.errors import Failure, Setup
 from kcli.files import yaml_nodes
 from kcli.formats.settings_catalog import catalog
-from kcli.model.manifests import Change, Manifest, Node, Severity, Step
+from kcli.model.manifests import Change, Gap, Manifest, Node, Severity, Step
 from kcli.model.quotas import NewScram
 
 
 def read(paths: Sequence[str]) -> Manifest:
     """The manifest of files and folders, with its problems. Raises Setup: a file cannot be read, or is not YAML."""
-    sources = []
+    sources, gaps = list[list[Node]](), list[Gap]()
     for path in paths:
-        documents = [document for file in yaml_nodes.files_of(path) for document in yaml_nodes.load(file)]
-        if not documents:  # what is left of `export > file` after a failure
+        sources.append([])
+        for file in yaml_nodes.files_of(path):
+            text, _ = yaml_nodes.read_text(file)
+            documents = yaml_nodes.parse(text, file)
+            # Its last value may be cut, too: a retention of 604800000 would become a much shorter one.
+            if documents and pruning.has_lost_its_end(text, documents) and not text.endswith(("\n", "\r")):
+                advice = "Export it again. If it is complete, remove its first line."
+                raise Setup(f"{file} is an export that ends in the middle of a line", advice)
+            sources[-1] += documents
+            gaps += pruning.gaps_of(file, text, documents)
+        # This is what is left of `export > file` after a failure.
+        if not sources[-1]:
             raise Setup(f"{path} is empty", "'kcli manifest export' writes the manifest of a running cluster.")
-        sources.append(documents)
-    return reading.read_manifest(sources, os.environ, catalog())
+    return reading.read_manifest(sources, os.environ, catalog())._replace(gaps=tuple(gaps))
 
 
 def load(paths: Sequence[str], refused_from: Severity = Severity.BROKEN_RULE) -> Manifest:

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, NamedTuple
 
-from kcli.common.manifests.plan import undo
+from kcli.common.manifests.plan import undo, values
 from kcli.common.manifests.plan.undo import Record
 from kcli.errors import Failure
 from kcli.files import documents
@@ -56,12 +56,15 @@ def goal_of(manifest: Manifest) -> str:
 
 def rows_of(record: Record) -> list[list[str | None]]:
     """A row with COLUMNS for each value."""
-    return [[*resource, field, *values] for resource, fields in record.items() for field, values in fields.items()]
+    return [[*resource, field, *sides] for resource, fields in record.items() for field, sides in fields.items()]
 
 
 def _read(entry: str, document: Document) -> Run:
     record = dict[Resource, dict[str, tuple[str | None, str | None]]]()
     for section, name, field, old, new in document["changes"]:
+        if field in values.SETS:
+            # Entries of earlier releases have the items in the order in which they were written.
+            old, new = (value and values.exact_setting(field, value, "list") for value in (old, new))
         record.setdefault(Resource(section, name), {})[field] = old, new
     return Run(id=entry, record=record, **{name: document[name] for name in Run._fields if name in document})
 

@@ -19,6 +19,7 @@ from kcli.formats.settings_catalog import catalog
 from kcli.model import ConfigResource
 from kcli.model.manifests import ACLS, REPLICAS, TOPICS, Change, Cost, Plan, Resource, State, Step
 from kcli.model.offsets import LATEST
+from kcli.plan import internal_topics
 from kcli.plan.retention import RETENTION
 from kcli.plan.topics import MIN_ISR
 from kcli_protocol.errors import ErrorCode
@@ -58,6 +59,7 @@ class _Preview:
         self._warnings += [*self._access_warnings(), *access.own_losses(principal, self._plan.changes)]
         self._warnings += access.unseen_losses(self._plan.seen, self._plan.changes)
         self._refuse_partitions_of_moving_topics()
+        self._refuse_harm_to_internal_topics()
         return self._plan._replace(
             costs=all_costs, inherited=inherited, warnings=tuple(self._warnings), refusals=tuple(self._refusals)
         )
@@ -136,6 +138,16 @@ class _Preview:
             f"{diff.title(resource)} cannot get partitions before its reassignment has ended."
             for resource in sorted(growing & moving)
         ]
+
+    def _refuse_harm_to_internal_topics(self) -> None:
+        """`defaults` reach an internal topic that the files name, and --yes would agree to that unseen."""
+        harmed = (
+            change.resource.name
+            for change in self._changes(Step.ADD_PARTITIONS, Step.TOPIC_SETTINGS)
+            if change.step == Step.ADD_PARTITIONS or internal_topics.ends_compaction(change.new)
+        )
+        advice = "Only kcli topics and kcli configs add partitions to it, or end its compaction."
+        self._refusals += [f"{warning} {advice}" for warning in internal_topics.warnings(harmed)]
 
     def _disruption_costs(self) -> Costs:
         changes = self._changes(*DISRUPTIVE_STEPS)

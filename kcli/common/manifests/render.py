@@ -16,6 +16,7 @@ MAX_PROBLEMS, MAX_LOSSES = 50, 40  # lines
 MAX_PROBLEM_LENGTH = 400
 ADD, CHANGE, REMOVE = "add", "change", "remove"
 SIGNS = {ADD: "+", CHANGE: "~", REMOVE: "-"}
+SETTINGS_STEPS = (Step.BROKER_SETTINGS, Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS)
 ACTIVITIES = {
     Step.FEATURES: "Upgrading features",
     Step.BROKER_SETTINGS: "Changing settings of brokers",
@@ -59,13 +60,18 @@ def action(change: Change) -> str:
     )
 
 
+def _shown_action(change: Change) -> str:
+    """A setting that returns to its default must not look like a deleted topic."""
+    return CHANGE if change.step in SETTINGS_STEPS else action(change)
+
+
 def plan_text(plan: Plan, cluster: str) -> str:
     """The whole plan, in the order in which it is carried out."""
     changes = [
         line
         for change in plan.changes
         for line in (
-            *_lines(change, SIGNS[action(change)], plan.inherited.get(change.resource, {})),
+            *_lines(change, SIGNS[_shown_action(change)], plan.inherited.get(change.resource, {})),
             *(f"    {note}" for note in plan.costs.get(change.key, Cost()).notes),
         )
     ]
@@ -117,7 +123,9 @@ def _count(changes: Iterable[Change]) -> Counter[str]:
     """A topic that is created or deleted counts once; of others each ACL and each value counts."""
     counts = Counter[str]()
     for change in changes:
-        counts[action(change)] += 1 if change.step in (Step.CREATE_TOPICS, Step.DELETE_TOPICS) else len(change.new)
+        counts[_shown_action(change)] += (
+            1 if change.step in (Step.CREATE_TOPICS, Step.DELETE_TOPICS) else len(change.new)
+        )
     return counts
 
 
@@ -140,13 +148,13 @@ def summary(plan: Plan) -> str:
 
 
 def losses(plan: Plan) -> list[str]:
-    """The topics that a plan deletes or that lose records, for a question of their own; empty if there are none."""
+    """The topics that a plan deletes or that lose records, for a question of their own; empty if no record is lost."""
     rows = [
         (change, cost)
         for change in plan.changes
         if (cost := plan.costs.get(change.key, Cost())).deletes_records or change.step == Step.DELETE_TOPICS
     ]
-    if not rows:
+    if not any(cost.deletes_records for _, cost in rows):
         return []
     rows.sort(key=lambda row: (row[1].records is not None, -(row[1].records or 0)))
     lines = [f"  {title(change.resource)}: {'; '.join(cost.notes)}" for change, cost in rows]
@@ -179,8 +187,9 @@ def refused(plan: Plan) -> tuple[str, ...]:
     return ("This cannot be carried out, and nothing was changed:", *(f"  {line}" for line in lines))
 
 
-def progress(batch: Sequence[Change], made: Sequence[Change], planned: Sequence[Change]) -> str:
-    return f"[{count(made) + count(batch)}/{count(planned)}] {ACTIVITIES[batch[0].step]}"
+def progress(step: Step, number: int, total: int) -> str:
+    """number: of the batch that begins, from 1 to `total`"""
+    return f"[{number}/{total}] {ACTIVITIES[step]}"
 
 
 def done(made: Sequence[Change], undo_command: str | None) -> str:

@@ -116,7 +116,7 @@ class Conversion:
     def topic(self, source: Source, name: str, fields: Mapping[str, Source]) -> None:
         """fields: partitions, replicas and settings"""
         resource = Resource(TOPICS, name)
-        if not reading.TOPIC_NAME.fullmatch(name) or names.is_internal(resource):
+        if not reading.TOPIC_NAME.fullmatch(name) or names.is_reserved(resource):
             self.skip(source, f"a manifest cannot have a topic called '{name}'")
             return
         exact = {}

@@ -29,6 +29,10 @@ Document = dict[str, Value]
 PLAIN_INTEGER = re.compile("0|-?[1-9][0-9]*")
 
 
+class OneLine(dict[str, Value]):
+    """A mapping that is written in braces however long it is: YAML that ends inside of braces is invalid."""
+
+
 class Writer:
     """Writes the resources of a state.
 
@@ -104,12 +108,10 @@ def common_defaults(state: State) -> dict[str, str]:
 
 
 def document_of(state: State, scope: Scope | None, releases: Mapping[str, int]) -> Document:
-    """The whole document, sorted."""
+    """The whole document, sorted. `manages` comes last, so that a file that is cut off cannot prune."""
     defaults = common_defaults(state)
     writer = Writer(state, defaults, releases)
     document = Document()
-    if scope is not None:
-        document["manages"] = {key: [*map(escape, patterns)] for key, patterns in scope.items()}
     if defaults:
         document["defaults"] = {field: int(value) for field, value in defaults.items()}
     for section in SECTIONS:
@@ -117,4 +119,9 @@ def document_of(state: State, scope: Scope | None, releases: Mapping[str, int]) 
         if resources:
             entries = {writer.key(resource): writer.resource(resource) for resource in resources}
             document[section] = entries[""] if section == FEATURES else entries
+        elif section != TOPICS and names.covers_section(scope or {}, section):
+            # A prune refuses to empty a section that is only missing. Topics may be hidden from the user.
+            document[section] = {}
+    if scope is not None:
+        document["manages"] = OneLine({key: [*map(escape, patterns)] for key, patterns in scope.items()})
     return document

@@ -7,10 +7,11 @@ from functools import lru_cache
 
 from kcli.model.manifests import ACLS, FEATURES, QUOTAS, TOPICS, USERS, Resource, Scope
 from kcli.model.quotas import CLIENT, IP, USER, Entity
+from kcli.plan import internal_topics
 
 USER_TYPE = "User:"
 DEFAULT_ENTITY = "<default>"
-INTERNAL_PREFIX = "__"
+RESERVED_PREFIX = "__"
 QUOTED = r'"(?:[^"\\]|\\.)*"'
 PLAIN_WORD = re.compile(r'[^\s"*]+')
 ENTITY_PART = re.compile(rf'({USER}|{CLIENT}|{IP})=({QUOTED}|[^\s"]+)\s*')
@@ -97,15 +98,25 @@ def owner(resource: Resource) -> tuple[str, str]:
 
 
 def is_managed(scope: Scope | None, resource: Resource) -> bool:
-    """Whether a resource lies inside `manages`. Kafka's internal topics never do."""
+    """Whether a resource lies inside `manages`. Internal topics never do."""
     if scope is None or resource.section == FEATURES or is_internal(resource):
         return False
     key, name = owner(resource)
     return matcher(scope.get(key, ()))(name)
 
 
+def covers_section(scope: Scope, section: str) -> bool:
+    """Whether resources of a section may lie inside `manages`."""
+    return any(map(scope.get, {ACLS: (USERS,), QUOTAS: (USERS, QUOTAS)}.get(section, (section,))))
+
+
 def is_internal(resource: Resource) -> bool:
-    return resource.section == TOPICS and resource.name.startswith(INTERNAL_PREFIX)
+    return is_reserved(resource) or (resource.section == TOPICS and internal_topics.is_internal(resource.name))
+
+
+def is_reserved(resource: Resource) -> bool:
+    """Whether this is a topic with the prefix of the brokers' own, which a manifest cannot name."""
+    return resource.section == TOPICS and resource.name.startswith(RESERVED_PREFIX)
 
 
 @lru_cache(CACHED_SCOPES)

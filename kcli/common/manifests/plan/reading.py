@@ -63,7 +63,9 @@ FOREIGN_SETTINGS = (
 def read_manifest(sources: Sequence[Sequence[Node]], environment: Mapping[str, str], catalog: Catalog) -> Manifest:
     """What files say together. If its problems include errors, it is incomplete. sources: see `layers.combine`"""
     document, problems = layers.combine(sources, environment)
-    return _Reader(catalog, problems).read(document)
+    roots = (root.value for documents in sources for root in documents if isinstance(root.value, Mapping))
+    ends_with_scope = all([*root][-1] == "manages" for root in roots if "manages" in root)
+    return _Reader(catalog, problems).read(document)._replace(ends_with_scope=ends_with_scope)
 
 
 class _Reader:
@@ -98,7 +100,8 @@ class _Reader:
             resources[Resource(FEATURES, "")] = levels
         cluster_id = self._text(sections["cluster"], ("cluster",)) if "cluster" in sections else None
         problems = tuple(sorted(self._problems, key=lambda problem: problem[:2]))
-        return Manifest(resources, scope, self._passwords, self._defaults, cluster_id, problems)
+        empty_sections = frozenset(section for section, node in sections.items() if node.value == {})
+        return Manifest(resources, scope, self._passwords, self._defaults, cluster_id, problems, empty_sections)
 
     def _report(self, node: Node, path: Path, message: str, severity: Severity = Severity.ERROR) -> None:
         """A value whose variable is missing is not also reported as invalid."""
@@ -146,7 +149,9 @@ class _Reader:
         """
         fields = {}
         for name, child in self._mapping(node, path).items():
-            if child.value is not None:
+            if child.value is None and ":" in name:
+                self._report(child, (*path, name), "a blank is missing after the colon")
+            elif child.value is not None:
                 texts = [text for text, _ in self._texts(child, (*path, name))]
                 try:
                     if texts or child.value == ():
@@ -173,8 +178,11 @@ class _Reader:
             self._report(node, path[:-1], f"a name has between 1 and {MAX_NAME_BYTES} bytes")
         elif resource.section == TOPICS and not TOPIC_NAME.fullmatch(name):
             self._report(node, path, "a topic's name has up to 249 ASCII letters, digits, '.', '_' and '-'")
-        elif names.is_internal(resource):
+        elif names.is_reserved(resource):
             self._report(node, path, "topics that begin with __ belong to the brokers; change them with kcli configs")
+        elif names.is_internal(resource):
+            # It may be named, though `manages` never covers it.
+            return
         elif scope is not None and (key in scope or key in (TOPICS, USERS)) and not names.is_managed(scope, resource):
             self._report(node, path, f"{name} is outside of what this file manages. Add it to manages.{key}.")
 

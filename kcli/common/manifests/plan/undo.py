@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
+from kcli.common.manifests.plan import names
 from kcli.common.manifests.plan.diff import ordered_changes, shown, title
 from kcli.model.manifests import (
     FEATURES,
@@ -20,6 +21,7 @@ from kcli.model.manifests import (
     Step,
     Values,
 )
+from kcli.plan import internal_topics
 
 Fields = Mapping[str, tuple[str | None, str | None]]  # the value before a run, and after it
 Record = Mapping[Resource, Fields]
@@ -119,13 +121,23 @@ def _why_permanent(resource: Resource, field: str, old: str | None) -> str | Non
     return None
 
 
-def without_losses(plan: Plan, entry: str) -> Plan:
-    """The plan of an undo that keeps the topics which have got records since they were created. plan: with costs"""
-    deletions = (change for change in plan.changes if change.step == Step.DELETE_TOPICS)
-    staying = {change.key: plan.costs[change.key] for change in deletions if plan.costs[change.key].deletes_records}
-    notes = [
-        f"Stays: {title(resource)}. 'undo {entry} --prune' deletes it; that {'; '.join(cost.notes)}."
-        for (_, resource), cost in staying.items()
-    ]
+def without_losses(plan: Plan, entry: str, *, prune: bool) -> Plan:
+    """The plan of an undo that keeps the topics which have got records since they were created.
+
+    plan   with costs
+    prune  whether only internal topics are kept
+    """
+    staying, notes = set[tuple[Step, Resource]](), list[str]()
+    for change in plan.changes:
+        if change.step != Step.DELETE_TOPICS or not (cost := plan.costs[change.key]).deletes_records:
+            continue
+        if names.is_internal(change.resource):
+            reason = internal_topics.warning(change.resource.name)
+        elif prune:
+            continue
+        else:
+            reason = f"'undo {entry} --prune' deletes it; that {'; '.join(cost.notes)}."
+        staying.add(change.key)
+        notes.append(f"Stays: {title(change.resource)}. {reason}")
     changes = tuple(change for change in plan.changes if change.key not in staying)
     return plan._replace(changes=changes, notes=(*plan.notes, *notes))

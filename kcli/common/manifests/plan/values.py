@@ -26,6 +26,8 @@ QUOTA_NAMES = {
     "connections": "connection_creation_rate",
 }
 SHORT_QUOTA_NAMES = {exact: short for short, exact in QUOTA_NAMES.items()}
+# Lists whose order means nothing.
+SETS = ("cleanup.policy", "log.cleanup.policy")
 CACHED = 4096  # thousands of topics have a few different values
 
 
@@ -42,7 +44,8 @@ def exact_setting(name: str, text: str, kind: str | None) -> str:
             raise ValueError(f"'{text}' is neither true nor false")
         return text.lower()
     if kind == "list":
-        return ",".join(dict.fromkeys(item.strip() for item in text.split(",")))
+        items = dict.fromkeys(item.strip() for item in text.split(","))
+        return ",".join(sorted(items) if name in SETS else items)
     return text
 
 

@@ -2,6 +2,7 @@
 
 import copy
 import io
+import re
 import shutil
 import sys
 
@@ -221,17 +222,25 @@ def test_passwords_are_set_only_if_missing_or_on_request_and_never_shown(place, 
     assert "its former SCRAM-SHA-512 password" in place.data(*UNDO)["notes"][0]
 
 
+class Keyboard(io.StringIO):
+    def isatty(self):
+        return True
+
+
 @pytest.mark.parametrize(("answers", "is_applied"), [("n\n", False), ("y\n\n", False), ("y\ny\n", True)])
 def test_deleting_records_takes_a_second_yes(place, monkeypatch, answers, is_applied):
-    class Keyboard(io.StringIO):
-        def isatty(self):
-            return True
-
     place.script("log old 0 100 5330")
     monkeypatch.setattr(sys, "stdin", Keyboard(answers))
     _, error, _ = place.manifest("apply", "kafka.yaml", "--prune", "--interval", "1")
     assert ("new" in place.world.topics, "old" not in place.world.topics) == (is_applied, is_applied)
     assert ("This deletes 1 topic and 5230 records:\n  topic old: " in error) == answers.startswith("y")
+
+
+def test_deleting_only_empty_topics_takes_one_yes(place, monkeypatch):
+    monkeypatch.setattr(sys, "stdin", Keyboard("y\n"))
+    _, error, code = place.manifest("apply", "kafka.yaml", "--prune", "--interval", "1")
+    assert (code, "old" in place.world.topics) == (0, False)
+    assert re.findall(r"\[(\d)/8\]", error) == [*"12345678"]
 
 
 def test_two_runs_do_not_change_one_cluster_at_once(tmp_path, monkeypatch):

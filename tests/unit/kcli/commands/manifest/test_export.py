@@ -176,3 +176,24 @@ def test_update_keeps_a_variable_whose_value_differs_and_says_so(place, monkeypa
         "topic a: partitions differs, and stays since it is set by a variable\n",
         1,
     )
+
+
+def test_update_fills_the_empty_sections_of_an_export_and_keeps_manages_last(place):
+    place.script("topic a 1:1:1")
+    place.write(place.manifest("export")[0])
+    place.script("acl TOPIC a User:ann READ")
+    place.manifest("export", "--update", "kafka.yaml")
+    assert (place.home / "kafka.yaml").read_text() == place.manifest("export")[0]
+
+
+def test_an_export_names_the_topics_that_only_a_regular_expression_would_match(place):
+    place.script("topic orders 1:1:1\ntopic orders.eu 1:1:1")
+    assert place.manifest("export", "--topic", "orders.*")[1] == (
+        "Left out: orders. Patterns are no regular expressions: * is any text, a dot is a dot.\n"
+    )
+
+
+def test_the_order_of_cleanup_policies_is_no_difference(place):
+    place.script("topic a 1:1:1\nset a cleanup.policy=delete,compact")
+    place.write("topics: {a: {cleanup.policy: 'compact,delete'}}")
+    assert place.data("diff", "kafka.yaml")["equal"]

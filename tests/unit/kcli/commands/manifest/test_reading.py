@@ -35,6 +35,7 @@ def topic(fields):
     [
         ("retention.ms: 7d", {"retention.ms": "604800000"}),
         ("retention.ms: 1h 30m", {"retention.ms": "5400000"}),
+        ("cleanup.policy: [delete, compact]", {"cleanup.policy": "compact,delete"}),
         ("retention.ms: 1.5s", {"retention.ms": "1500"}),
         ("retention.ms: forever", {"retention.ms": "-1"}),
         ("retention.ms: 010", {"retention.ms": "10"}),
@@ -81,6 +82,7 @@ def test_a_sentence_is_an_acl(sentence, parts):
         ("topics:\n  a:\n    replicas: 0", "line 3: topics.a.replicas: a whole number from 1 to 32767"),
         ("topics:\n  a: {retention.ms: 7x}", "topics.a.retention.ms: '7x' is not a duration"),
         ("topics:\n  a: {retention.ms: -5}", "topics.a.retention.ms: Invalid value -5 for configuration"),
+        ("topics:\n  a: {retention.ms:7d}", "topics.a.retention.ms:7d: a blank is missing after the colon"),
         ("topics:\n  a: {partition: 3}", "Apache Kafka has no such setting. Did you mean partitions?"),
         ("topics:\n  a: {config: {retention.ms: 1}}", "topics.a.config: a single value is expected here"),
         ("topics:\n  a: {replicas: 1, replication.factor: 2}", "line 2 says that already"),
@@ -131,8 +133,14 @@ def test_no_message_has_a_password(user):
         ("a: " + "[" * 5000, "nested too deeply"),
         ("a: &a [*a]", "an alias has no anchor"),
         ("\n".join(["a0: &a0 x", *(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}, *a{n}]" for n in range(30))]), "more than"),
+        ("\n".join(["a0: &a0 x", *(f"a{n + 1}: &a{n + 1} {'[' * 40}*a{n}{']' * 40}" for n in range(39))]), "deeply"),
+        (f"a: &a {'x' * 30_000}\nb: [{'*a,' * 3000}]", "line 2: with its aliases it has more than"),
+        ("a: [b,\n<<<<<<< HEAD\n c,\n=======\n d\n>>>>>>> main\n]", "line 2: a merge has left a conflict here"),
+        ("topics:\n  a:\u00a0{}\n  b: {}", r"a no-break space \(U\+00A0\) has to be replaced by a blank"),
+        ("topics:\n  a: {replicas:\u00a03}", "line 2: a no-break space"),
+        ("topics:\n\u00a0\u00a0a: {}", "line 2: a no-break space"),
     ],
-    ids=range(6),
+    ids=range(12),
 )
 def test_a_file_that_is_not_usable_yaml_is_refused(text, message):
     with pytest.raises(Setup, match=message):

@@ -1,0 +1,163 @@
+"""A prune deletes nothing that the user cannot have meant."""
+
+import pytest
+
+from kcli.common.manifests import files
+from kcli.common.manifests.cluster_state import read_state
+from kcli.common.manifests.plan import diff, pruning
+from kcli.common.manifests.plan.pruning import Login
+from kcli.errors import Setup
+from tests.unit.kcli.commands.manifest.test_reading import read
+
+CLUSTER = """topic _schemas 1:1:1
+    set _schemas cleanup.policy=compact
+    topic orders 1:1:1
+    topic orders.new 1:1:1
+    set orders.new retention.ms=123456789
+    topic orders.old 1:1:1
+    topic stock 1:1:1
+    acl TOPIC stock User:ann READ
+    acl TOPIC stock User:bob READ"""
+RELEASED_EXPORT = """\
+# What `manages` matches and this file lacks is extra: `kcli manifest apply --prune` deletes it.
+manages: {topics: ["*"], users: ["*"], groups: ["*"], quotas: ["*"]}
+defaults: {partitions: 1, replicas: 1}
+topics:
+  _schemas: {cleanup.policy: compact}
+  orders: {}
+  orders.new: {retention.ms: 123456789}
+  orders.old: {}
+  stock: {}
+acls:
+  ann: [read stock]
+  bob: [read stock]
+"""
+PRUNE = ("apply", "kafka.yaml", "--prune", "--yes")
+NOBODY = Login(None)
+
+
+@pytest.fixture
+def place(place):
+    place.script(CLUSTER)
+    return place
+
+
+def pruned(place, *names):
+    """What a prune with these files would remove."""
+    try:
+        manifest = files.load([str(place.home / name) for name in names])
+    except Setup:
+        return []
+    if not manifest.scope:
+        return []
+    plan = diff.make_plan(manifest, read_state(place.world, manifest.resources, manifest.scope), prune=True)
+    plan = pruning.with_safeguards(plan, manifest, NOBODY, NOBODY)
+    return [] if plan.refusals else [diff.title(change.resource) for change in plan.changes]
+
+
+@pytest.mark.parametrize("output", ["text", "json", "yaml"])
+@pytest.mark.parametrize("patterns", [(), ("orders.*", "stock", "x" * 100, "!*.old")])
+def test_an_export_that_is_cut_at_any_byte_prunes_nothing(place, output, patterns):
+    text = place.manifest("export", "--output", output, *(f"--topic={pattern}" for pattern in patterns))[0]
+    place.script("topic orders.extra 1:1:1")
+    for length in range(len(text.rstrip())):
+        place.write(text[:length])
+        assert pruned(place, "kafka.yaml") == [], text[:length]
+    place.write(text)
+    assert pruned(place, "kafka.yaml") == ["topic orders.extra"]
+
+
+def test_an_export_that_ends_inside_of_a_value_is_not_even_applied(place):
+    place.write(f"# {pruning.EXPORT_COMMENT}\ntopics:\n  orders.new:\n    retention.ms: 123")
+    assert "kafka.yaml is an export that ends in the middle of a line" in place.manifest("apply", "kafka.yaml")[1]
+
+
+def test_a_cut_export_prunes_nothing_when_another_file_has_manages(place):
+    text = place.manifest("export", "--topic", "orders*")[0]
+    place.write("topics: {stock: {}}\nmanages: {topics: ['*']}\n", "kafka/base.yaml")
+    for length in range(len(text)):
+        place.write(text[:length], "kafka/orders.yaml")
+        assert pruned(place, "kafka") == pruned(place, "kafka/orders.yaml", "kafka/base.yaml") == [], text[:length]
+
+
+def test_an_export_that_has_lost_its_beginning_or_a_section_prunes_nothing(place):
+    lines = place.manifest("export")[0].splitlines(keepends=True)
+    topics, acls, users = (next(i for i, line in enumerate(lines) if line.startswith(s)) for s in ("top", "acl", "use"))
+    remains = [lines[start:] for start in range(len(lines))]
+    remains += [lines[:start] + lines[end:] for start, end in ((topics, acls), (topics + 1, acls), (acls, users))]
+    for remaining in remains:
+        place.write("".join(remaining))
+        assert pruned(place, "kafka.yaml") == [], remaining
+
+
+def test_an_export_with_manages_first_still_prunes_and_says_how_to_make_that_safer(place):
+    place.write(RELEASED_EXPORT)
+    assert place.data("diff", "kafka.yaml")["equal"]
+    place.script("topic tmp 1:1:1")
+    data = place.data(*PRUNE)
+    assert ([change["name"] for change in data["made"]], data["notes"]) == (["tmp"], [pruning.MAY_BE_CUT])
+
+
+def test_an_export_with_manages_first_prunes_nothing_if_it_is_cut_before_its_last_section_begins(place):
+    for length in range(RELEASED_EXPORT.index("  ann")):
+        place.write(RELEASED_EXPORT[:length])
+        assert pruned(place, "kafka.yaml") == [], RELEASED_EXPORT[:length]
+
+
+def test_only_braces_say_that_a_section_is_meant_to_be_empty(place):
+    place.write("manages: {topics: [stock], users: [ann]}")
+    assert place.data(*PRUNE)["refusals"] == [
+        "The files have no topics, so they may be incomplete: --prune would delete topic stock. "
+        "If there should be none, write topics: {}",
+        "The files have no acls, so they may be incomplete: --prune would delete acl ann. "
+        "If there should be none, write acls: {}",
+    ]
+    place.write("topics: {}\nmanages: {topics: ['*']}")
+    assert place.data(*PRUNE)["refusals"][0].endswith("To delete all topics, use kcli topics --delete.")
+    place.write("topics: {}\nacls: {}\nmanages: {topics: [stock], users: [ann]}")
+    assert [change["name"] for change in place.data(*PRUNE)["made"]] == ["User:ann", "stock"]
+
+
+def test_the_topic_of_the_schema_registry_is_neither_exported_nor_pruned_nor_harmed(place):
+    place.write(place.manifest("export")[0])
+    assert "_schemas" not in (place.home / "kafka.yaml").read_text()
+    assert place.data(*PRUNE)["equal"]
+    for fields in ("{partitions: 6}", "{cleanup.policy: delete}"):
+        place.write(f"defaults: {fields}\ntopics: {{_schemas: {{}}}}")
+        (refusal,) = place.data("apply", "kafka.yaml", "--yes")["refusals"]
+        assert refusal.startswith("_schemas is an internal topic")
+
+
+def test_an_undo_keeps_the_schemas_also_with_prune(place):
+    del place.world.topics["_schemas"]
+    place.write("topics: {_schemas: {partitions: 1, cleanup.policy: compact}}")
+    place.manifest("apply", "kafka.yaml", "--yes")
+    place.script("log _schemas 0 0 2")
+    assert place.data("undo", "--prune", "--yes")["notes"][0].startswith("Stays: topic _schemas.")
+    assert "_schemas" in place.world.topics
+
+
+CI = Login("User:ci", "SCRAM-SHA-512")
+PASSWORD = "{scram-sha-512: x}"
+
+
+@pytest.mark.parametrize(
+    ("login", "before", "after", "expected"),
+    [
+        (CI, f"users: {{ci: {PASSWORD}}}", "users: {}", "This command logs in as ci"),
+        (CI, f"users: {{node: {PASSWORD}}}", "users: {}", "The brokers log in as node"),
+        (CI, f"users: {{ann: {PASSWORD}, ci: {{scram-sha-256: x}}}}", "users: {}", None),
+        (CI, "acls: {ci: [describe a]}", "acls: {}", "acl ci: this command is logged in with the right 'describe a'"),
+        (CI, "acls: {ci: [describe a], ann: [alter cluster]}", "acls: {ci: [all *]}", None),
+        (CI, "acls: {'*': [alter cluster]}", "acls: {}", "acl *: this command may be logged in"),
+        (CI, "acls: {'*': [alter cluster, read a]}", "acls: {ci: [alter cluster]}", None),
+        (CI, "acls: {kafka: [cluster-action cluster]}", "acls: {}", "acl kafka: brokers may need"),
+        (NOBODY, "acls: {'CN=ci': [alter cluster]}", "acls: {}", "acl CN=ci: this command may be logged in"),
+        (NOBODY, "acls: {ann: [read a]}", "acls: {}", None),
+    ],
+)
+def test_a_prune_keeps_its_own_login_and_that_of_the_brokers(login, before, after, expected):
+    manifest = read(f"{after}\nmanages: {{users: ['*']}}")
+    plan = diff.make_plan(manifest, read(before).resources, prune=True)
+    refusals = pruning.with_safeguards(plan, manifest, login, Login("User:node", "SCRAM-SHA-512")).refusals
+    assert [refusal[: len(expected or "")] for refusal in refusals] == ([expected] if expected else [])
