@@ -116,7 +116,7 @@ def _create_again(admin: Admin, change: Change, *, dry_run: bool, yes: bool) -> 
     lines = [*map(_creation_line, rows), "Records and the offsets of groups cannot be restored."]
     if dry_run:
         return Report(_outlook(lines), data)
-    confirmation.confirm_plan(lines, "Undo the change?", yes=yes)
+    confirmation.confirm_plan(lines, "Undo the change?", yes=yes, subject=confirmation.Subject(admin))
     topics = [
         NewTopic(row["topic"], row["partitionCount"], row["replicationFactor"], (), row["configs"] or {})
         for row in rows
@@ -142,7 +142,7 @@ def _creation_line(row: RecordedTopic) -> str:
 
 def _delete_again(admin: Admin, change: Change, *, dry_run: bool, yes: bool) -> Report:
     ids = {row["topic"]: row["id"] for row in change.new}
-    topics = _topics_with_ids(admin, ids)
+    topics = [topic for topic in admin.describe_topics([*ids]) if topic.id == ids[topic.name]]
     names = [topic.name for topic in topics]
     data = {"deleted": names, "dryRun": dry_run}
     if not topics:
@@ -151,18 +151,11 @@ def _delete_again(admin: Admin, change: Change, *, dry_run: bool, yes: bool) -> 
     lines = [f"  delete {name}, which has no records" for name in names]
     if dry_run:
         return Report(_outlook(lines), data)
-    confirmation.confirm_plan(lines, "Undo the change?", yes=yes)
-    # While the user was asked, the topics may have been replaced, or have got partitions or records.
-    topics = _topics_with_ids(admin, {name: ids[name] for name in names})
-    if replaced := sorted({*names} - {topic.name for topic in topics}):
-        raise Failure(f"Topic {replaced[0]} was deleted or replaced while the question waited", "Nothing was changed.")
-    _require_empty(admin, topics)
+    confirmation.confirm_plan(lines, "Undo the change?", yes=yes, subject=confirmation.Subject(admin, names))
+    # While the user was asked, the topics may have got records, also in new partitions.
+    _require_empty(admin, admin.describe_topics(names))
     _raise_refusal(delete_topics(admin, topics, change.id).values())
     return Report("".join(f"Deleted topic {name}.\n" for name in names), data)
-
-
-def _topics_with_ids(admin: Admin, ids: Mapping[str, str]) -> list[Topic]:
-    return [topic for topic in admin.describe_topics([*ids]) if topic.id == ids[topic.name]]
 
 
 def _require_empty(admin: Admin, topics: Sequence[Topic]) -> None:

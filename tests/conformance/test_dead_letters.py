@@ -95,7 +95,8 @@ def test_a_compacted_origin_keeps_its_newer_values_unless_the_user_asks(broker, 
 
 
 def test_a_user_who_may_only_write_learns_of_refusals_from_the_broker(calls, broker_kind, tmp_path) -> None:
-    with broker_kind(tmp_path / "broker", OPEN_WITH_ACLS) as broker:
+    settings = OPEN_WITH_ACLS | {"super.users": "User:other", "allow.everyone.if.no.acl.found": "true"}
+    with broker_kind(tmp_path / "broker", settings) as broker:
 
         def call(line: str):
             return calls.kcli([*line.split(), "--bootstrap-server", broker.bootstrap], b"", tmp_path)

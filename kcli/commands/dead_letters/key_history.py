@@ -27,7 +27,7 @@ class KeyHistory:
     """
 
     def __init__(self, keys: Collection[bytes], offsets: Iterable[int]) -> None:
-        self._keys, self._missing_offsets = keys, set(offsets)
+        self.keys, self._missing_offsets = keys, set(offsets)
         self._latest: dict[bytes, LatestRecord] = {}
         self._count = self.end = 0
 
@@ -35,7 +35,7 @@ class KeyHistory:
         self._count += len(records)
         self._missing_offsets.difference_update(record.offset for record in records)
         for record in records:
-            if record.key is not None and record.key in self._keys:
+            if record.key is not None and record.key in self.keys:
                 self._latest[record.key] = LatestRecord(record.offset, record.timestamp, _digest(record.value))
 
     def supersedes(self, letter: Letter, record: Record) -> bool:

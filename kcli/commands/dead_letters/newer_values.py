@@ -43,11 +43,15 @@ class NewerValues:
         if self._histories is None:
             self._histories = self._empty_histories()
         for key in self._partitions_of(letter):
+            history = self._histories.get(key)
+            # An original may have come or gone while the keys were collected.
+            if history is None or record.key not in history.keys:
+                return None
             if key not in self._up_to_date and key not in self._unreadable:
-                self._read_on(key, self._histories[key])
+                self._read_on(key, history)
             if key in self._unreadable:
                 return None
-            if self._histories[key].supersedes(letter, record):
+            if history.supersedes(letter, record):
                 return True
         return False
 

@@ -103,3 +103,11 @@ def test_a_group_that_has_read_on_while_the_question_waited_is_left_alone(line, 
     _, err, code = run(line.split(), world, tmp_path)
     assert "The offsets of group 'app' have changed while the question waited" in err
     assert (code, world.committed["app"]) == (1, later)
+
+
+def test_an_undo_keeps_a_topic_that_has_replaced_the_created_one(world, tmp_path, monkeypatch):
+    run(["topics", "--create", "--topic", "new"], world, tmp_path)
+    monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: world.add("new", world.topics["new"].partitions)))
+    _, err, code = run(["topics", "undo"], world, tmp_path)
+    assert "Topic 'new' was deleted or replaced while the question waited" in err
+    assert (code, "new" in world.topics) == (1, True)

@@ -240,7 +240,7 @@ def test_deleting_only_empty_topics_takes_one_yes(place, monkeypatch):
     monkeypatch.setattr(sys, "stdin", Keyboard("y\n"))
     _, error, code = place.manifest("apply", "kafka.yaml", "--prune", "--interval", "1")
     assert (code, "old" in place.world.topics) == (0, False)
-    assert re.findall(r"\[(\d)/8\]", error) == [*"12345678"]
+    assert re.findall(r"\[(\d)/9\]", error) == [*"123456789"]
 
 
 def test_two_runs_do_not_change_one_cluster_at_once(tmp_path, monkeypatch):
