@@ -31,7 +31,7 @@ def gaps_of(file: str, text: str, documents: Sequence[Node]) -> Iterator[Gap]:
     if not documents:
         yield Gap(f"{file} is empty. Restore it, or remove it.")
     elif has_lost_its_end(text, documents):
-        yield Gap(f"{file} is an export without its last line, `manages`. If it is complete, remove its first line.")
+        yield Gap(f"{file} is an export that has lost `manages`. If it is complete, remove its first line.")
     for root in roots:
         for section in filter(root.__contains__, SECTIONS):
             if root[section].value is None:
