@@ -24,6 +24,7 @@ from kcli.pipeline.producer import Producer
 from kcli.pipeline.sender import FailedRecords
 from kcli.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals, write_all
 from kcli.plan.perf import Pace
+from kcli.plan.timestamps import doubtful_number
 from kcli.render import verifiable as render
 
 CLIENT_ID = "producer-1"
@@ -68,6 +69,8 @@ def command(**given: Any) -> int:
     """Write rising numbers, and report each as JSON."""
     if given["throughput"] == 0:
         raise Usage("--throughput 0 would send nothing, ever. Use -1 for no limit.")
+    if (first_ms := given["message_create_time"]) > 0 and (doubt := doubtful_number(first_ms)):
+        warn(f"Warning: --message-create-time {doubt.message}")
     config = given["command_config"] or given["producer_config"]
     in_file = config is not None and bool(properties.load(config).get("bootstrap.servers"))
     connection = options.connect_to(None if in_file else given["bootstrap_server"], config)

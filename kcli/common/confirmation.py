@@ -131,5 +131,10 @@ def _await_answer(read_answer: Callable[[], bool], subject: Subject | None) -> b
     after = subject.identify()
     for change, identity in before.items():
         if after[change] != identity:
-            raise Setup(f"{change} while the question waited", f"{NOTHING_CHANGED} Run the command again.")
+            raise changed_meanwhile(change)
     return True
+
+
+def changed_meanwhile(change: str) -> Setup:
+    """The failure if the subject of a question is another one when the answer comes."""
+    return Setup(f"{change} while the question waited", f"{NOTHING_CHANGED} Run the command again.")

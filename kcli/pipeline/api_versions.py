@@ -51,6 +51,10 @@ THROTTLED_FROM = {
 TOPIC_IDS = 13  # from this version of Produce and Fetch on, topics are identified by id (KIP-516)
 
 EARLIEST, LATEST = -2, -1  # special timestamps of ListOffsets
+# A start that is never sent: the first record within the duration of auto.offset.reset=by_duration (KIP-1106).
+BY_DURATION = -1_000
+# Where each auto.offset.reset starts; "none" has no start.
+RESETS = {"earliest": EARLIEST, "latest": LATEST, "by_duration": BY_DURATION}
 
 
 def api_name(api: int) -> str:

@@ -72,13 +72,28 @@ class TypedSettings:
 
 
 def offset_reset(properties: TypedSettings) -> str:
-    """What to do when an offset is out of range: earliest, latest or none. Raises Failure."""
-    if (text := properties.texts.get("auto.offset.reset", "").strip()).startswith("by_duration:"):
-        raise Failure(
-            f"auto.offset.reset={text} is not supported: this client cannot reset by time",
-            "Choose earliest, latest or none. To start at a time: kcli console-consumer --offset @TIME.",
-        )
+    """What to do when an offset is out of range: earliest, latest, by_duration or none. Raises Failure."""
+    if _reset_duration_ms(properties) is not None:
+        return "by_duration"
     return properties.choice("auto.offset.reset", "latest", ("earliest", "latest", "none"))
+
+
+def _reset_duration_ms(properties: TypedSettings) -> int | None:
+    """The duration of auto.offset.reset=by_duration:PT1H; None for other values. Raises Failure."""
+    text = properties.texts.get("auto.offset.reset", "").strip()
+    strategy, _, duration = text.partition(":")
+    if strategy != "by_duration":
+        return None
+    from kcli.model.durations import parse_duration  # few clients have this setting
+
+    try:
+        duration_ms = parse_duration(duration)
+    except Failure as failure:
+        why = "The value must be of the format 'by_duration:<PnDTnHnMn.nS.>', such as by_duration:PT1H"
+        raise _invalid("auto.offset.reset", text, why) from failure
+    if duration_ms < 0:
+        raise _invalid("auto.offset.reset", text, "Negative duration is not supported")
+    return duration_ms
 
 
 def _invalid(name: str, value: str, why: str) -> Failure:
@@ -261,7 +276,7 @@ def _idempotence(properties: TypedSettings, acks: str, retries: int, in_flight: 
 
 class FetchSettings(NamedTuple):
     committed: bool = False
-    reset: str = "latest"  # earliest, latest or none
+    reset: str = "latest"  # earliest, latest, by_duration or none
     max_wait_ms: int = 500
     min_bytes: int = 1
     max_bytes: int = 50 << 20
@@ -270,6 +285,8 @@ class FetchSettings(NamedTuple):
     rack: str = ""  # client.rack
     api_ms: int = 60_000  # the longest wait for an offset look-up
     markers: bool = False  # whether transaction markers are returned like other batches; no client setting
+    # Of by_duration.
+    reset_duration_ms: int = 0
 
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:
@@ -287,4 +304,5 @@ class FetchSettings(NamedTuple):
             properties.flag("check.crcs", d.check_crcs),
             texts.get("client.rack", d.rack).strip(),
             properties.number("default.api.timeout.ms", d.api_ms),
+            reset_duration_ms=_reset_duration_ms(properties) or 0,
         )

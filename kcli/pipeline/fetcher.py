@@ -12,6 +12,7 @@ created again, reading continues at the first offset that may have another recor
 Source: KIP-98 (read_committed), KIP-320 (leader epochs), KIP-516.
 """
 
+import time
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
@@ -19,7 +20,7 @@ from typing import NamedTuple
 
 from kcli.errors import Failure, Refused, error_message
 from kcli.pipeline import fetch_request, message_sets, truncation
-from kcli.pipeline.api_versions import EARLIEST, FETCH, LATEST, TOPIC_IDS
+from kcli.pipeline.api_versions import BY_DURATION, EARLIEST, FETCH, LATEST, RESETS, TOPIC_IDS
 from kcli.pipeline.client_settings import FetchSettings
 from kcli.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat, last_header, split_batches
 from kcli.pipeline.fetch_request import NO_REPLICA, FetchedPartition, FetchLimits, FetchPosition
@@ -37,7 +38,6 @@ from kcli_protocol.messages.fetch import FetchResponse
 from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
 
 Key = tuple[str, int]
-RESETS = {"earliest": EARLIEST, "latest": LATEST}
 
 
 class OffsetOutOfRange(Failure):
@@ -49,9 +49,10 @@ class OffsetOutOfRange(Failure):
 
 
 class _PartitionState:
-    """The position in a partition; negative offsets are EARLIEST or LATEST and have to be looked up."""
+    """The position in a partition; negative offsets are those of RESETS and have to be looked up."""
 
     __slots__ = (
+        "end_before_lookup",
         "epoch_starts",
         "fetched_epoch",
         "key",
@@ -83,6 +84,8 @@ class _PartitionState:
         self.leader_epoch = NO_EPOCH
         # For each epoch, the offset of the first fetch that has ended in it
         self.epoch_starts: dict[int, int] = {}
+        # For BY_DURATION: where to start if no record is new enough. It is looked up first, so that none is missed
+        self.end_before_lookup: int | None = None
 
     def is_valid_for(self, topic: Topic, leader_epoch: int) -> bool:
         """Whether `next_fetch` may be requested from this leader. The topic is kept, unless it is another one."""
@@ -122,7 +125,7 @@ class Fetcher:
     # --- assignment
 
     def assign(self, starts: Mapping[Key, int]) -> None:
-        """Read these partitions, too: from an offset, EARLIEST or LATEST."""
+        """Read these partitions, too: from an offset, EARLIEST, LATEST or BY_DURATION."""
         for key, start in starts.items():
             self._partitions[key] = _PartitionState(key, start)
         self._knows_offsets = False
@@ -194,8 +197,15 @@ class Fetcher:
         self._request_positions(unknown, now_ms)
 
     def _request_positions(self, unknown: Mapping[Key, int], now_ms: float) -> None:
-        for key in self._offset_requests.request(unknown, self._on_positions):
+        times = {key: self._duration_lookup(key) if start == BY_DURATION else start for key, start in unknown.items()}
+        for key in self._offset_requests.request(times, self._on_positions):
             self._partitions[key].wait_until_ms = now_ms + self._network.settings.request_timeout_ms
+
+    def _duration_lookup(self, key: Key) -> int:
+        """The next timestamp to look up for a start at BY_DURATION."""
+        if self._partitions[key].end_before_lookup is None:
+            return LATEST
+        return max(0, time.time_ns() // 1_000_000 - self._settings.reset_duration_ms)
 
     # --- reading
 
@@ -383,11 +393,16 @@ class Fetcher:
                 self._back_off(state)
             elif offset.error:
                 self._failures.append(partition_failure(offset.error, key))
+            elif state.next_fetch == BY_DURATION and state.end_before_lookup is None:
+                state.end_before_lookup = offset.offset
             else:
-                if 0 <= state.position < offset.offset:
-                    self.skipped_offsets[key] += offset.offset - state.position
-                state.next_fetch = state.position = offset.offset
-                state.misses = 0
+                start = (
+                    offset.offset if offset.offset >= 0 or state.end_before_lookup is None else state.end_before_lookup
+                )
+                if 0 <= state.position < start:
+                    self.skipped_offsets[key] += start - state.position
+                state.next_fetch = state.position = start
+                state.misses, state.end_before_lookup = 0, None
 
     def _back_off(self, state: _PartitionState) -> None:
         """Wait before the next attempt for this partition."""
@@ -488,7 +503,10 @@ class Fetcher:
         topic, partition = state.key
         if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._settings.reset in RESETS:
             message = f"Offset {state.next_fetch} of {topic}-{partition} is out of range"
-            self._network.notice(f"{message}; continuing at the {self._settings.reset} one")
+            start = (
+                "first one of the duration" if self._settings.reset == "by_duration" else f"{self._settings.reset} one"
+            )
+            self._network.notice(f"{message}; continuing at the {start}")
             state.next_fetch, self._knows_offsets = RESETS[self._settings.reset], False
             state.leader_epoch = state.fetched_epoch = NO_EPOCH
         elif error == ErrorCode.OFFSET_OUT_OF_RANGE:

@@ -27,7 +27,7 @@ from kcli.pipeline.idle_connections import IdleConnections
 from kcli.pipeline.meter import CLIENT, Meter
 from kcli.pipeline.throttling import ThrottleTime
 from kcli.pipeline.topology import Topology
-from kcli.transport import cluster_check, parallel
+from kcli.transport import cluster_check, parallel, sockets
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
@@ -549,7 +549,9 @@ class Network:
         self._renew_at.pop(connection, None)
         self._retry_at[node, connection.address] = self.now_ms() + self.settings.reconnect_ms
         if message and not was_idle:  # brokers close idle connections: that is not reported
-            self.notice(message)
+            is_first_request = hung_up and self.metadata_at == float("-inf")
+            advice = sockets.login_advice(self._connection.settings) if is_first_request else None
+            self.notice(f"{message}\n{advice}" if advice else message)
         connection.drop()
 
     def _select_timeout(self, timeout_ms: float) -> float:

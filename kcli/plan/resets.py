@@ -1,9 +1,8 @@
 """Compute the new offsets of consumer groups for the scenarios of --reset-offsets.
 
-Source: KIP-122. Durations are parsed as by java.time.Duration.
+Source: KIP-122.
 """
 
-import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -17,10 +16,6 @@ from kcli.plan import timestamps
 SCENARIOS = (
     "to-offset", "to-earliest", "to-current", "to-latest", "by-duration", "to-datetime", "from-file", "shift-by"
 )  # fmt: skip
-DURATION = re.compile(
-    r"([-+]?)P(?:([-+]?\d+)D)?(T(?:([-+]?\d+)H)?(?:([-+]?\d+)M)?(?:([-+]?\d+)(?:[.,](\d{0,9}))?S)?)?",
-    re.ASCII | re.IGNORECASE,
-)
 Plan = dict[TopicPartition, int]
 
 
@@ -42,17 +37,6 @@ def parse_datetime(text: str, now_ms: int) -> TypedTimestamp:
     else:
         error = "Error parsing timestamp. It does not contain a 'T' according to ISO8601 format"
     raise Failure(f"java.text.ParseException: {error}", f"Write it as {timestamps.EXAMPLES}.")
-
-
-def parse_duration(text: str) -> int:
-    """Parse PnDTnHnMnS to milliseconds. Raises Failure with Kafka's message."""
-    match = DURATION.fullmatch(text)
-    if not match or not any(match.groups()[1:]) or (match[3] or "").upper() == "T":
-        raise Failure("Text cannot be parsed to a Duration", "Write it as P1D, PT6H, PT30M or P1DT12H30M.")
-    days, hours, minutes, seconds = (int(match[group] or 0) for group in (2, 4, 5, 6))
-    fraction_ms = int((match[7] or "").ljust(9, "0")) // 1_000_000 * (-1 if (match[6] or "").startswith("-") else 1)
-    duration_ms = (((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000 + fraction_ms
-    return -duration_ms if match[1] == "-" else duration_ms
 
 
 def limit_to_log(plan: Plan, starts: Plan, ends: Plan) -> tuple[Plan, dict[TopicPartition, str]]:

@@ -268,7 +268,7 @@ def _start(given: Mapping[str, Any], settings: FetchSettings) -> plan.StartOffse
         return plan.StartOffset(at_least=given["from_offset"] or 0)
     if given["partition"] is not None:  # then Kafka's tool ignores auto.offset.reset
         return plan.StartOffset(word=plan.EARLIEST if given["from_beginning"] else plan.LATEST)
-    return plan.StartOffset(word=plan.EARLIEST if settings.reset == "earliest" else plan.LATEST)
+    return plan.StartOffset(word=plan.LATEST if settings.reset == "none" else settings.reset)
 
 
 def _expression(text: str) -> re.Pattern[str]:

@@ -12,7 +12,7 @@ from kcli.common.ranges.last_records import LastRecords
 from kcli.common.ranges.options import parse_time
 from kcli.common.ranges.source import describe_open_transactions
 from kcli.errors import Setup
-from kcli.pipeline.api_versions import EARLIEST, LATEST
+from kcli.pipeline.api_versions import EARLIEST, LATEST, RESETS
 from kcli.pipeline.decoding import FetchedBatch
 from kcli.pipeline.fetcher import Fetcher, Key
 from kcli.pipeline.network import FOREVER_MS
@@ -79,8 +79,7 @@ class ReadRange:
             times.add(self._end_ms)
         times |= {EARLIEST} if needs_both_ends else {self._time_ms} if start.when is not None else set()
         if not times:
-            place = EARLIEST if start.word == plan.EARLIEST else LATEST
-            return dict.fromkeys(keys, place if start.offset is None else start.offset)
+            return {key: self._start_offset(key) for key in keys}
         self._lookups = {time: fetcher.start_lookup(dict.fromkeys(keys, time)) for time in sorted(times)}
         if self._until_end and self._committed:
             lookup = fetcher.start_lookup(dict.fromkeys(keys, LATEST), committed=False)
@@ -141,7 +140,7 @@ class ReadRange:
             return offset if offset >= 0 else LATEST
         if start.last is not None:
             return self._last.start(key, self._offset(EARLIEST, key), self._offset(LATEST, key))
-        return EARLIEST if start.word == plan.EARLIEST else LATEST
+        return RESETS[start.word or plan.LATEST]
 
     def is_complete(self, fetcher: Fetcher) -> bool:
         """Whether all started partitions are read to their ends; never without `until_end`."""

@@ -5,7 +5,7 @@ import click
 from kcli.command_line import options
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
-from kcli.common.confirmation import require_confirmation
+from kcli.common.confirmation import changed_meanwhile, require_confirmation
 from kcli.errors import Setup, Usage, few_of
 from kcli.registry import NOT_FOUND, RegistryRefused
 from kcli.registry.client import RegistryClient
@@ -105,6 +105,8 @@ def delete(registry: RegistryClient, subject: str, version: int | str | None, pe
     require_confirmation(
         render.consequences(subject, registry.url, deletion, permanent=permanent), "Delete it?", yes=yes
     )
+    if not yes and registry.versions(subject, deleted=True) != existing:
+        raise changed_meanwhile(f"The versions of {subject} have changed")
     deleted = set[int]()
     for is_permanent in [False] * bool(deletion.active) + [True] * permanent:  # registries demand this order
         if version is None:

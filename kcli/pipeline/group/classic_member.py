@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 
 from kcli.errors import Failure, Refused
-from kcli.pipeline.api_versions import EARLIEST, LATEST, partitions_by_topic
+from kcli.pipeline.api_versions import RESETS, partitions_by_topic
 from kcli.pipeline.group.assignor import GroupMember, assign_partitions
 from kcli.pipeline.group.effects import (
     CommitOffsets,
@@ -42,7 +42,6 @@ RETRIABLE = frozenset(
 )
 COMMIT_SUCCEEDED = frozenset({ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION})  # a deleted topic has no offsets
 EXPELLED = frozenset({ErrorCode.ILLEGAL_GENERATION, ErrorCode.UNKNOWN_MEMBER_ID})
-STARTS = {"earliest": EARLIEST, "latest": LATEST}
 NEVER = float("inf")
 BUSY_MS = 20.0  # how often to check whether the application has finished what it is reading
 EXPLAIN_MS = 2_000.0  # how long joining may take before it is explained
@@ -325,7 +324,7 @@ class ClassicMember:
     def _start_reading(self, keys: frozenset[Key], offsets: Mapping[Key, int]) -> Effect:
         """Choose where to start reading, given the committed offsets."""
         committed = {key: offset for key, offset in offsets.items() if offset >= 0 and key in keys}
-        without_offset, start = sorted(keys - set(committed)), STARTS.get(self._settings.reset)
+        without_offset, start = sorted(keys - set(committed)), RESETS.get(self._settings.reset)
         if without_offset and start is None:
             partitions = ", ".join(f"{topic}-{partition}" for topic, partition in without_offset)
             message = f"The group has no offsets of {partitions}, and auto.offset.reset is none"

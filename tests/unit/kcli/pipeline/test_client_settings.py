@@ -140,13 +140,13 @@ def test_wrong_settings_are_told_as_kafka_tells_them(texts: dict[str, str], word
     assert failure.value.message == words
 
 
-def test_a_reset_by_time_is_refused_with_what_there_is_instead() -> None:
+def test_a_reset_by_duration_has_a_duration_in_the_past() -> None:
     """KIP-1106"""
-    with pytest.raises(Failure) as failure:
-        FetchSettings.of({"auto.offset.reset": "by_duration:PT1H"})
-    assert failure.value.message == (
-        "auto.offset.reset=by_duration:PT1H is not supported: this client cannot reset by time"
-    )
+    settings = FetchSettings.of({"auto.offset.reset": "by_duration:PT1H"})
+    assert (settings.reset, settings.reset_duration_ms) == ("by_duration", 3_600_000)
+    for text in ("by_duration", "by_duration:", "by_duration:1h", "by_duration:-PT1H"):
+        with pytest.raises(Failure, match=f"Invalid value {text} for configuration auto.offset.reset: "):
+            FetchSettings.of({"auto.offset.reset": text})
 
 
 def test_a_connection_may_take_longer_after_each_failure() -> None:

@@ -2,6 +2,7 @@
 
 import random
 import re
+import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
@@ -10,7 +11,7 @@ import pytest
 
 from kcli.connection import Connection
 from kcli.errors import Failure, Refused
-from kcli.pipeline.api_versions import EARLIEST, LATEST
+from kcli.pipeline.api_versions import BY_DURATION, EARLIEST, LATEST
 from kcli.pipeline.client_settings import FetchSettings
 from kcli.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.pipeline.encoding import OpenBatch
@@ -175,6 +176,21 @@ def test_an_offset_that_is_gone_is_reset(reset: str, expected: int) -> None:
         made.fetcher.assign({T0: 3})
         assert made.until(T0, 50) == values[expected:]
         assert made.told == [f"Offset 3 of t-0 is out of range; continuing at the {reset} one"]
+
+
+@pytest.mark.parametrize("start", [BY_DURATION, 999])
+@pytest.mark.parametrize("new", [[], [b"new"]])
+def test_a_reset_by_duration_starts_at_the_first_record_in_it_or_at_the_end(start: int, new: list[bytes]) -> None:
+    with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": "by_duration:PT1H"}) as made:
+        filled(cluster)
+        if new:
+            cluster.logs[T0].append(batch(new, time.time_ns() // 1_000_000))
+        made.fetcher.assign({T0: start})
+        values = []
+        while made.fetcher.position(T0) not in (50, 51):
+            values += [record.value for fetched in made.fetcher.poll(10)[0] for record in fetched.records()]
+        cluster.logs[T0].append(batch([b"later"]))
+        assert values + made.until(T0, 51 + len(new)) == [*new, b"later"]
 
 
 def test_an_offset_that_is_gone_may_be_an_error() -> None:
