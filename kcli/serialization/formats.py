@@ -19,7 +19,8 @@ AUTOMATIC, BYTES = "auto", "bytes"
 SCHEMA_TYPES = {"avro": AVRO, "protobuf": PROTOBUF, "json": JSON}
 TEXTS = ("text", "uuid")  # their values are printed and typed without quotes
 NAMES = (AUTOMATIC, *SCHEMA_TYPES, "text", BYTES, "int", "long", "double", "uuid", "msgpack")
-BY_FILE_ENDING = {".avsc": "avro", ".proto": "protobuf", ".json": "json"}
+DESCRIPTOR_SET_ENDINGS = (".desc", ".protoset", ".binpb")
+BY_FILE_ENDING = {".avsc": "avro", ".json": "json", **dict.fromkeys((".proto", *DESCRIPTOR_SET_ENDINGS), "protobuf")}
 
 
 class Format(NamedTuple):
@@ -88,9 +89,9 @@ def protobuf_schema(source: SchemaSource, schema: Schema, notation: Notation) ->
 def protobuf_file(path: str, message_type: str | None, notation: Notation) -> "ProtobufSchema":
     """The messages of a file. In a descriptor set, message_type chooses the file. Raises InvalidSchema."""
     from kcli.serialization.protobuf_codec import ProtobufSchema
-    from kcli_schemas.proto_compiler import compile_file
+    from kcli.serialization.protobuf_files import compile_messages
 
-    return ProtobufSchema(compile_file(path), notation)
+    return ProtobufSchema(compile_messages(path, message_type), notation)
 
 
 def _file_codec(name: str, path: str, notation: Notation) -> Codec:

@@ -29,7 +29,8 @@ class ProtobufCodec:
     """For messages of one type. name: its full name"""
 
     def __init__(self, descriptor: Descriptor, notation: Notation) -> None:
-        self.name, self._descriptor, self._notation = descriptor.full_name, descriptor, notation
+        self.name, self._descriptor = descriptor.full_name, descriptor
+        self._to_json = protobuf_json.converter(descriptor, notation)
         self._message_class = message_factory.GetMessageClass(descriptor)
 
     def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
@@ -37,7 +38,7 @@ class ProtobufCodec:
             message, has_invalid_text = self._parse(payload)
         except (DecodeError, RecursionError) as error:
             raise Undecodable(f"it is not a message of the type {self.name}") from error
-        value = protobuf_json.to_json(message, self._notation, remark)
+        value = self._to_json(message, remark)
         if has_invalid_text:
             remark(INVALID_TEXT)
         if self._has_unknown_fields(message, payload):

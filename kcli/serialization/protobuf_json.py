@@ -42,6 +42,10 @@ CACHED_MESSAGES = 4_096
 Convert = Callable[[Any], JsonValue]
 _PRINT_ERRORS = (json_format.Error, TypeError, ValueError, DecodeError, Undecodable)
 _PARSE_ERRORS = (json_format.ParseError, EncodeError, TypeError, ValueError, AttributeError, OverflowError)
+_LONG_TYPES = frozenset(
+    getattr(FieldDescriptor, f"TYPE_{name}64") for name in ("INT", "UINT", "SINT", "FIXED", "SFIXED")
+)
+_DELICATE_TYPES = _LONG_TYPES | {FieldDescriptor.TYPE_FLOAT, FieldDescriptor.TYPE_BYTES}
 _BASE64 = re.compile(r"[\w+/-]*={0,2}", re.ASCII)
 _PLACE = re.compile(r"^(Failed to parse \w+ field: )+| at [\w.\[\]-]+?\.*$|\.+$")
 
@@ -53,16 +57,21 @@ class _Style(NamedTuple):
     is_lenient: bool
 
 
-def to_json(message: Message, notation: Notation, remark: Remark) -> JsonValue:
-    """Raises Undecodable: the message is nested too deeply."""
-    try:
+def converter(descriptor: Descriptor, notation: Notation) -> Callable[[Message, Remark], JsonValue]:
+    """A function from the messages of a type to JSON values. It raises Undecodable if one is nested too deeply."""
+    convert_strictly = _message_converter(descriptor, _Style(notation, is_lenient=False))
+
+    def convert(message: Message, remark: Remark) -> JsonValue:
         try:
-            return _message(_Style(notation, is_lenient=False), message)
-        except _PRINT_ERRORS as error:
-            remark(INVALID_TEXT if isinstance(error, UnicodeDecodeError) else ODD_FIELD)
-            return _message(_Style(notation, is_lenient=True), message)
-    except RecursionError as error:
-        raise Undecodable("it is nested too deeply") from error
+            try:
+                return convert_strictly(message)
+            except _PRINT_ERRORS as error:
+                remark(INVALID_TEXT if isinstance(error, UnicodeDecodeError) else ODD_FIELD)
+                return _message(_Style(notation, is_lenient=True), message)
+        except RecursionError as error:
+            raise Undecodable("it is nested too deeply") from error
+
+    return convert
 
 
 def _standard(message: Any) -> JsonValue:
@@ -290,6 +299,8 @@ def _fill_field(message: Message, name: str, content: JsonValue) -> None:
 
 def _exact_scalars(field: FieldDescriptor, content: JsonValue) -> JsonValue:
     """The content of a field in a form that json_format neither changes nor wrongly refuses. Raises InvalidValue."""
+    if field.type not in _DELICATE_TYPES and type(content) in (str, int, float):
+        return content
     if isinstance(content, dict):
         return {key: _exact_scalars(field, item) for key, item in content.items()}
     if isinstance(content, list):
@@ -300,7 +311,7 @@ def _exact_scalars(field: FieldDescriptor, content: JsonValue) -> JsonValue:
         # The shortest text of the largest float is slightly above it.
         nearest: float = struct.unpack("f", struct.pack("f", json_values.to_float(content)))[0]
         return nearest
-    if field.cpp_type in (field.CPPTYPE_INT64, field.CPPTYPE_UINT64) and isinstance(content, float | str):
+    if field.type in _LONG_TYPES and isinstance(content, float | str) and not str(content).isdigit():
         # json_format would round 9007199254740993.0 to a double.
         return decimals.to_whole_number(content)
     if field.type == field.TYPE_BYTES and isinstance(content, str) and not _BASE64.fullmatch(content):

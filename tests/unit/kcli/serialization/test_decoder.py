@@ -7,6 +7,7 @@ import zlib
 
 import msgpack
 import pytest
+from google.protobuf.descriptor_pb2 import FileDescriptorSet
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -17,6 +18,7 @@ from kcli.serialization import VALUE, InvalidValue, Notation, Undecodable, frami
 from kcli.serialization.decoder import Decoded, RecordDecoder
 from kcli.serialization.encoder import format_encoder, schema_encoder
 from kcli.serialization.formats import Format
+from kcli_schemas.proto_compiler import compile_schema
 from tests.support.memory_schemas import MemorySchemas
 
 USER = {"type": "record", "name": "shop.User", "fields": [{"name": "name", "type": "string"}]}
@@ -204,3 +206,30 @@ def test_odd_fields_are_counted_for_the_values_that_are_shown(schemas):
     assert decoder.value(b"\0\0\0\0\1\x02\xe9").value == {"name": "\ufffd"}
     assert decoder.value(b'\0\0\0\0\5{"a":"\xe9"}').value == {"a": "\ufffd"}
     assert decoder.problems() == ["2 values have a text that is not UTF-8; its invalid bytes are shown as U+FFFD."]
+
+
+def test_a_proto_file_needs_no_import_that_defines_only_options(tmp_path):
+    header = 'syntax = "proto3"; import "buf/validate/validate.proto";'
+    (tmp_path / "sum.proto").write_text(f"{header} message Sum {{ int32 n = 1 [(buf.validate.field).int32.gt = 0]; }}")
+    (tmp_path / "tx.proto").write_text(f'{header} import "sum.proto"; message Tx {{ Sum sum = 1; }}')
+    assert format_encoder(Format("protobuf", str(tmp_path / "tx.proto"))).encode({"sum": {"n": 7}}) == b"\x0a\x02\x08\7"
+    (tmp_path / "sum.proto").unlink()
+    with pytest.raises(Setup, match=r"the import \S+ was not found"):
+        format_encoder(Format("protobuf", str(tmp_path / "tx.proto")))
+
+
+def test_a_descriptor_set_has_the_messages_of_several_files(tmp_path):
+    path = tmp_path / "all.desc"
+    text = 'syntax = "proto3"; import "b.proto"; message Tx { map<string, B.C> sums = 1; }'
+    compiled, other = (
+        compile_schema(text, {"b.proto": PROTO}, "tx.proto"),
+        compile_schema("message D {}", name="d.proto"),
+    )
+    path.write_bytes(FileDescriptorSet(file=[*compiled.imports, compiled.file]).SerializeToString())
+    assert format_encoder(Format("protobuf", str(path))).encode({"sums": {"a": {"n": 7}}}) == b"\n\7\n\1a\x12\2\x08\7"
+    path.write_bytes(FileDescriptorSet(file=[*compiled.imports, compiled.file, other.file]).SerializeToString())
+    assert RecordDecoder(lambda: None, value_format=Format("protobuf", str(path), "C")).value(b"\x08\7").value == {
+        "n": 7
+    }
+    with pytest.raises(Setup, match="it has several files, so name a message with --value-type"):
+        format_encoder(Format("protobuf", str(path)))
