@@ -84,13 +84,12 @@ def _reset_duration_ms(properties: TypedSettings) -> int | None:
     strategy, _, duration = text.partition(":")
     if strategy != "by_duration":
         return None
-    from kcli.model.durations import parse_duration  # few clients have this setting
+    from kcli.model.durations import duration_in_ms  # few clients have this setting
 
-    try:
-        duration_ms = parse_duration(duration)
-    except Failure as failure:
+    duration_ms = duration_in_ms(duration)
+    if duration_ms is None:
         why = "The value must be of the format 'by_duration:<PnDTnHnMn.nS.>', such as by_duration:PT1H"
-        raise _invalid("auto.offset.reset", text, why) from failure
+        raise _invalid("auto.offset.reset", text, why)
     if duration_ms < 0:
         raise _invalid("auto.offset.reset", text, "Negative duration is not supported")
     return duration_ms

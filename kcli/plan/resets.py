@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from kcli.errors import Failure, Usage
+from kcli.model.durations import duration_in_ms
 from kcli.model.groups import CommittedOffset, OffsetReset
 from kcli.model.moves import TopicPartition
 from kcli.model.offsets import LogPosition
@@ -37,6 +38,14 @@ def parse_datetime(text: str, now_ms: int) -> TypedTimestamp:
     else:
         error = "Error parsing timestamp. It does not contain a 'T' according to ISO8601 format"
     raise Failure(f"java.text.ParseException: {error}", f"Write it as {timestamps.EXAMPLES}.")
+
+
+def parse_duration(text: str) -> int:
+    """Parse PnDTnHnMnS to milliseconds. Raises Failure with Kafka's message."""
+    duration_ms = duration_in_ms(text)
+    if duration_ms is None:
+        raise Failure("Text cannot be parsed to a Duration", "Write it as P1D, PT6H, PT30M or P1DT12H30M.")
+    return duration_ms
 
 
 def limit_to_log(plan: Plan, starts: Plan, ends: Plan) -> tuple[Plan, dict[TopicPartition, str]]:

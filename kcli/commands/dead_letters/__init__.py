@@ -92,7 +92,7 @@ def replay(connection: Connection, **given: Any) -> Report:
 
     Each letter is sent once: a second run leaves out what this machine has replayed. Nothing is deleted.
     """
-    selection = _selection(given, record_decoder(connection))
+    selection = _selection(given, record_decoder(connection), changes=True)
     rules = ReplayRules(given["max_records"], given["max_attempts"], given["again"], given["overwrite"])
     with ExitStack() as stack:
         run = Replay(connection, selection, rules, stack, yes=given["yes"])
@@ -139,7 +139,7 @@ def command(connection: Connection, **given: Any) -> Report:
     return Report(text, data, tuple(letters.unreadable.values()), advice=advice or None)
 
 
-def _selection(given: dict[str, Any], decoder: RecordDecoder) -> Selection:
+def _selection(given: dict[str, Any], decoder: RecordDecoder, *, changes: bool = False) -> Selection:
     topics = [*given["topics"], *([] if given["topic"] is None else [given["topic"]])]
     if len(topics) != 1:
         advice = "replay has to come first: kcli dead-letters replay TOPIC" if "replay" in topics else None
@@ -154,7 +154,7 @@ def _selection(given: dict[str, Any], decoder: RecordDecoder) -> Selection:
     )
     return Selection(
         topics[0],
-        range_options.parse_bounds(given["since"], given["until"]),
+        range_options.parse_bounds(given["since"], given["until"], changes=changes),
         plan.parse_positions(given["letter"]),
         plan.LetterFilter(given["reason"], given["origin"]),
         records,

@@ -7,7 +7,6 @@ from kcli.client import Admin
 from kcli.command_line import options
 from kcli.commands.streams_application_reset import plan
 from kcli.errors import Failure, Refused, few_of
-from kcli.model.durations import parse_duration
 from kcli.model.moves import TopicPartition
 from kcli.model.offsets import EARLIEST, LATEST, LogPosition
 from kcli.plan import offset_files, resets
@@ -25,7 +24,7 @@ def new_offsets(admin: Admin, group: str, partitions: Collection[TopicPartition]
         options.check_timestamp(given["to_datetime"], timestamp, changes=True, offset_option="--to-offset")
         return _at_time(admin, partitions, timestamp.ms)
     if given["by_duration"] is not None:
-        return _at_time(admin, partitions, options.now_ms() - parse_duration(given["by_duration"]))
+        return _at_time(admin, partitions, options.now_ms() - resets.parse_duration(given["by_duration"]))
     starts, ends = list_offsets(admin, partitions, EARLIEST), list_offsets(admin, partitions, LATEST)
     if given["to_offset"] is not None:
         offsets = dict.fromkeys(partitions, given["to_offset"])

@@ -8,7 +8,6 @@ from kcli.command_line import options
 from kcli.command_line.printing import print_safely
 from kcli.common.groups import lookup
 from kcli.errors import Failure
-from kcli.model.durations import parse_duration
 from kcli.model.groups import CommittedOffset
 from kcli.model.moves import TopicPartition
 from kcli.model.offsets import EARLIEST, LATEST
@@ -32,7 +31,7 @@ class ResetScenario:
             options.check_timestamp(given["to_datetime"], timestamp, changes=True, offset_option="--to-offset")
             self._time_ms = max(0, timestamp.ms)
         elif given["by_duration"] is not None:
-            self._time_ms = max(0, options.now_ms() - parse_duration(given["by_duration"]))
+            self._time_ms = max(0, options.now_ms() - plan.parse_duration(given["by_duration"]))
         self._plans: dict[str, plan.Plan] | None = None
 
     def read_file(self, groups: Sequence[str]) -> dict[str, plan.Plan] | None:

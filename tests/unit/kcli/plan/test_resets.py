@@ -3,7 +3,6 @@
 import pytest
 
 from kcli.errors import Failure, Usage
-from kcli.model.durations import parse_duration
 from kcli.model.groups import CommittedOffset, OffsetReset
 from kcli.model.offsets import LogPosition
 from kcli.plan import resets
@@ -32,13 +31,13 @@ def test_a_wrong_time_is_refused(text: str) -> None:
     ],
 )
 def test_durations_are_parsed_as_in_java(text: str, ms: int) -> None:
-    assert parse_duration(text) == ms
+    assert resets.parse_duration(text) == ms
 
 
 @pytest.mark.parametrize("text", ["", "P", "PT", "1h", "P1M", "P1DT", "PT1.0H", "P 1D", "PT1S "])
 def test_a_wrong_duration_is_refused(text: str) -> None:
     with pytest.raises(Failure, match="Text cannot be parsed to a Duration"):
-        parse_duration(text)
+        resets.parse_duration(text)
 
 
 def test_an_offset_is_limited_to_the_log() -> None:
