@@ -17,6 +17,7 @@ from kcli_protocol.properties import format_properties
 LOCK, PARTITION, REMOVED = ".lock", "partition", "removed"
 CERTIFICATE, USERS = "ca.pem", "users"  # of a secured cluster: its authority, and who has a client.properties here
 CLONE_STATE, PENDING_SNAPSHOT = "clone.json", "pending-snapshot"  # of a clone
+TO_RESTART = "nodes-to-restart"
 
 
 class LocalCluster:
@@ -104,6 +105,21 @@ class LocalCluster:
         elif os.path.exists(self._path(PARTITION)):
             os.remove(self._path(PARTITION))
 
+    def nodes_to_run(self) -> list[NodeFolder]:
+        """The nodes that run, and those that a command has stopped for a while and could not start again."""
+        nodes = []
+        if self.has_file(TO_RESTART):
+            with reading(self._path(TO_RESTART)), open(self._path(TO_RESTART), encoding="utf-8") as file:
+                nodes = file.read().split()
+        return [folder for folder in self.folders() if folder.is_alive or str(folder.node) in nodes]
+
+    def set_nodes_to_restart(self, folders: Sequence[NodeFolder]) -> None:
+        """Remember the nodes that are stopped only for a while. Raises Failure."""
+        if folders:
+            write_atomically(self._path(TO_RESTART), "".join(f"{folder.node}\n" for folder in folders))
+        elif self.has_file(TO_RESTART):
+            os.remove(self._path(TO_RESTART))
+
     @contextmanager
     def locked(self) -> Iterator[None]:
         """Keep other commands from changing the cluster meanwhile. Raises Setup, Failure."""
@@ -134,7 +150,7 @@ class LocalCluster:
     def remove(self) -> None:
         """Remove the cluster. Its folder goes when the lock is released, if nothing else is in it."""
         self.delete_folders(self.folders())
-        files = [self._path(name) for name in (REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE)]
+        files = [self._path(name) for name in (REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE, TO_RESTART)]
         for name in (CLONE_SCHEMAS, PENDING_SNAPSHOT):
             shutil.rmtree(self._path(name), ignore_errors=not os.path.exists(self._path(name)))
         for path in (*map(self.client_properties, self.users()), *files):

@@ -24,11 +24,7 @@ def versions_of(source: SchemaSource, schema_id: SchemaId, context: str, topic_s
     """
     versions: list[tuple[str, int]] = []
     if isinstance(source, SchemaFolder):
-        versions = [
-            (subject, number)
-            for (subject, number), row in source.versions.items()
-            if schema_id in (row.id, row.guid) and subjects.context_of(subject) == context
-        ]
+        versions = source.versions_of(schema_id, context)
     elif isinstance(source, RegistryClient):
         with suppress(RegistryRefused, RegistryUnreachable):
             places = [(context, schema_id)] if isinstance(schema_id, int) else source.ids_of_guid(schema_id)

@@ -5,6 +5,7 @@ For reading, a folder may stand in for it: a file:// URL in the settings, or the
 
 import ipaddress
 import os
+import shlex
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -18,6 +19,7 @@ from kcli.registry import SchemaSource
 
 if TYPE_CHECKING:
     from kcli.registry.client import RegistryClient
+    from kcli.registry.folder import FolderReader
 
 LISTENER = "schema.registry.listener"  # a setting of kcli's brokers
 LOG_DIRS, FOLDER_URL = "log.dirs", "file://"
@@ -31,9 +33,14 @@ def schema_source(connection: Connection) -> SchemaSource | None:
     url = connection.settings.get(URL)
     if url is None:
         brokers = _local_brokers(connection)
-        url = next((FOLDER_URL + folder for broker in brokers if (folder := _folder_of_clone(broker))), None)
-        if url is None:
-            return _local_registry(brokers)
+        path, registry = _folder_of_clone(brokers), _local_registry(brokers)
+        if path is None:
+            return registry
+        if registry is not None:
+            from kcli.registry.folder import FolderWithRegistry
+
+            return FolderWithRegistry(path, registry)
+        url = FOLDER_URL + path
     if not url.startswith(FOLDER_URL):
         return find_registry(connection)
     from kcli.registry.folder import SchemaFolder
@@ -65,9 +72,29 @@ def require_registry(connection: Connection) -> "RegistryClient":
         if URL not in connection.settings and _is_local(connection):
             with client.connect(connection) as admin:
                 admin.describe_cluster()  # raises if the cluster is down, which is the real problem then
+            if folder := _folder_of_clone(_local_brokers(connection)):
+                raise _only_a_folder(connection, folder)
             advice += " A local cluster serves one after: kcli cluster down; kcli cluster up --schema-registry"
         raise Setup(f"No schema registry is known for the cluster at {connection.named}", advice)
     return registry
+
+
+def readable_registry(connection: Connection) -> "RegistryClient | FolderReader":
+    """As `require_registry`, for commands that only read: a folder serves, too, if the cluster has no registry."""
+    from kcli.registry.folder import FolderReader, FolderWithRegistry, SchemaFolder
+
+    source = schema_source(connection)
+    if isinstance(source, SchemaFolder) and not isinstance(source, FolderWithRegistry):
+        return FolderReader(source)
+    return require_registry(connection)
+
+
+def _only_a_folder(connection: Connection, folder: str) -> Setup:
+    directory = f"--dir {shlex.quote(os.path.dirname(folder))}"
+    return Setup(
+        f"The clone at {connection.named} has no schema registry, only a folder from which schemas can be read",
+        f"To serve one with them: kcli cluster down {directory}; kcli cluster up --schema-registry {directory}",
+    )
 
 
 class _LocalBroker(NamedTuple):
@@ -100,11 +127,14 @@ def _local_registry(brokers: Sequence[_LocalBroker]) -> "RegistryClient | None":
     return _client({URL: ",".join(urls)}) if urls else None
 
 
-def _folder_of_clone(broker: _LocalBroker) -> str | None:
+def _folder_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:
     """The schemas beside the folder of a node, DIR/node-0/data. They have the ids that the cloned records name."""
-    data = broker.settings.get(LOG_DIRS, "").partition(",")[0]
-    folder = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)
-    return folder if os.path.isabs(folder) and os.path.isdir(folder) else None
+    for broker in brokers:
+        data = broker.settings.get(LOG_DIRS, "").partition(",")[0]
+        folder = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)
+        if os.path.isabs(folder) and os.path.isdir(folder):
+            return folder
+    return None
 
 
 def _url(listener: str, broker_host: str) -> str:

@@ -1,16 +1,17 @@
 """Schemas in a folder instead of a registry: schema.registry.url=file:///PATH.
 
-The folder has one file, schemas.json (schemas/schema-folder.schema.json). `kcli cluster up --schemas` writes it.
+The folder has one file, schemas.json (schemas/schema-folder.schema.json). `kcli cluster up --from` writes it.
 """
 
 import json
 import os
+from contextlib import suppress
 from typing import Self
 from urllib.parse import unquote
 
 from kcli.errors import Failure, Setup
 from kcli.files import atomic_writes, documents
-from kcli.registry import LATEST, NOT_FOUND, RegistryRefused, Schema, SchemaVersion
+from kcli.registry import LATEST, NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion
 from kcli.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 
 FILE, VERSION = "schemas.json", 1
@@ -42,7 +43,7 @@ class SchemaFolder:
         for candidate in (path, unquote(path)):
             if os.path.exists(os.path.join(candidate, FILE)):
                 return cls(candidate)
-        raise Setup(f"{path} is no folder with a {FILE}", "kcli cluster up --schemas writes one: DIR/clone-schemas.")
+        raise Setup(f"{path} is no folder with a {FILE}", "kcli cluster up --from writes one: DIR/clone-schemas.")
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
         return self._schema(schema_id, subject, [context_of(subject)])
@@ -70,6 +71,14 @@ class SchemaFolder:
         if number not in of_subject:
             raise RegistryRefused(NOT_FOUND, VERSION_NOT_FOUND, f"{self.path} has no version {version} of {subject}.")
         return of_subject[number]
+
+    def versions_of(self, schema_id: SchemaId, context: str) -> list[tuple[str, int]]:
+        """The subjects that have a schema of this context, each with the version."""
+        return sorted(
+            (subject, number)
+            for (subject, number), row in self.versions.items()
+            if schema_id in (row.id, row.guid) and context_of(subject) == context
+        )
 
     @property
     def count(self) -> int:
@@ -107,3 +116,58 @@ class SchemaFolder:
             atomic_writes.replace_file(self._file, json.dumps(content, indent=2) + "\n")
         except OSError as error:
             raise Failure(f"Cannot write {self._file}: {error.strerror}.") from error
+
+
+class FolderWithRegistry(SchemaFolder):
+    """The schemas of a clone that also runs a registry, which has those that were registered there later.
+
+    The ids of cloned records mean what they mean in the folder, whatever the registry has.
+    """
+
+    def __init__(self, path: str, registry: SchemaSource) -> None:
+        super().__init__(path)
+        self._registry = registry
+
+    def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
+        with suppress(RegistryRefused):
+            return super().schema_by_id(schema_id, subject)
+        return self._registry.schema_by_id(schema_id, subject)
+
+    def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
+        with suppress(RegistryRefused):
+            return super().schema_by_guid(guid, subject)
+        return self._registry.schema_by_guid(guid, subject)
+
+    def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
+        """The registry knows the latest version, unless it has refused the subject."""
+        sources = (super().version, self._registry.version)
+        first, second = sources if isinstance(version, int) and version > 0 else reversed(sources)
+        with suppress(RegistryRefused):
+            return first(subject, version, deleted=deleted)
+        return second(subject, version, deleted=deleted)
+
+
+class FolderReader:
+    """A folder with the methods of a RegistryClient that `kcli schemas` needs to list, show and compare schemas."""
+
+    def __init__(self, folder: SchemaFolder) -> None:
+        self._folder, self.url = folder, folder.path
+        self.schema_by_id, self.schema_by_guid, self.version = (
+            folder.schema_by_id,
+            folder.schema_by_guid,
+            folder.version,
+        )
+
+    def subjects(self, *, deleted: bool = False) -> list[str]:
+        return sorted({subject for subject, _ in self._folder.versions})
+
+    def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
+        """Raises RegistryRefused: there is no such subject."""
+        self.version(subject)
+        return sorted(number for name, number in self._folder.versions if name == subject)
+
+    def subjects_of_id(self, schema_id: int, subject: str = "") -> list[tuple[str, int]]:
+        return self._folder.versions_of(schema_id, context_of(subject))
+
+    def compatibility(self, subject: str | None = None) -> None:
+        """A folder has no compatibility levels."""

@@ -143,6 +143,7 @@ def up(
             membership.create_cluster(cluster, nodes, metrics | settings, secure=secure)
         cloned = clone_request and clone.fill(cluster, clone_request, is_new=is_new)
         has_started = membership.start_on_free_ports(cluster) if port == 0 else local.start_nodes(cluster.folders())
+        cluster.set_nodes_to_restart(())
         folders = cluster.folders()
         nodes = tuple(map(local.read_node, folders))
     bootstrap = node_settings.bootstrap_servers(nodes)
@@ -214,6 +215,7 @@ def down(path: str | None) -> Report:
     cluster = existing_cluster(path)
     with cluster.locked():
         running = [folder for folder in cluster.folders() if folder.is_alive]
+        cluster.set_nodes_to_restart(())
         local.stop_nodes(running)
     text = "".join(f"Node {folder.node} stopped.\n" for folder in running) or "Nothing is running.\n"
     return cluster_folder.report(cluster, text)

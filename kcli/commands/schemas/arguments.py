@@ -15,11 +15,13 @@ from kcli.errors import Failure, Setup, Usage
 from kcli.names import spelling
 from kcli.registry import AVRO, LATEST, Reference, RegistryRefused, Schema, SchemaVersion
 from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
-from kcli.registry.discovery import require_registry
+from kcli.registry.discovery import readable_registry, require_registry
+from kcli.registry.folder import FolderReader
 from kcli.registry.subjects import context_of, qualified
 from kcli_schemas import InvalidSchema, read_schema_file, without_comments
 
 VERSION_NOT_FOUND = 40402
+Readable = RegistryClient | FolderReader
 
 
 class SchemaFile(NamedTuple):
@@ -32,10 +34,18 @@ class SchemaFile(NamedTuple):
 
 def registry(body: Callable[..., object]) -> options.Body:
     """Add --schema-registry and the options of a cluster; the body gets a RegistryClient as `registry`."""
+    return _with_registry(body, require_registry)
 
+
+def registry_or_folder(body: Callable[..., object]) -> options.Body:
+    """As `registry`, for subcommands to which the schemas of a clone are enough; the body gets a Readable."""
+    return _with_registry(body, readable_registry)
+
+
+def _with_registry(body: Callable[..., object], find: Callable[[Connection], Readable]) -> options.Body:
     @functools.wraps(body)
     def with_client(connection: Connection, **given: object) -> object:
-        client = require_registry(connection)
+        client = find(connection)
         cluster_names.remember(cluster_names.cluster_name(suggestions.cluster_options(), client.url))
         return body(registry=client, **given)
 
@@ -101,7 +111,7 @@ def schema_file(*, required: bool = True) -> options.Decorator:
     return decorate
 
 
-def load(registry: RegistryClient, subject: str, file: SchemaFile, latest: SchemaVersion | None) -> Schema:
+def load(registry: Readable, subject: str, file: SchemaFile, latest: SchemaVersion | None) -> Schema:
     """latest: of the subject that the schema is for. Raises Failure."""
     try:
         text = read_schema_file("/dev/stdin" if file.path == "-" else file.path)
@@ -118,13 +128,13 @@ def load(registry: RegistryClient, subject: str, file: SchemaFile, latest: Schem
     return Schema(schema_type, text, tuple(references.values()), context=context)
 
 
-def _reference(registry: RegistryClient, context: str, name: str, subject: str, version: int | str) -> Reference:
+def _reference(registry: Readable, context: str, name: str, subject: str, version: int | str) -> Reference:
     full_name = qualified(context, subject)
     with explaining(registry, full_name):
         return Reference(name, subject, registry.version(full_name, version).version)
 
 
-def latest_version(registry: RegistryClient, subject: str) -> SchemaVersion | None:
+def latest_version(registry: Readable, subject: str) -> SchemaVersion | None:
     """None: the subject does not exist, or was deleted."""
     try:
         return registry.version(subject, LATEST)
@@ -134,7 +144,7 @@ def latest_version(registry: RegistryClient, subject: str) -> SchemaVersion | No
         raise
 
 
-def active_versions(registry: RegistryClient, subject: str) -> list[int]:
+def active_versions(registry: Readable, subject: str) -> list[int]:
     """Those that are not deleted."""
     try:
         return registry.versions(subject)
@@ -145,7 +155,7 @@ def active_versions(registry: RegistryClient, subject: str) -> list[int]:
 
 
 @contextmanager
-def explaining(registry: RegistryClient, subject: str) -> Iterator[None]:
+def explaining(registry: Readable, subject: str) -> Iterator[None]:
     """Raises Failure with what exists, if a request fails because the subject or its version does not."""
     try:
         yield
@@ -158,7 +168,7 @@ def explaining(registry: RegistryClient, subject: str) -> Iterator[None]:
         raise
 
 
-def unknown_subject(registry: RegistryClient, subject: str) -> Failure:
+def unknown_subject(registry: Readable, subject: str) -> Failure:
     subjects = registry.subjects(deleted=True)
     if subject in subjects:
         return Setup(f"The subject {subject} was deleted", "See:", command=("schemas", "list", "--deleted"))

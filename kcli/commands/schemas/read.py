@@ -8,7 +8,7 @@ import click
 
 from kcli.command_line import options
 from kcli.commands.schemas import arguments, plan, render
-from kcli.commands.schemas.arguments import SchemaFile, explaining
+from kcli.commands.schemas.arguments import Readable, SchemaFile, explaining
 from kcli.errors import Setup, Usage
 from kcli.registry import AVRO, LATEST, PROTOBUF, RegistryRefused, Schema
 from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
@@ -25,9 +25,9 @@ MANY_SUBJECTS = 500
 @click.argument("pattern", required=False)
 @click.option("--deleted", is_flag=True, help="Also list subjects that were deleted, but not permanently.")
 @click.option("--names", is_flag=True, help="Only the names: quick, however many subjects there are.")
-@arguments.registry
+@arguments.registry_or_folder
 @options.output
-def list_(registry: RegistryClient, pattern: str | None, deleted: bool, names: bool) -> Report:
+def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -> Report:
     """List the subjects, each with its latest version.
 
     PATTERN is a part of their names, or a whole name with * and ?.
@@ -65,9 +65,9 @@ def list_(registry: RegistryClient, pattern: str | None, deleted: bool, names: b
 @arguments.subject(required=False)
 @arguments.version("--version", "The version of SUBJECT; it may be deleted. Default: the latest.")
 @click.option("--id", "schema_id", metavar="ID", help="Instead of SUBJECT: the id or the GUID that a record names.")
-@arguments.registry
+@arguments.registry_or_folder
 @options.output
-def show(registry: RegistryClient, subject: str | None, version: int | str | None, schema_id: str | None) -> Report:
+def show(registry: Readable, subject: str | None, version: int | str | None, schema_id: str | None) -> Report:
     """Print a schema. Its version, id and references are on standard error.
 
     With --id, SUBJECT may be a context, which has ids of its own.
@@ -97,10 +97,10 @@ def show(registry: RegistryClient, subject: str | None, version: int | str | Non
 @arguments.schema_file(required=False)
 @arguments.version("--version", "The old version. Default: the one before the new one; with FILE, the latest.")
 @arguments.version("--to", "The new version. Default: the latest.")
-@arguments.registry
+@arguments.registry_or_folder
 @options.output
 def diff(
-    registry: RegistryClient, subject: str, file: SchemaFile | None, version: int | str | None, to: int | str | None
+    registry: Readable, subject: str, file: SchemaFile | None, version: int | str | None, to: int | str | None
 ) -> Report:
     """Show what has changed between two versions, or between a version and FILE.
 
@@ -126,14 +126,14 @@ def diff(
     return render.diff(subject, old_side, new_side)
 
 
-def _comparable(registry: RegistryClient, schema: Schema) -> Schema:
+def _comparable(registry: Readable, schema: Schema) -> Schema:
     """A schema that kcli cannot read is compared as the registry has it."""
     with suppress(InvalidSchema):
         return _canonical(registry, schema)
     return schema
 
 
-def _canonical(registry: RegistryClient, schema: Schema) -> Schema:
+def _canonical(registry: Readable, schema: Schema) -> Schema:
     """Without differences in layout, comments, and the spelling of names. Raises InvalidSchema."""
     imports = {name: imported.text for name, imported in referenced_schemas(registry, schema).items()}
     if schema.type == PROTOBUF:

@@ -112,12 +112,13 @@ def _reference_lines(schema: Schema) -> list[str]:
     return [f"reference {name}={subject}@{version}" for name, subject, version in schema.references]
 
 
-def version(shown: SchemaVersion, versions: Sequence[int], compatibility: str, *, with_heading: bool) -> Report:
+def version(shown: SchemaVersion, versions: Sequence[int], compatibility: str | None, *, with_heading: bool) -> Report:
     """Only the schema is on standard output, so that it can be saved. versions: those that are not deleted"""
     data = {"subject": shown.subject, "version": shown.version, "id": shown.id, "guid": shown.guid}
     facts = {"deleted": shown.version not in versions, "versions": list(versions), "compatibility": compatibility}
     state = "" if shown.version in versions else " (deleted)"
-    heading = f"{shown.subject} version {shown.version}{state}: {shown.schema.type}, id {shown.id}, {compatibility}"
+    heading = f"{shown.subject} version {shown.version}{state}: {shown.schema.type}, id {shown.id}"
+    heading += f", {compatibility}" if compatibility else ""
     heading += f"; it has {number_ranges(versions)}" if len(versions) > 1 else ""
     advice = "\n".join([heading, *_reference_lines(shown.schema)]) if with_heading else None
     return Report(readable(shown.schema), data | facts | _schema_data(shown.schema), advice=advice)

@@ -44,6 +44,7 @@ _selection_options = options.together(
         help="Copy the committed offsets of this group; without --topic, also its topics. Repeatable.",
     ),
     range_options.since,
+    range_options.from_offset,
     range_options.last,
     click.option(
         "--isolation-level",
@@ -54,13 +55,18 @@ _selection_options = options.together(
 )
 _run_options = options.together(
     range_options.until,
+    range_options.until_offset,
     click.option(
         "--max-size",
         metavar="SIZE",
         help="Copy at most so much: 2GB. Of a new topic without --since, its newest records.",
     ),
     range_options.limit_rate,
-    click.option("--schemas", is_flag=True, help="Also copy the schemas of the topics from the source's registry."),
+    click.option(
+        "--schemas",
+        is_flag=True,
+        help="Fail if the schemas of the topics cannot be copied. Default: copy them if the source has a registry.",
+    ),
     click.option("--yes", is_flag=True, help="Do not ask before more than 1 GB is read."),
     click.option("--explain", is_flag=True, expose_value=False, help=EXPLAIN_HELP),
 )
@@ -76,6 +82,7 @@ def _with_request(body: Body) -> Body:
         from_bootstrap_server: str | None,
         from_config: str | None,
         until: str | None,
+        until_offset: int | None,
         max_size: str | None,
         limit_rate: str | None,
         schemas: bool,
@@ -83,6 +90,7 @@ def _with_request(body: Body) -> Body:
         topic: Sequence[str] = (),
         group: Sequence[str] = (),
         since: str | None = None,
+        from_offset: int | None = None,
         last: int | None = None,
         isolation_level: str | None = None,
         **others: object,
@@ -91,7 +99,7 @@ def _with_request(body: Body) -> Body:
             _origin(from_context, from_bootstrap_server, from_config),
             _names("--topic", [name for names in topic for name in names.split(",")]),
             _names("--group", group),
-            range_options.parse_bounds(since, until, last),
+            range_options.parse_bounds(since, until, last, changes=True, offsets=(from_offset, until_offset)),
             range_options.parse_bytes("--max-size", max_size),
             range_options.parse_bytes("--limit-rate", limit_rate),
             isolation_level,
@@ -129,7 +137,7 @@ def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Ou
     """
     from kcli.commands.cluster.clone import run  # it imports the server and the fetcher
 
-    running = [folder for folder in cluster.folders() if folder.is_alive]
+    running = cluster.nodes_to_run()
     try:
         return run.copy_from_source(cluster, request)
     except (Failure, KeyboardInterrupt, click.Abort) as error:
@@ -137,6 +145,7 @@ def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Ou
             cluster.remove()
         elif isinstance(error, Failure):
             local.start_nodes(running)
+            cluster.set_nodes_to_restart(())
         raise
 
 
@@ -183,8 +192,9 @@ def pull(path: str | None, discard_local: bool, clone_request: Request | None) -
     """
     cluster = cluster_folder.existing_cluster(path)
     with cluster.locked():
-        running = [folder for folder in cluster.folders() if folder.is_alive]
+        running = cluster.nodes_to_run()
         outcome = fill(cluster, (clone_request or Request())._replace(discard_local=discard_local))
         local.start_nodes(running)
+        cluster.set_nodes_to_restart(())
     is_down = f"The cluster is down. To start it: kcli cluster up{local.dir_option(cluster)}\n"
     return report(cluster, outcome, "The cluster is up again.\n" if running else is_down)

@@ -63,10 +63,11 @@ class Comparison:
     def ranges(self, admin: Admin, source: RangeSource) -> list[OffsetRange]:
         """What to read: the chosen part of new partitions, and what follows the local ends of the others."""
         bounds = self._request.bounds
-        if self.continued and (bounds.since_ms, bounds.last) != (None, None):
+        if self.continued and (bounds.since_ms, bounds.from_offset, bounds.last) != (None, None, None):
             names = few_of([topic.name for topic in self.continued])
+            options = "--since and --last" if bounds.from_offset is None else "--from-offset, --since and --last"
             self._notice(
-                f"The clone has {names} already, and continues at its end: --since and --last do not apply.\n"
+                f"The clone has {names} already, and continues at its end: {options} do not apply.\n"
                 "For earlier records, wipe the cluster and clone again, or use another --dir."
             )
         positions, keys_by_bounds = self._positions(admin, source), defaultdict[Bounds, list[Key]](list)
@@ -74,7 +75,8 @@ class Comparison:
             keys_by_bounds[Bounds() if self._has_start(key) else self.topics[key[0]].bounds].append(key)
         ranges = []
         for own_bounds, keys in keys_by_bounds.items():
-            for part in source.resolve(keys, own_bounds._replace(until_ms=bounds.until_ms)):
+            with_ends = own_bounds._replace(until_ms=bounds.until_ms, until_offset=bounds.until_offset)
+            for part in source.resolve(keys, with_ends):
                 start = positions[part.key] if self._has_start(part.key) else part.start
                 ranges.append(part._replace(start=start, end=max(start, part.end)))
         return sorted(ranges)

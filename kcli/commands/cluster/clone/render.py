@@ -10,6 +10,7 @@ from kcli.render.units import count_of, format_size
 
 MAX_SHOWN_PARTITIONS = 20
 CLONE_AGAIN = "To clone it anew, delete the topic in the local cluster, and run: kcli cluster up --topic NAME{dir}"
+OWN_REGISTRY = "the clone has a schema registry of its own, which may have given their ids to other schemas"
 CONFLICTS = {
     Conflict.MISSING_AT_SOURCE: (
         "it does not exist at the source any more, or you may not describe it.",
@@ -34,6 +35,13 @@ def conflicts(names: Mapping[Conflict, Sequence[str]], dir_option: str) -> tuple
         if names.get(conflict):
             texts.append(f"Not copied: {few_of(names[conflict])}: {reason}\n{advice.format(dir=dir_option)}")
     return tuple(texts)
+
+
+def schemas_not_copied(reason: str, dir_option: str) -> str:
+    return (
+        f"The schemas of the source are not copied: {reason.rstrip('.')}.\n"
+        f"To copy those of the topics' subjects and of new records: kcli cluster pull --schemas{dir_option}"
+    )
 
 
 def from_offset(key: Key, offset: int) -> str:

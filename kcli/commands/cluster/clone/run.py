@@ -7,7 +7,7 @@ groups. The next run reads from the logs how far it has come.
 import os
 import shutil
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from typing import NamedTuple
 
 import click
@@ -25,12 +25,14 @@ from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, CopiedParti
 from kcli.commands.cluster.clone.schema_copier import SchemaCopier, schema_copier
 from kcli.commands.cluster.clone.source_cluster import GroupOffsets
 from kcli.common.ranges import options as range_options
+from kcli.common.ranges.identity import Replaced
 from kcli.common.ranges.offset_range import Key, OffsetRange, describe_size, total
 from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.source import RangeSource
+from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.connection import Connection, properties, target
 from kcli.errors import NO_BROKER, Failure, Setup, Unreachable, few_of
 from kcli.pipeline.stop_signals import stop_on_signals
+from kcli.pipeline.truncation import LogPosition, LogTruncated
 from kcli.render.units import count_of, format_size
 
 
@@ -52,11 +54,12 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
         committed = clone.isolation_level == plan.READ_COMMITTED
         ranges = stack.enter_context(RangeSource(connection, committed=committed, notice=bar.notice))
         selection = source_cluster.select(admin, ranges, clone, request)
-        schemas = schema_copier(cluster, connection, bar.notice) if clone.has_schemas else None
+        schemas = schema_copier(cluster, connection, bar.notice, is_required=clone.has_schemas)
         if schemas is not None:
             schemas.fetch_subjects(selection.topics)
         if running := [folder for folder in cluster.folders() if folder.is_alive]:
             bar.notice("The local cluster stops while its files are written.")
+            cluster.set_nodes_to_restart(cluster.nodes_to_run())
             nodes.stop_nodes(running)
         local = stack.enter_context(open_stopped_cluster(cluster))
         source = _Source(clone.origin.context or connection.named, admin, ranges, schemas)
@@ -133,12 +136,15 @@ class _Run:
         failures = render.conflicts(comparison.conflicts, self._dir_option)
         if failures and not ranges:
             raise Failure("\n".join(failures))
+        starts = self._source.ranges.log_positions({part.key: part.start for part in ranges})
         ranges = self._confirm(ranges, comparison)
+        # The question may have waited for long.
+        self._source.ranges.check_unchanged(starts)
         keys = {part.key for part in ranges}
         groups = {group: {key: offsets[key] for key in offsets.keys() & keys} for group, offsets in groups.items()}
         groups = {group: offsets for group, offsets in groups.items() if offsets}
         clone = self._prepare(clone._replace(topics=comparison.topics), comparison, ranges, groups)
-        copier, deleted = self._copy(ranges, committed=clone.isolation_level == plan.READ_COMMITTED)
+        copier, deleted = self._copy(ranges, starts, committed=clone.isolation_level == plan.READ_COMMITTED)
         logs = {part.key: OffsetRange(*part.key, *self._local.describe_log(part.key)[:2]) for part in ranges}
         for group, offsets in groups.items():
             self._local.commit_offsets(group, offsets)
@@ -147,14 +153,15 @@ class _Run:
         self._warn(logs, groups)
         partitions = [CopiedPartition(log, copier.records[key], copier.bytes[key]) for key, log in logs.items()]
         counts = {group: len(offsets) for group, offsets in groups.items()}
-        schema_count = self._source.schemas.folder.count if self._source.schemas else None
+        schema_count = self._source.schemas.count if self._source.schemas else None
         return Outcome(self._source.name, partitions, deleted, counts, schema_count, failures)
 
     def _confirm(self, ranges: list[OffsetRange], comparison: Comparison) -> list[OffsetRange]:
         """Say how much will be read, and ask if it is much. Returns the ranges within --max-size."""
         request, estimate = self._request, total(self._source.ranges.estimate(ranges).values())
         if request.max_bytes is not None and estimate.bytes > request.max_bytes:
-            new_topics = {topic.name for topic in comparison.new if request.bounds.since_ms is None}
+            has_start = (request.bounds.since_ms, request.bounds.from_offset) != (None, None)
+            new_topics = {topic.name for topic in comparison.new if not has_start}
             newest = [part.key for part in ranges if part.topic in new_topics]
             self._bar.notice(
                 f"--max-size leaves out the {'oldest' if newest else 'newest'} of {describe_size(estimate)}."
@@ -205,15 +212,23 @@ class _Run:
         clone = plan.with_partitions(clone, starts)
         state.save(self._cluster, clone)
         if self._source.schemas is not None:
-            self._source.schemas.folder.save()
+            self._source.schemas.save()
         return clone
 
-    def _copy(self, ranges: Sequence[OffsetRange], *, committed: bool) -> tuple[BatchCopier, list[OffsetRange]]:
+    def _copy(
+        self, ranges: Sequence[OffsetRange], starts: Mapping[Key, LogPosition], *, committed: bool
+    ) -> tuple[BatchCopier, list[OffsetRange]]:
         """Returns the copier with its counts, and what the source has deleted meanwhile."""
         copier = BatchCopier(self._local, self._source.schemas, committed=committed, max_bytes=self._request.max_bytes)
-        reader = self._source.ranges.read(ranges, rate=self._request.rate, markers=not committed)
+        reader = self._source.ranges.read(ranges, rate=self._request.rate, markers=not committed, after=starts)
         try:
             copier.copy(reader, ranges, self._bar)
+            # Brokers that take topics by name do not tell that one was replaced. One that is deleted now does no harm.
+            with suppress(UnknownTopic):
+                self._source.ranges.check_identity()
+        except (Replaced, LogTruncated) as change:
+            change.advice = render.CLONE_AGAIN.format(dir=self._dir_option)
+            raise
         except (Failure, KeyboardInterrupt):
             self._bar.notice(
                 f"Stopped after {render.amount(copier.records.total(), copier.bytes.total())}. The same command"
@@ -227,7 +242,8 @@ class _Run:
 
     def _warn(self, logs: Mapping[Key, OffsetRange], groups: GroupOffsets) -> None:
         """Print what consumers of the clone will miss."""
-        lines = self._source.ranges.open_transactions(list(logs)) if self._request.bounds.until_ms is None else []
+        has_end = (self._request.bounds.until_ms, self._request.bounds.until_offset) != (None, None)
+        lines = [] if has_end else self._source.ranges.open_transactions(list(logs))
         unfinished = [
             render.from_offset(key, offset) for key in logs if (offset := self._local.open_transaction(key)) is not None
         ]

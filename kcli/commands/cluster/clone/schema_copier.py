@@ -1,4 +1,4 @@
-"""--schemas: copies the schemas of cloned topics from the source's registry to a folder.
+"""Copies the schemas of cloned topics from the source's registry to a folder.
 
 These are the subjects TOPIC-key and TOPIC-value, every schema that a copied record names, and what these refer to. A
 schema is saved before the first record that names it, so an interrupted run leaves no record without its schema.
@@ -9,14 +9,16 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
-from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster import nodes
+from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
+from kcli.commands.cluster.clone import render
+from kcli.common.record_schemas import records_with_schemas, versions_of
 from kcli.connection import Connection
 from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
-from kcli.pipeline.decoding import FetchedBatch
+from kcli.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.registry import NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion, discovery, subjects
-from kcli.registry.client import RegistryClient
 from kcli.registry.folder import SchemaFolder, SchemaId
 from kcli.registry.references import MAX_REFERENCES
 from kcli.serialization import KEY, VALUE
@@ -27,45 +29,95 @@ MAX_VERSIONS = 1_000  # the latest ones of a subject; older ones are copied if r
 MAX_SUBJECTS = 5  # of one schema: that of a string may be the key of every topic
 
 
-def schema_copier(cluster: LocalCluster, source: Connection, notice: Callable[[str], None]) -> "SchemaCopier":
-    """Raises Setup: the source has no known registry."""
-    registry = discovery.schema_source(source)
-    if registry is None:
+def schema_copier(
+    cluster: LocalCluster, source: Connection, notice: Callable[[str], None], *, is_required: bool
+) -> "SchemaCopier | None":
+    """None: no schemas are copied. is_required: --schemas was given. Raises Setup: then the source needs a registry."""
+    try:
+        registry = discovery.schema_source(source)
+    except Setup as failure:
+        if is_required:
+            raise
+        notice(render.schemas_not_copied(failure.message, nodes.dir_option(cluster)))
+        return None
+    if registry is None and is_required:
         raise Setup(
             f"--schemas: no schema registry is known for the cluster at {source.named}",
             f"Name it: kcli context set NAME --schema-registry URL, or {URL}=URL in the file of --from-config.",
         )
-    return SchemaCopier(registry, SchemaFolder(os.path.join(cluster.path, CLONE_SCHEMAS)), notice)
+    if registry is None:
+        return None
+    if not is_required and _may_have_own_ids(cluster):
+        notice(render.schemas_not_copied(render.OWN_REGISTRY, nodes.dir_option(cluster)))
+        return None
+    return SchemaCopier(registry, cluster, notice, is_required=is_required)
+
+
+def _may_have_own_ids(cluster: LocalCluster) -> bool:
+    """Whether a clone without copied schemas has a registry, whose ids those of the source could hide."""
+    is_clone_without_schemas = cluster.has_file(CLONE_STATE) and not cluster.has_file(CLONE_SCHEMAS)
+    return is_clone_without_schemas and any(nodes.read_node(folder).registry_port for folder in cluster.folders())
 
 
 class SchemaCopier:
-    """The methods raise Failure: the registry cannot be used."""
+    """If the registry cannot be used, the methods raise Failure if `is_required`; otherwise the run goes on without."""
 
-    def __init__(self, registry: SchemaSource, folder: SchemaFolder, notice: Callable[[str], None]) -> None:
-        self._registry, self.folder, self._notice = registry, folder, notice
+    def __init__(
+        self, registry: SchemaSource, cluster: LocalCluster, notice: Callable[[str], None], *, is_required: bool
+    ) -> None:
+        self._registry, self._notice, self._is_required = registry, notice, is_required
+        self._folder = SchemaFolder(os.path.join(cluster.path, CLONE_SCHEMAS))
+        self._dir_option = nodes.dir_option(cluster)
         self._seen_ids: set[tuple[str, str, SchemaId]] = set()
         self._unknown_counts = Counter[tuple[str, str]]()  # by topic, and KEY or VALUE
+        self._has_given_up = False
+
+    @property
+    def count(self) -> int | None:
+        """How many schemas the clone has; None: there are none, and nobody has asked for them."""
+        return self._folder.count if self._is_required or self._folder.schemas else None
+
+    def save(self) -> None:
+        if self.count is not None:
+            self._folder.save()
 
     def fetch_subjects(self, topics: Iterable[str]) -> None:
         """Fetch the versions that the folder lacks; they are not saved yet."""
-        for subject in (f"{topic}-{part}" for topic in topics for part in (KEY, VALUE)):
-            with _unless_unknown():
-                latest = self._registry.version(subject).version
-                for number in range(max(1, latest + 1 - MAX_VERSIONS), latest + 1):
-                    with _unless_unknown():  # it was deleted
-                        self._fetch_version(subject, number)
+        with self._using_registry():
+            for subject in (subjects.of_topic(topic, part) for topic in topics for part in (KEY, VALUE)):
+                with _unless_unknown():
+                    latest = self._registry.version(subject).version
+                    for number in range(max(1, latest + 1 - MAX_VERSIONS), latest + 1):
+                        with _unless_unknown():  # it was deleted
+                            self._fetch_version(subject, number)
 
     def copy_schemas_of(self, batches: Sequence[FetchedBatch]) -> None:
         """Save the schemas that these records name."""
-        schemas, count = self.folder.schemas, len(self.folder.schemas)
-        for batch in batches:
-            for _, _, key, value, headers in () if batch.head.is_control else batch.records():
-                for part, data in ((KEY, key), (VALUE, value)):
-                    schema_id = schema_id_of(data, headers, part)
-                    if schema_id is not None and (batch.topic, part, schema_id) not in self._seen_ids:
-                        self._fetch_named(schema_id, batch.topic, part)
-        if len(schemas) > count:
-            self.folder.save()
+        counts = len(self._folder.schemas), len(self._folder.versions)
+        with self._using_registry():
+            for batch in () if self._has_given_up else batches:
+                # A clone keeps a batch that cannot be decoded as it is.
+                with suppress(Corrupt):
+                    self._fetch_named_by(batch)
+        if counts != (len(self._folder.schemas), len(self._folder.versions)):
+            self.save()
+
+    @contextmanager
+    def _using_registry(self) -> Iterator[None]:
+        try:
+            yield
+        except Failure as failure:
+            if self._is_required:
+                raise
+            self._has_given_up = True
+            self._notice(render.schemas_not_copied(failure.message, self._dir_option))
+
+    def _fetch_named_by(self, batch: FetchedBatch) -> None:
+        for _, _, key, value, headers in records_with_schemas(batch):
+            for part, data in ((KEY, key), (VALUE, value)):
+                schema_id = schema_id_of(data, headers, part)
+                if schema_id is not None and (batch.topic, part, schema_id) not in self._seen_ids:
+                    self._fetch_named(schema_id, batch.topic, part)
 
     def _fetch_named(self, schema_id: SchemaId, topic: str, part: str) -> None:
         """Numbers and other binary data may begin like an id: the search ends after many that the registry lacks."""
@@ -79,39 +131,36 @@ class SchemaCopier:
             else:
                 schema = self._registry.schema_by_guid(schema_id, subject)
             self._fetch_references(schema)
-            self.folder.add_schema(schema_id, schema)
-            self._fetch_subjects_of(schema_id, subject)
+            self._folder.add_schema(schema_id, schema)
+            self._fetch_subjects_of(schema_id, schema.context, subject)
             return
         self._unknown_counts[topic, part] += 1
         if self._unknown_counts[topic, part] == 1:
             self._notice(f"A {part} in {topic} seems to name schema {schema_id}, which the registry does not have.")
 
-    def _fetch_subjects_of(self, schema_id: SchemaId, topic_subject: str) -> None:
+    def _fetch_subjects_of(self, schema_id: SchemaId, context: str, topic_subject: str) -> None:
         """Producers that name subjects after their records need them. Decoding does not, so a refusal does no harm."""
-        if isinstance(self._registry, RegistryClient) and isinstance(schema_id, int):
+        for subject, number in versions_of(self._registry, schema_id, context, topic_subject)[:MAX_SUBJECTS]:
             with suppress(RegistryRefused):
-                versions = self._registry.subjects_of_id(schema_id, topic_subject)
-                versions.sort(key=lambda version: subjects.split(version[0])[1] != topic_subject)
-                for subject, number in versions[:MAX_SUBJECTS]:
-                    self._fetch_version(subject, number)
+                self._fetch_version(subject, number)
 
     def _fetch_version(self, subject: str, number: int) -> None:
-        if (subject, number) not in self.folder.versions:
+        if (subject, number) not in self._folder.versions:
             version = self._registry.version(subject, number)
             self._fetch_references(version.schema)
-            self.folder.add(version)
+            self._folder.add(version)
 
     def _fetch_references(self, schema: Schema) -> None:
         pending, fetched = list(map(schema.target, schema.references)), dict[tuple[str, int], SchemaVersion]()
         while pending:
             subject, number = pending.pop()
-            if (subject, number) not in self.folder.versions and (subject, number) not in fetched:
+            if (subject, number) not in self._folder.versions and (subject, number) not in fetched:
                 if len(fetched) == MAX_REFERENCES:
                     raise Failure(f"A schema refers to more than {MAX_REFERENCES} others")
                 version = fetched[subject, number] = self._registry.version(subject, number, deleted=True)
                 pending += map(version.schema.target, version.schema.references)
         for version in fetched.values():
-            self.folder.add(version)
+            self._folder.add(version)
 
 
 @contextmanager

@@ -47,6 +47,8 @@ def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) ->
             raise _no_offsets(admin, group, requested, groups[group])
     names = requested or list(clone.topics)
     described = {topic.name: topic for topic in _describe_after_elections(admin, names)}
+    # From now on the reader fails if one of these topics is replaced.
+    ranges.partitions(described)
     return Selection({name: described.get(name) for name in names}, requested, groups)
 
 

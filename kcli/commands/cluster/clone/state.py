@@ -32,7 +32,7 @@ def load(cluster: LocalCluster) -> Clone | None:
             topic["sourceId"],
             topic["firstLocalEpoch"],
             tuple(ClonedPartition(*offsets) for offsets in topic["partitions"]),
-            Bounds(since_ms=topic["since"], last=topic["last"]),
+            Bounds(since_ms=topic["since"], last=topic["last"], from_offset=topic.get("fromOffset")),
         )
         for name, topic in data["topics"].items()
     }
@@ -69,6 +69,7 @@ def save(cluster: LocalCluster, clone: Clone) -> None:
                 "sourceId": topic.source_id,
                 "firstLocalEpoch": topic.first_local_epoch,
                 "since": topic.bounds.since_ms,
+                "fromOffset": topic.bounds.from_offset,
                 "last": topic.bounds.last,
                 "partitions": topic.partitions,
             }

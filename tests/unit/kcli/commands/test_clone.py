@@ -25,8 +25,9 @@ from kcli.model.groups import CommittedOffset
 from kcli.model.offsets import EARLIEST
 from kcli.registry import AVRO, Reference, Schema, discovery
 from kcli.registry.client import RegistryClient
+from kcli.serialization import VALUE
 from kcli.serialization.decoder import record_decoder
-from kcli.serialization.framing import prefix
+from kcli.serialization.framing import HEADERS, header_value, prefix
 from tests.support import clones
 from tests.support.broker import ROOT, Broker
 from tests.support.clients import produce
@@ -254,7 +255,7 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
         admin.create_topics([NewTopic("payments", 1)])
     produce(source.bootstrap, "payments", [prefix(refund_id) + b"\x0e", prefix(99)])
 
-    options = ["--topic", "payments", "--schemas", "--schema-registry", 0, "--port", 0, "--output", "json"]
+    options = ["--topic", "payments", "--schema-registry", 0, "--port", 0, "--output", "json"]
     up = kcli("up", "--from-config", config, *options)
 
     assert (up.code, up.data["clone"]["schemas"]) == (0, 3)
@@ -265,6 +266,60 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     imported = discovery.require_registry(connection)
     assert sorted(imported.subjects()) == ["Refund", "money", "payments-value"]
     assert all(imported.version(subject) == registry.version(subject) for subject in imported.subjects())
+    own_id = imported.register("own-value", Schema(AVRO, '"int"'))
+    assert record_decoder(connection).value(prefix(own_id) + b"\x0e").value == 7
+
+
+def test_schemas_of_a_context_and_a_guid_are_read_at_a_clone_without_a_registry(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, capsys: pytest.CaptureFixture[str]
+) -> None:
+    registry = RegistryClient({"schema.registry.url": f"http://{source.properties['schema.registry.listener']}"})
+    registry.register("stock-value", Schema(AVRO, '"string"'))
+    pay_id = registry.register(":.eu:pay-value", Schema(AVRO, '"int"'))
+    registry.register("Owned", Schema(AVRO, '"long"', metadata='{"properties": {"owner": "shop"}}'))
+    owned = registry.version("Owned")
+    with admin_of(source.bootstrap) as admin:
+        admin.create_topics([NewTopic("pay", 1)])
+    produce(source.bootstrap, "pay", [prefix(pay_id) + b"\x0e"])
+    produce(source.bootstrap, "pay", [b"\x02"], headers=[(HEADERS[VALUE], header_value(owned.guid))])
+
+    up = kcli("up", "--from", source.bootstrap, "--topic", "pay", "--port", 0, "--output", "json")
+
+    bootstrap = up.data["bootstrapServers"]
+    connection = Connection(parse_addresses(bootstrap), {})
+    assert record_decoder(connection).value(prefix(pay_id) + b"\x0e", (), "pay").value == 7
+    assert discovery.schema_source(connection).version("Owned") == owned
+
+    def schemas(*words: str) -> Result:
+        return Result(cli.run(["schemas", *words, "--bootstrap-server", bootstrap]), *capsys.readouterr())
+
+    assert schemas("list", "--names") == (0, ":.eu:pay-value\nOwned\n", "")
+    assert schemas("show", ":.eu:pay-value") == (0, '"int"\n', f":.eu:pay-value version 1: AVRO, id {pay_id}\n")
+    assert schemas("delete", "Owned", "--yes").err.endswith(f"up --schema-registry --dir {cluster.path}\n")
+
+
+def test_a_registry_that_does_not_answer_stops_a_pull_only_with_schemas(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str, tmp_path: Path
+) -> None:
+    stopped_clone(cluster, source, topic)
+    config = tmp_path / "prod.properties"
+    config.write_text(f"schema.registry.url=http://127.0.0.1:{free_port()}\n")
+    warned = kcli("pull", "--from-config", config)
+    assert (warned.code, warned.err.startswith("The schemas of the source are not copied: ")) == (0, True)
+    assert kcli("pull", "--schemas").code == 1
+
+
+def test_offsets_choose_a_range_and_a_pull_starts_the_nodes_that_a_killed_one_has_stopped(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
+) -> None:
+    options = ["--from-offset", 3, "--until-offset", 7, "--port", 0, "--output", "json"]
+    assert kcli("up", "--from", source.bootstrap, "--topic", topic, *options).logs == {(topic, 0): (3, 7)}
+    with cluster.locked(), click.Context(clone.pull):
+        clone.fill(cluster, Request())
+    assert not cluster.folders()[0].is_alive
+    assert kcli("pull").out.endswith("The cluster is up again.\n")
+    kcli("down")
+    assert cluster.nodes_to_run() == []
 
 
 def test_a_cluster_whose_creation_was_killed_is_removed_only_if_no_node_has_run(tmp_path: Path) -> None:
