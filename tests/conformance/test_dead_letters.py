@@ -7,6 +7,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from kcli.common.ranges.source import RangeSource
+from kcli.connection import Connection
 from tests.support.clients import consume, create_topic, produce
 from tests.support.nodes import OPEN_WITH_ACLS
 
@@ -78,6 +80,21 @@ def test_a_letter_that_is_too_large_is_left_until_its_origin_takes_it(broker, kc
     kcli(f"configs --alter --topic {origin} --add-config max.message.bytes=9000")
     assert kcli(f"dead-letters replay {letters}")["replayedBefore"] == 3
     assert values(broker, origin) == [b"a", bytes(50_000), b"d", NOISE]
+
+
+def test_after_a_kill_the_next_run_sends_only_what_has_not_arrived(broker, kcli, tmp_path) -> None:
+    origin, letters = create_topic(broker.bootstrap), create_topic(broker.bootstrap)
+    produce(broker.bootstrap, letters, [b"a", b"b", b"c"], headers=failed_in(origin))
+    kcli(f"dead-letters replay {letters} --max 2")
+    with RangeSource(Connection((broker.address,), {}), committed=False) as source:
+        (batch,) = source.read(source.resolve(source.partitions([origin])))
+    # This is the journal of a run that was killed when two of its three records had arrived.
+    start = [batch.head.producer_id, batch.head.producer_epoch, 0, 0]
+    pending = [{"topic": origin, "partition": 0, "start": start, "letters": [[0, 0], [0, 1], [0, 2]]}]
+    (journal,) = tmp_path.rglob("dead-letters/*.json")
+    journal.write_text(json.dumps(json.loads(journal.read_text()) | {"replayed": [], "pending": pending}))
+    assert kcli(f"dead-letters replay {letters}")["replayedBefore"] == 2
+    assert values(broker, origin) == [b"a", b"b", b"c"]
 
 
 def test_a_compacted_origin_keeps_its_newer_values_unless_the_user_asks(broker, kcli) -> None:

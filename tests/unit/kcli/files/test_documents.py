@@ -53,6 +53,9 @@ def test_a_document_that_does_not_is_refused(text: bytes, complaint: str) -> Non
         ("? [a]\n: b", "x.yaml, line 1: the name sequence is not text"),
         ("a: &a [*a]", "x.yaml: an alias refers to itself"),
         (BOMB, "x.yaml: it has more than 1000000 values"),
+        pytest.param(
+            f"a: &a {'x' * 70_000}\nb: [{'*a,' * 1000}]", "x.yaml: with its aliases it has more", id="aliases"
+        ),
         ("a: \x07", "x.yaml: this is not YAML: "),
     ],
 )

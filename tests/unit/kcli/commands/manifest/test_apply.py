@@ -201,6 +201,15 @@ def test_undo_keeps_later_changes_and_topics_with_records(place):
     assert [change["name"] for change in place.data(*UNDO, entry, "--prune")["made"]] == ["new"]
 
 
+def test_undo_reads_cleanup_policies_that_an_earlier_release_recorded_in_another_order(place):
+    place.write("topics: {orders: {cleanup.policy: 'delete,compact'}}")
+    place.manifest("apply", "kafka.yaml", "--yes")
+    (entry,) = place.home.glob("kcli-kafka/journal/manifest/*.json")
+    entry.write_text(entry.read_text().replace("compact,delete", "delete,compact"))
+    place.manifest(*UNDO)
+    assert "cleanup.policy" not in place.world.settings["orders"]
+
+
 def test_undo_leaves_another_topic_of_the_same_name_alone(place):
     place.manifest(*APPLY)
     place.script("topic new 1:1:1\ntopic orders 1:12:12")
