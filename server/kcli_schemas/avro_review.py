@@ -16,10 +16,10 @@ Type = dict[str, Any]
 
 
 class AvroTypes:
-    """A schema, with its named types by their full names. Raises InvalidSchema."""
+    """A schema, with its named types by their full names. is_bare: as in a Layout. Raises InvalidSchema."""
 
-    def __init__(self, text: str, imports: Iterable[str] = ()) -> None:
-        self.root = rewritten(text, imports, Layout(inlines_imports=True, has_full_names=True))
+    def __init__(self, text: str, imports: Iterable[str] = (), *, is_bare: bool = False) -> None:
+        self.root = rewritten(text, imports, Layout(inlines_imports=True, has_full_names=True, is_bare=is_bare))
         self.named: dict[str, Type] = {}
         self._collect(self.root)
 

@@ -35,18 +35,19 @@ class _Group(NamedTuple):
     lines: Lines
 
 
-def to_text(compiled: CompiledProto, *, keeps_positions: bool = True) -> str:
+def to_text(compiled: CompiledProto, *, is_exact: bool = True) -> str:
     """The text of the schema itself, without the files that it imports.
 
     Options are in the order of `compiled.element_paths`, or else in that of their numbers.
-    keeps_positions  false: groups are written among the other fields, even if that moves them before other messages
+    is_exact  false: groups are written among the other fields, even if that moves them before other messages, and
+              `export`, `local` and `import option` are left out
     """
-    return "".join(f"{line}\n" for line in _Writer(compiled, keeps_positions).file())
+    return "".join(f"{line}\n" for line in _Writer(compiled, is_exact).file())
 
 
 class _Writer:
-    def __init__(self, compiled: CompiledProto, keeps_positions: bool) -> None:
-        self._compiled, self._file, self._keeps_positions = compiled, compiled.file, keeps_positions
+    def __init__(self, compiled: CompiledProto, is_exact: bool) -> None:
+        self._compiled, self._file, self._is_exact = compiled, compiled.file, is_exact
         self._option_numbers = _option_numbers(compiled)
         self._messages = {f".{name}": message for name, message in messages_of(self._file)}
         self._is_proto2 = self._file.syntax in ("", "proto2")
@@ -65,6 +66,8 @@ class _Writer:
             f"import {'public ' * (index in file.public_dependency)}{_quoted(name)};"
             for index, name in enumerate(file.dependency)
         ]
+        if self._is_exact:
+            imports += [f"import option {_quoted(name)};" for name in getattr(file, "option_dependency", ())]
         extensions, groups = [*file.extension], []
         group_extensions = [field for field in extensions if self._is_group(field)]
         if self._would_move(scope, file.message_type, groups_before=[], groups_after=group_extensions):
@@ -72,7 +75,7 @@ class _Writer:
             groups = [_Group(field.type_name, self._extensions([field])) for field in group_extensions]
         return _paragraphs(
             [*head, f"package {file.package};"] if file.package else head,
-            [*imports, *(f"import option {_quoted(name)};" for name in getattr(file, "option_dependency", ()))],
+            imports,
             self._option_lines(file.options),
             self._types(scope, file.message_type, file.enum_type, groups),
             self._extensions(extensions),
@@ -91,7 +94,7 @@ class _Writer:
         others = [name for name in names if name not in self._written_in_fields]
         written = [*(f.type_name for f in groups_before), *others, *(f.type_name for f in groups_after)]
         positions = [name for name in names if name in self._group_names or name not in self._written_in_fields]
-        return self._keeps_positions and written != positions
+        return self._is_exact and written != positions
 
     def _types(
         self,
@@ -105,7 +108,7 @@ class _Writer:
             if (full_name := f"{scope}.{message.name}") in self._written_in_fields:
                 lines += lines_by_group.get(full_name, [])
             else:
-                lines += _block(f"{_visibility(message)}message {message.name}", self._message_body(full_name))
+                lines += _block(f"{self._visibility(message)}message {message.name}", self._message_body(full_name))
         for enum in enums:
             lines += self._enum(enum)
         return lines
@@ -148,6 +151,10 @@ class _Writer:
         lines = [line for field in fields for line in self._field(field, label="")]
         return _block(f"oneof {oneof.name}", _paragraphs(self._option_lines(oneof.options), lines)) if lines else []
 
+    def _visibility(self, definition: DescriptorProto | EnumDescriptorProto) -> str:
+        """The keywords of edition 2024; older versions of the library do not have the field."""
+        return ("", "local ", "export ")[getattr(definition, "visibility", 0)] if self._is_exact else ""
+
     def _label(self, field: FieldDescriptorProto) -> str:
         if field.label == field.LABEL_REPEATED:
             return "repeated "
@@ -185,7 +192,7 @@ class _Writer:
             *self._option_lines(enum.options),
             *(line for v in enum.value for line in _statement(f"{v.name} = {v.number}", [*self._options(v.options)])),
         ]
-        return _block(f"{_visibility(enum)}enum {enum.name}", body)
+        return _block(f"{self._visibility(enum)}enum {enum.name}", body)
 
     def _service(self, service: ServiceDescriptorProto) -> Lines:
         body = self._option_lines(service.options)
@@ -243,11 +250,6 @@ def _option_numbers(compiled: CompiledProto) -> dict[int, tuple[Message, list[in
                 break
             element = element[next_step]
     return numbers
-
-
-def _visibility(definition: DescriptorProto | EnumDescriptorProto) -> str:
-    """The keywords of edition 2024; older versions of the library do not have the field."""
-    return ("", "local ", "export ")[getattr(definition, "visibility", 0)]
 
 
 def _option_value(field: FieldDescriptor, value: object) -> str:

@@ -229,8 +229,8 @@ def _leader(topic: Topic) -> NodeId:
     if len(topic.partitions) != 1:
         raise UnusableTopic(
             f"{TOPIC} has {len(topic.partitions)} partitions, and the registry needs exactly one. Deleting it loses "
-            f"all schemas, so save them first: kcli copy {TOPIC} --to-topic schemas-backup --create. Then delete it, "
-            "let a request to the registry create it, and bring them back before anybody registers a schema: "
+            f"all schemas, so save them first: kcli copy {TOPIC} --to-topic schemas-backup --create. Then delete it "
+            "(--yes), let a request to the registry create it, and bring them back before anybody registers a schema: "
             f"kcli copy schemas-backup --partition 0 --to-topic {TOPIC}"
         )
     if topic.partitions[0].leader == NO_LEADER:

@@ -68,7 +68,7 @@ def register(call: Call) -> Decision:
 
 def look_up(call: Call) -> Decision:
     schema = Schema.read(call.fields())
-    versions = call.state.versions(call.subject, deleted=call.flag("deleted"))
+    sent_text, versions = schema.text, call.state.versions(call.subject, deleted=call.flag("deleted"))
     if not versions:
         raise errors.subject_not_found(call.subject)
     if schema.text.strip():
@@ -76,12 +76,12 @@ def look_up(call: Call) -> Decision:
         completed = _with_inherited_contract(call, schema)
         version = _find(call, versions, schema, completed)
         if version is None and schema.type == PROTOBUF:
-            # Earlier releases have stored some texts with their messages at other positions. Their producers must still
-            # find them, but a registration adds a version with the right positions.
+            # Earlier releases have stored some texts inexactly. Their producers must still find them, but a
+            # registration adds a version with the exact text.
             style = Style.LOOSE_NORMALIZED_IDENTITY if _normalizes(call) else Style.LOOSE_IDENTITY
-            version = _find(call, versions, schema, completed, style)
+            version = _find(call, versions, replace(schema, text=sent_text), completed, style)
         if version is not None:
-            return Decision(in_requested_format(call, version, call.fields().text("schema") or "").to_json())
+            return Decision(in_requested_format(call, version, sent_text).to_json())
         validate(call, schema, is_strict=False)
     raise errors.schema_not_found()
 

@@ -23,7 +23,7 @@ class Style(Enum):
     RESOLVED = "resolved"  # Avro: with the types of its references
     SERIALIZED = "serialized"  # Protobuf: its descriptor, in base64
     IDENTITY = "identity"  # equal for schemas that count as the same version of a subject
-    # Protobuf: as IDENTITY, without and with normalization, for texts whose messages may have other positions.
+    # Protobuf: as IDENTITY, without and with normalization, and without what only an exact text has.
     LOOSE_IDENTITY = "loose identity"
     LOOSE_NORMALIZED_IDENTITY = "loose normalized identity"
 

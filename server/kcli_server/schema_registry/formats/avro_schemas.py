@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from itertools import chain
 
 import avro.errors
+import avro.name
 import avro.schema
 from avro.compatibility import ReaderWriterCompatibilityChecker, SchemaCompatibilityResult
 from avro.schema import EnumSchema, Field, FixedSchema, RecordSchema, Schema, UnionSchema
@@ -18,7 +19,6 @@ _LAYOUTS = {
     Style.RESOLVED: Layout(inlines_imports=True),
     Style.IDENTITY: Layout(inlines_imports=True, sorts=True),
 }
-_BARE = Layout(inlines_imports=True, has_full_names=True, is_bare=True)
 
 
 def write(source: Source, style: Style) -> str:
@@ -32,14 +32,35 @@ def validate(source: Source, *, is_strict: bool) -> None:
 
 
 def _parse(source: Source) -> Schema:
+    """The library compares each field of a record with all before it, so it gets the fields one by one."""
+    types = AvroTypes(source.text, dict(source.imports).values(), is_bare=True)
+    names = avro.name.Names(validate_names=False)
+
+    def parsed(schema: object) -> Schema:
+        return avro.schema.make_avsc_object(schema, names, validate_enum_symbols=False, validate_names=False)
+
     try:
-        bare = rewritten(source.text, dict(source.imports).values(), _BARE)
-        return avro.schema.make_avsc_object(bare, validate_enum_symbols=False, validate_names=False)
+        named_types = [parsed(row | {"fields": []} if "fields" in row else row) for row in types.named.values()]
+        for record, definition in zip(named_types, types.named.values(), strict=True):
+            if isinstance(record, RecordSchema):
+                rows = [[field | {"type": _by_name(field["type"])}] for field in definition["fields"]]
+                record.set_prop("fields", [record.make_field_objects(row, names, False)[0] for row in rows])
+        # A named type comes before those that it contains.
+        return named_types[0] if isinstance(types.root, dict) and "name" in types.root else parsed(_by_name(types.root))
     except avro.errors.AvroException as error:
         cause: BaseException = error
         while isinstance(cause.__context__, avro.errors.AvroException):  # each outer message quotes its whole type
             cause = cause.__context__
         raise InvalidSchema(str(cause).replace(NO_NAMESPACE, "")) from error
+
+
+def _by_name(schema: object) -> object:
+    """With the names of named types instead of their definitions."""
+    if isinstance(schema, list):
+        return [*map(_by_name, schema)]
+    if not isinstance(schema, dict):
+        return schema
+    return schema.get("name") or schema | {key: _by_name(schema[key]) for key in ("items", "values") if key in schema}
 
 
 def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:

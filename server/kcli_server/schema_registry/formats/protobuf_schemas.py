@@ -34,7 +34,7 @@ def write(source: Source, style: Style) -> str:
     moves_messages = style is Style.LOOSE_NORMALIZED_IDENTITY or (
         style is Style.NORMALIZED and not is_descriptor(source.text)
     )
-    return to_text(_with_maps(compiled, moves_messages=moves_messages), keeps_positions=style not in _LOOSE_STYLES)
+    return to_text(_with_maps(compiled, moves_messages=moves_messages), is_exact=style not in _LOOSE_STYLES)
 
 
 def _without_compiling_options(source: Source, style: Style) -> str:

@@ -58,6 +58,7 @@ def enum(*symbols: str, **attributes: str) -> dict:
         ({"type": "fixed", "name": "F", "size": 1}, {"type": "fixed", "name": "F", "size": 2}, "FIXED_SIZE_MISMATCH"),
         ({"type": "int", "logicalType": "date"}, {"type": "long", "logicalType": "unheard-of"}, ""),
         (record(next=["null", "R"], a="int"), record(next=["null", "R"], a="long"), ""),
+        ({"type": "map", "values": [record(a="long")]}, {"type": "map", "values": record(a="int")}, "TYPE_MISMATCH"),
         (record("n.A", b=record(".B", c=["null", "B"])), record("n.A", b=record(".B")), ""),
     ],
 )

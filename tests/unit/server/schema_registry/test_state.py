@@ -165,14 +165,15 @@ def test_the_normal_form_has_the_positions_that_the_sender_counts() -> None:
     [
         (MAP_FROM_JAVA, MAP_FROM_JAVA, "?normalize=true"),
         (
-            "message M { optional group G = 1 {} message N {} }",
-            "message M { message N {} optional group G = 1 {} }",
+            "message M { optional group G = 1 {} optional int32 a = 2; message N {} }",
+            "message M { message N {} optional group G = 1 {} optional int32 a = 2; }",
             "",
         ),
+        ('edition = "2024"; message M { message N {} }', 'edition = "2024"; message M { export message N {} }', ""),
     ],
-    ids=["map", "group"],
+    ids=["map", "group", "export"],
 )
-def test_a_text_that_was_stored_with_wrong_positions_is_found_until_the_right_one_is_registered(stored, sent, query):
+def test_a_text_that_was_stored_inexactly_is_found_until_the_exact_one_is_registered(stored, sent, query):
     state = replayed(version("a", 1, 9, stored, schemaType="PROTOBUF"))
     assert [send_proto(state, f"a{path}{query}", sent)["id"] for path in ("", "/versions", "")] == [9, 10, 10]
 
