@@ -66,13 +66,15 @@ def _validator(text: str, referenced_text: Callable[[str], str | None]) -> "Vali
     from referencing.jsonschema import DRAFT7
 
     from kcli.serialization import json_keywords
+    from kcli_schemas import json_drafts, json_text
 
     @functools.cache
     def retrieve(uri: str) -> "Resource[Any]":
         referenced = referenced_text(uri)
         if referenced is None:
             raise NoSuchResource(uri)
-        return Resource.from_contents(json.loads(referenced, parse_float=exact_json.LongFraction), DRAFT7)
+        schema = json.loads(referenced, parse_float=exact_json.LongFraction)
+        return Resource.from_contents(json_text.with_shared_definitions(schema), DRAFT7)
 
     try:
         schema = json.loads(text, parse_float=exact_json.LongFraction)
@@ -80,11 +82,11 @@ def _validator(text: str, referenced_text: Callable[[str], str | None]) -> "Vali
             raise InvalidSchema("it is not a JSON object")
         # Without `$schema`, Confluent's serializers use draft 7.
         validator_class = jsonschema.validators.validator_for(schema, jsonschema.Draft7Validator)
-        validator_class(validator_class.META_SCHEMA).validate(schema)  # `check_schema` refuses patterns for Java
     except json.JSONDecodeError as error:
         raise InvalidSchema(f"it is not JSON: {error}") from error
-    except jsonschema.ValidationError as error:
-        raise InvalidSchema(f"{error.json_path}: {error.message[-MAX_PROBLEM_CHARACTERS:]}") from error
+    if violation := json_drafts.violation(validator_class, schema):
+        raise InvalidSchema(f"{violation.json_path}: {violation.message[-MAX_PROBLEM_CHARACTERS:]}")
+    schema = json_text.with_shared_definitions(schema)
     registry_class: Callable[..., Registry[Any]] = Registry  # type checkers do not see its argument `retrieve`
     validator: Validator = json_keywords.as_in_java(validator_class)(schema, registry=registry_class(retrieve=retrieve))
     return validator

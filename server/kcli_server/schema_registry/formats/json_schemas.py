@@ -5,15 +5,13 @@ from itertools import accumulate
 
 import orjson
 from jsonschema import FormatChecker
-from jsonschema.exceptions import ValidationError, best_match
 from jsonschema.validators import Draft7Validator, validator_for
 
-from kcli_schemas import InvalidSchema, json_text
+from kcli_schemas import InvalidSchema, json_drafts, json_text
 from kcli_server.schema_registry.formats import Incompatibility, Source, Style
 from kcli_server.schema_registry.formats.json_comparison import Comparison
 from kcli_server.schema_registry.formats.json_constraints import load
 
-_TOLERATED = ("uniqueItems", "minItems")  # a name that is required twice, an empty enum: these change no meaning
 _ESCAPE = re.compile(r"\\Q.*?(?:\\E|\Z)|\\.", re.DOTALL)
 _CHARACTER_CLASS = re.compile(r"\[[^\]]*+\]")
 
@@ -37,22 +35,9 @@ def validate(source: Source, *, is_strict: bool) -> None:
         raise InvalidSchema(f'"$schema" is not a URI: {malformed}') from malformed
     formats = FormatChecker(())
     formats.checks("regex")(_has_paired_brackets)
-    errors = draft(draft.META_SCHEMA, format_checker=formats).iter_errors(document)
-    if error := best_match(error for error in errors if not _is_tolerated(error)):
+    if error := json_drafts.violation(draft, document, formats):
         raise InvalidSchema(f"#/{'/'.join(map(str, error.absolute_path))}: {error.message}")
     load(source).check_references()
-
-
-def _is_tolerated(error: ValidationError) -> bool:
-    """Generators write `examples` as an object, and `"$id": "#/properties/a"` in drafts that forbid it."""
-    keyword = error.absolute_path[-1] if error.absolute_path else None
-    if error.context:
-        reasons_by_branch: dict[object, list[ValidationError]] = {}
-        for reason in error.context:
-            reasons_by_branch.setdefault(reason.relative_schema_path[0], []).append(reason)
-        return any(all(map(_is_tolerated, reasons)) for reasons in reasons_by_branch.values())
-    is_examples = keyword == "examples" and error.validator_value == "array"
-    return error.validator in _TOLERATED or is_examples or (keyword, error.validator) == ("$id", "pattern")
 
 
 def _has_paired_brackets(pattern: object) -> bool:

@@ -1,0 +1,29 @@
+"""Checks a JSON schema against its draft, as leniently as Confluent's registry does."""
+
+from typing import Any
+
+from jsonschema import FormatChecker
+from jsonschema.exceptions import ValidationError, best_match
+from jsonschema.protocols import Validator
+
+# A name that is required twice, or an empty enum, changes no meaning.
+_TOLERATED = ("uniqueItems", "minItems")
+
+
+def violation(draft: type[Validator], schema: Any, formats: FormatChecker | None = None) -> ValidationError | None:
+    """The most relevant reason why the schema is invalid; None: it is valid."""
+    errors = draft(draft.META_SCHEMA, format_checker=formats).iter_errors(schema)
+    error: ValidationError | None = best_match(error for error in errors if not _is_tolerated(error))
+    return error
+
+
+def _is_tolerated(error: ValidationError) -> bool:
+    """Generators write `examples` as an object, and `"$id": "#/properties/a"` in drafts that forbid it."""
+    keyword = error.absolute_path[-1] if error.absolute_path else None
+    if error.context:
+        reasons_by_branch: dict[object, list[ValidationError]] = {}
+        for reason in error.context:
+            reasons_by_branch.setdefault(reason.relative_schema_path[0], []).append(reason)
+        return any(all(map(_is_tolerated, reasons)) for reasons in reasons_by_branch.values())
+    is_examples = keyword == "examples" and error.validator_value == "array"
+    return error.validator in _TOLERATED or is_examples or (keyword, error.validator) == ("$id", "pattern")

@@ -1,0 +1,24 @@
+"""The JSON schemas that a registry accepts although their drafts do not can be used for records, too."""
+
+import json
+
+import pytest
+
+from kcli.serialization import InvalidValue
+from kcli.serialization.json_codec import JsonSchemaCodec
+
+
+@pytest.mark.parametrize(
+    "schema",
+    [
+        {"$schema": "https://json-schema.org/draft/2019-09/schema", "items": {"$id": "#/items", "type": "object"}},
+        {"items": {"examples": {"a": 1}, "type": "object"}},
+        {"items": {"$ref": "#/$defs/a"}, "definitions": {"a": {"type": "object"}}},
+        {"items": {"$ref": "http://json-schema.org/draft-07/schema#"}},
+    ],
+)
+def test_records_are_validated(schema):
+    codec = JsonSchemaCodec(json.dumps(schema), lambda uri: None)
+    assert codec.encode([{}]) == b"[{}]"
+    with pytest.raises(InvalidValue, match="1 is not of type 'object'"):
+        codec.encode([1])
