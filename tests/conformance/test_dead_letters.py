@@ -10,7 +10,7 @@ import pytest
 from kcli.common.ranges.source import RangeSource
 from kcli.connection import Connection
 from tests.support.clients import consume, create_topic, produce
-from tests.support.nodes import OPEN_WITH_ACLS
+from tests.support.nodes import HOST, OPEN_WITH_ACLS
 
 SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/dead-letters.schema.json").read_text())
 NOISE = random.Random(0).randbytes(2000)
@@ -19,7 +19,12 @@ NOISE = random.Random(0).randbytes(2000)
 @pytest.fixture
 def kcli(calls, broker, tmp_path):
     def call(line: str, exit_code: int = 0) -> dict:
-        result = calls.kcli([*line.split(), "--bootstrap-server", broker.bootstrap, "--output", "json"], b"", tmp_path)
+        result = calls.kcli(
+            [*line.split(), "--bootstrap-server", broker.bootstrap, "--output", "json"],
+            b"",
+            tmp_path,
+            environment={"XDG_STATE_HOME": str(tmp_path)},
+        )
         assert result.returncode == exit_code, result.stderr
         data = json.loads(result.stdout)
         if line.startswith("dead-letters"):
@@ -86,7 +91,7 @@ def test_after_a_kill_the_next_run_sends_only_what_has_not_arrived(broker, kcli,
     origin, letters = create_topic(broker.bootstrap), create_topic(broker.bootstrap)
     produce(broker.bootstrap, letters, [b"a", b"b", b"c"], headers=failed_in(origin))
     kcli(f"dead-letters replay {letters} --max 2")
-    with RangeSource(Connection((broker.address,), {}), committed=False) as source:
+    with RangeSource(Connection(((HOST, broker.port),), {}), committed=False) as source:
         (batch,) = source.read(source.resolve(source.partitions([origin])))
     # This is the journal of a run that was killed when two of its three records had arrived.
     start = [batch.head.producer_id, batch.head.producer_epoch, 0, 0]
