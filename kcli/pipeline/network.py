@@ -104,6 +104,8 @@ class Network:
         self._metadata_is_stale, self._metadata_requested = False, False
         self._next_metadata_ms = 0.0
         self.metadata_at = float("-inf")  # when the newest metadata arrived; -inf: never
+        # Given once, if a broker hangs up before any metadata has arrived
+        self._login_advice = sockets.login_advice(connection.settings)
 
     def __enter__(self) -> Self:
         return self
@@ -549,9 +551,10 @@ class Network:
         self._renew_at.pop(connection, None)
         self._retry_at[node, connection.address] = self.now_ms() + self.settings.reconnect_ms
         if message and not was_idle:  # brokers close idle connections: that is not reported
-            is_first_request = hung_up and self.metadata_at == float("-inf")
-            advice = sockets.login_advice(self._connection.settings) if is_first_request else None
-            self.notice(f"{message}\n{advice}" if advice else message)
+            self.notice(message)
+            if hung_up and self._login_advice and self.metadata_at == float("-inf"):
+                self.notice(self._login_advice)
+                self._login_advice = None
         connection.drop()
 
     def _select_timeout(self, timeout_ms: float) -> float:

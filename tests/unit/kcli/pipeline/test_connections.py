@@ -10,6 +10,7 @@ from kcli.connection import Connection
 from kcli.errors import HungUp
 from kcli.pipeline.network import Network
 from tests.support.log_broker import DROP, LOSE, MOVE, LogCluster
+from tests.support.scripted import HANG_UP, ScriptedBroker
 from tests.support.waiting import until
 from tests.unit.kcli.pipeline.test_fetcher import T0, filled, reader
 from tests.unit.kcli.pipeline.test_producer import QUICK, VALUES, Sender, sender
@@ -114,6 +115,18 @@ def test_who_hangs_up_at_the_first_contact_is_tried_again() -> None:
         f"The broker at {cluster.bootstrap} closed the connection during ApiVersions; trying again\n"
         "Check the port and security.protocol: ZooKeeper rejects Kafka clients, a TLS port those without TLS."
     ]
+
+
+def test_a_port_that_hangs_up_at_the_first_request_may_need_a_login() -> None:
+    notices: list[str] = []
+    with ScriptedBroker({"Metadata": HANG_UP}) as broker:
+        connection = Connection((broker.address,), {"reconnect.backoff.ms": "1", "retry.backoff.ms": "1"})
+        with Network(connection, notice=notices.append) as consumer_network:
+            consumer_network.start()
+            consumer_network.keep_metadata_of(None)
+            while len(notices) < 3:
+                consumer_network.poll(10)
+    assert [notice.startswith("This port may need a login") for notice in notices[:3]] == [False, True, False]
 
 
 def test_who_hangs_up_is_passed_over_for_the_next_address() -> None:
