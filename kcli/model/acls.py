@@ -29,6 +29,9 @@ OPERATIONS = {
     "DELEGATION_TOKEN": ("DESCRIBE",),
     "USER": ("CREATE_TOKENS", "DESCRIBE_TOKENS"),
 }
+# What --producer and --consumer of kcli acls stand for.
+PRODUCER_OPERATIONS = {"TOPIC": ("WRITE", "DESCRIBE", "CREATE"), "TRANSACTIONAL_ID": ("WRITE", "DESCRIBE")}
+CONSUMER_OPERATIONS = {"TOPIC": ("READ", "DESCRIBE"), "GROUP": ("READ",)}
 
 
 class ResourcePattern(NamedTuple):

@@ -76,6 +76,7 @@ def read_endpoints(endpoints: Endpoints, released: ReleasedRoutes) -> Mapping[st
         "topic-names": endpoints.topic_names,
         "groups": endpoints.groups,
         "group": endpoints.group,
+        "group-delays": queries.group_delays,
         "history": endpoints.history,
         "alerts": endpoints.alerts,
         "moves": endpoints.moves,
@@ -95,7 +96,8 @@ def read_endpoints(endpoints: Endpoints, released: ReleasedRoutes) -> Mapping[st
 
 def stream_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams], Events]]:
     """The endpoints for everybody that take long, and report events meanwhile."""
-    return {"records": endpoints.queries.records, "sql": endpoints.queries.sql}
+    queries = endpoints.queries
+    return {"records": queries.records, "sql": queries.sql, "dead-letters": queries.dead_letters}
 
 
 def change_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams, Editor], Row]]:

@@ -3,34 +3,38 @@
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from http import HTTPStatus
 
 from kcli import formats
 from kcli.client import Admin
 from kcli.common import authorizer
+from kcli.common.groups import unread_records
 from kcli.errors import Failure, Refused, Usage
 from kcli.model import ConfigResource, Setting
 from kcli.model.acls import EVERY, OPERATIONS, ResourcePattern
 from kcli.model.features import Feature, Features
 from kcli.model.quotas import CLIENT, IP, USER
-from kcli.monitor import security_rows, setting_rows
+from kcli.monitor import poller, rates, security_rows, setting_rows
+from kcli.monitor.dead_letters import letter_events
 from kcli.monitor.event_streams import Events, limited
-from kcli.monitor.forms.command import Fields, choice, topic_name
+from kcli.monitor.forms.command import Fields, OutgoingRecord, choice, topic_name
 from kcli.monitor.forms.security import access_question
 from kcli.monitor.json_output import Row, producer_rows
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
+from kcli.monitor.records import sending
 from kcli.monitor.records.search import MakeRow, RecordSearch
 from kcli.monitor.records.selection import selection_of
 from kcli.monitor.sql_query import query_events
 from kcli.plan import rights
 from kcli.plan.features import METADATA_VERSION
 from kcli.plan.topics import LEGAL
-from kcli.registry import RegistryRefused, SchemaSource, SchemaVersion, discovery
+from kcli.registry import discovery
+from kcli.render.lag import partitions_data
 from kcli.render.shell_commands import line
 
 REQUEST_TIMEOUT_MS = 10_000  # for requests to the cluster while a user waits
 MAX_CONNECTIONS, MAX_SEARCHES, MAX_SQL_QUERIES = 4, 10, 2  # at the same time
+MAX_LETTER_READS = 4
 QUOTA_ENTITIES = ((USER,), (USER, CLIENT), (CLIENT,), (IP,))
 SETTING_OPTIONS = {"topic": "--topic", "broker": "--broker", "broker-logger": "--broker-logger"}
 
@@ -46,6 +50,7 @@ class ClusterQueries:
         self._poll_loop, self._original_cluster = poll_loop, cluster
         self._connections = threading.BoundedSemaphore(MAX_CONNECTIONS)
         self._searches, self._sql_queries = threading.Semaphore(MAX_SEARCHES), threading.Semaphore(MAX_SQL_QUERIES)
+        self._letter_reads = threading.Semaphore(MAX_LETTER_READS)
 
     def settings(self, fields: Fields) -> Row:
         """All settings of a topic or broker, or the log levels of a broker."""
@@ -81,12 +86,39 @@ class ClusterQueries:
         name, source = topic_name(fields, "name"), discovery.schema_source(self._cluster.connection)
         if source is None:
             return {"rows": None, "refused": f"No schema registry is known. {discovery.HOW_TO_NAME_ONE}"}
-        versions = filter(None, (_latest_schema(source, f"{name}-{part}") for part in ("key", "value")))
+        versions = filter(None, (sending.latest_schema(source, f"{name}-{part}") for part in ("key", "value")))
         rows = [
-            {"subject": subject, "version": version, "id": schema_id, "type": schema.type, "text": schema.text}
-            for subject, version, schema_id, schema, _ in versions
+            {
+                "subject": latest.subject,
+                "version": latest.version,
+                "id": latest.id,
+                "type": latest.schema.type,
+                "text": latest.schema.text,
+                "example": sending.example(source, latest),
+            }
+            for latest in versions
         ]
         return {"rows": rows, "refused": None}
+
+    def check_record(self, outgoing: OutgoingRecord, line: str) -> tuple[str, ...]:
+        """What the user should know before a record is sent. Raises Failure: it cannot be sent."""
+        with self._admin() as admin:
+            topic = next(iter(admin.describe_topics([outgoing.topic])), None)
+        return tuple(sending.check_record(outgoing, line, topic, self._cluster.connection))
+
+    def group_delays(self, fields: Fields) -> Row:
+        """A group's partitions, with the age of their oldest unread records. A poll looks at only one of them."""
+        poll, name = self._poll_loop.current_state().poll, fields.get("name", "")
+        positions = poller.unread_positions(poll, name)[: poller.MAX_PARTITIONS_READ]
+        with self._admin() as admin:
+            pieces = unread_records.read_pieces(admin, {key: (offset,) for _, key, offset in positions}, {})
+        only_this_group = poll._replace(groups={name: poll.groups[name]} if name in poll.groups else {})
+        lags = rates.group_lags(None, only_this_group, pieces)
+        return {"rows": [row for lag in lags for row in partitions_data(lag)]}
+
+    def dead_letters(self, fields: Fields) -> Events:
+        refusal = Failure(f"{MAX_LETTER_READS} dead letter topics are being read", "Wait for one of them.")
+        return limited(letter_events(self._cluster, fields), self._letter_reads, refusal)
 
     def require_topic(self, name: str) -> None:
         """Raises NotFound, unless the cluster has this topic now; it may be newer than the last poll."""
@@ -181,15 +213,6 @@ def _unless_refused(settings: tuple[Setting, ...] | Refused) -> tuple[Setting, .
     if isinstance(settings, Refused):
         raise settings
     return settings
-
-
-def _latest_schema(source: SchemaSource, subject: str) -> SchemaVersion | None:
-    try:
-        return source.version(subject)
-    except RegistryRefused as refused:
-        if refused.status != HTTPStatus.NOT_FOUND:
-            raise
-        return None
 
 
 def _feature(feature: Feature) -> Row:

@@ -6,7 +6,8 @@ from typing import Any, NamedTuple
 
 from kcli.errors import Failure, Usage
 from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
-from kcli.monitor.command_runner import Change, CommandRunner
+from kcli.monitor.cluster_queries import ClusterQueries
+from kcli.monitor.command_runner import ASKING, Change, CommandRunner
 from kcli.monitor.forms import fix_command, form_command
 from kcli.monitor.forms.command import Fields, FormCommand
 from kcli.monitor.monitored_cluster import MonitoredCluster
@@ -27,16 +28,17 @@ class Editor(NamedTuple):
 
 
 class CommandRequests:
-    def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, log: AuditLog) -> None:
+    def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, queries: ClusterQueries, log: AuditLog) -> None:
         self.runner = CommandRunner(log, poll_loop.poll_now)
-        self._poll_loop, self._original_cluster, self._log = poll_loop, cluster, log
+        self._poll_loop, self._original_cluster, self._queries, self._log = poll_loop, cluster, queries, log
 
     def show_command(self, fields: Fields, build: Callable[[Fields], FormCommand]) -> Row:
         """The command for a form, or what is missing in the form."""
         try:
-            return {"line": build(fields).line(self._cluster.cluster_options), "missing": None}
+            command = build(fields)
         except Usage as usage:
-            return {"line": None, "missing": usage.message}
+            return {"line": None, "missing": usage.message, "meaning": ()}
+        return {"line": command.line(self._cluster.cluster_options), "missing": None, "meaning": command.meaning}
 
     def changes(self, fields: Fields) -> Row:
         """The commands of the audit log. `started` stays the last event of one whose monitor was killed."""
@@ -54,6 +56,8 @@ class CommandRequests:
     def start(self, command: FormCommand, editor: Editor) -> Change:
         if command.secret == "":
             raise Usage("Enter the password")
+        if command.sends and command.stdin:
+            command = command._replace(meaning=self._queries.check_record(command.sends, command.stdin))
         cluster = self._cluster
         # Records stay out of the audit log.
         line = command._replace(stdin=None).line(cluster.cluster_options)
@@ -75,7 +79,10 @@ class CommandRequests:
         change = self._change(fields)
         if change.audited.user != editor.name:
             raise ChangesNotAllowed(f"Only {change.audited.user} can answer this question", "You can stop the command.")
-        self.runner.answer(change, yes=fields.get("yes") == "true")
+        yes = fields.get("yes") == "true"
+        if yes and change.command.resets and change.status.state == ASKING:
+            self._poll_loop.announce_reset(change.command.resets)
+        self.runner.answer(change, yes=yes)
         return _status(change)
 
     def stop(self, fields: Fields, editor: Editor) -> Row:
@@ -99,4 +106,9 @@ class CommandRequests:
 
 
 def _status(change: Change) -> Row:
-    return {"id": change.audited.id, "line": change.audited.command, **change.status._asdict()}
+    return {
+        "id": change.audited.id,
+        "line": change.audited.command,
+        "meaning": change.command.meaning,
+        **change.status._asdict(),
+    }

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 
 from kcli.errors import Failure
 from kcli.model.health import NO_EARLIER_SNAPSHOTS, DiskSpace, EarlierSnapshots, Snapshot
+from kcli.monitor.resets import Resets
 from kcli.monitor.state import DoctorResult
 from kcli.plan import doctor as plan
 from kcli.plan.doctor import capacity
@@ -29,8 +30,12 @@ class SnapshotMemory:
         self._older: tuple[Snapshot, ...] = ()
         self._disk_space: deque[tuple[int, Mapping[capacity.LogDirectoryKey, DiskSpace]]] = deque()
 
-    def earlier_snapshots(self, now_ms: int) -> EarlierSnapshots:
+    def earlier_snapshots(self, now_ms: int, resets: Resets) -> EarlierSnapshots:
         older = next((snapshot for snapshot in self._older if now_ms - snapshot.seen_ms >= COMPARE_AFTER_MS), None)
+        if older and older.groups:
+            # The offsets that a group had before its reset say nothing about its progress.
+            reset_groups = resets.since(older.seen_ms)
+            older = older._replace(groups=tuple(group for group in older.groups if group.group not in reset_groups))
         return EarlierSnapshots(self._previous, older, self._disk_space[0][1] if self._disk_space else {})
 
     def add(self, snapshot: Snapshot) -> None:
@@ -53,11 +58,13 @@ class DoctorLoop:
 
     result    of the last run, replaced as a whole; None: the first run has not ended
     snapshot  the last one in which a broker answered
+    resets    what the polls have found, replaced as a whole
     """
 
     def __init__(self, take_snapshot: Callable[[EarlierSnapshots], Snapshot]) -> None:
         self.result: DoctorResult | None = None
         self.snapshot: Snapshot | None = None
+        self.resets = Resets()
         self._take_snapshot, self._memory = take_snapshot, SnapshotMemory()
         self._run_requested, self._stopped = threading.Event(), threading.Event()
 
@@ -70,7 +77,9 @@ class DoctorLoop:
 
     def run_once(self) -> None:
         try:
-            snapshot = self._take_snapshot(self._memory.earlier_snapshots(time.monotonic_ns() // 1_000_000))
+            snapshot = self._take_snapshot(
+                self._memory.earlier_snapshots(time.monotonic_ns() // 1_000_000, self.resets)
+            )
         except Failure as failure:  # the brokers went down between two requests: the next run says why
             self.result = self.result and self.result._replace(unknown=(f"{failure}",))
             return

@@ -15,7 +15,7 @@ from kcli.monitor.history import HOUR, MINUTE
 from kcli.monitor.json_output import Row, failure_row
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
-from kcli.monitor.samples import Sample, Series
+from kcli.monitor.samples import GROUP, LAG, Sample, Series
 from kcli.monitor.state import ClusterState
 from kcli.names.spelling import did_you_mean
 from kcli.render import shell_commands
@@ -31,8 +31,8 @@ class Endpoints:
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, audit_log: AuditLog) -> None:
         self.poll_loop, self._original_cluster = poll_loop, cluster
         self.title, self.description = cluster.title, cluster.description
-        self.commands = CommandRequests(poll_loop, cluster, audit_log)
         self.queries = ClusterQueries(poll_loop, cluster)
+        self.commands = CommandRequests(poll_loop, cluster, self.queries, audit_log)
         self._topic_rows: tuple[ClusterState, list[Row]] | None = None
 
     @property
@@ -77,7 +77,8 @@ class Endpoints:
         state = self.poll_loop.current_state()
         if self._topic_rows is None or self._topic_rows[0] is not state:
             self._topic_rows = state, [json_output.topic_row(topic, state) for topic in state.poll.topics]
-        return _page(self._topic_rows[1], "topic", query)
+        rows = [row for row in self._topic_rows[1] if not (row["internal"] and query.get("internal") == "false")]
+        return _page(rows, "topic", query)
 
     def topic_names(self, query: QueryParams) -> Row:
         return {"names": [topic.name for topic in self.poll_loop.current_state().poll.topics]}
@@ -130,8 +131,12 @@ class Endpoints:
         return Response(exporter.metrics_page(state), media_type="text/plain; version=0.0.4; charset=utf-8")
 
     def _earlier_sample(self, state: ClusterState) -> Sample:
+        """The values that trends compare with. A group that was reset since has no trend."""
         history = self.poll_loop.history
-        return history.sample_before(state.poll.at_ms - TREND_MS) if history else {}
+        sample = history.sample_before(state.poll.at_ms - TREND_MS) if history else {}
+        reset_groups = self.poll_loop.resets.since(state.poll.clock_ms - TREND_MS - MINUTE)
+        outdated = {Series(GROUP, group, LAG) for group in reset_groups}
+        return {series: value for series, value in sample.items() if series not in outdated} if outdated else sample
 
 
 def _page(rows: Sequence[Row], name_field: str, query: QueryParams) -> Row:

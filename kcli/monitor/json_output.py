@@ -19,7 +19,7 @@ from kcli.monitor.samples import Sample, Series
 from kcli.monitor.state import ClusterState, DoctorResult, Poll
 from kcli.monitor.traffic import TrafficRates
 from kcli.plan.doctor.controllers import late_voters
-from kcli.plan.internal_topics import is_internal
+from kcli.plan.internal_topics import is_internal, warning
 from kcli.render import doctor, unknown
 from kcli.render import lag as lag_render
 from kcli.render.shell_commands import line
@@ -269,6 +269,7 @@ def topic_details(topic: Topic, state: ClusterState, earlier: Sample, cluster_op
     }
     return {
         **topic_row(topic, state),
+        "warning": warning(topic.name) if is_internal(topic.name, flagged=topic.internal) else None,
         "rows": [_partition(topic.name, partition, state.poll) for partition in topic.partitions],
         "groups": [group_row(group, earlier) for group in groups],
         "commands": {name: line(words, cluster_options) for name, words in commands.items()},

@@ -16,6 +16,7 @@ from kcli.monitor.changes import ClusterChange, find_changes
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.history import History, history_path
 from kcli.monitor.poller import Poller
+from kcli.monitor.resets import Resets, with_offsets_of
 from kcli.monitor.state import ClusterState, Poll
 from kcli.render.units import format_duration
 
@@ -80,6 +81,8 @@ class PollLoop:
         self._avoided_brokers = frozenset[int]()
         self._polls: deque[Poll] = deque()
         self._previous: Poll | None = None
+        self.resets = Resets()
+        self._announced_resets: set[str] = set()
         self._stopped, self._poll_requested = threading.Event(), threading.Event()
         self._waiting: SimpleQueue[threading.Event] = SimpleQueue()  # callers of poll_now
         self._last_poll_ended_s = time.monotonic()
@@ -107,6 +110,10 @@ class PollLoop:
         if not self._stopped.is_set():
             has_polled.wait(POLL_NOW_TIMEOUT_S)
         self.doctor_loop.run_soon()
+
+    def announce_reset(self, group: str) -> None:
+        """Take the next change of a group's offsets for a reset."""
+        self._announced_resets.add(group)
 
     def start(self, on_end: Callable[[], object]) -> None:
         """Poll, run the checks and deliver alerts, each in a thread of its own.
@@ -165,6 +172,7 @@ class PollLoop:
         self._choose_broker()
         try:
             poll = self._poller.poll()
+            self._notice_resets(poll)
             before = self._polls[0] if self._polls else None
             state = rates.compute_state(before, poll, self._poller.read_unread_records(poll))
         except Failure as failure:
@@ -183,6 +191,16 @@ class PollLoop:
             history_error = failure
         self._remember(poll)
         self.status = PollStatus(state, history_error=history_error)
+
+    def _notice_resets(self, poll: Poll) -> None:
+        """Keep resets out of the rates, and out of the checks that look for progress."""
+        if self._previous is None:
+            return
+        self.resets = self.doctor_loop.resets = self.resets.after(self._previous, poll, self._announced_resets)
+        if groups := self.resets.since(poll.clock_ms) & poll.committed.keys():
+            self._announced_resets -= groups
+            self._polls = deque(with_offsets_of(earlier, poll, groups) for earlier in self._polls)
+            self.doctor_loop.run_soon()
 
     def _write_history(self, state: ClusterState, changes: Sequence[ClusterChange]) -> None:
         if self.history is None:

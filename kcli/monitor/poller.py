@@ -127,16 +127,18 @@ class Poller:
 
 def largest_lags(poll: Poll) -> list[tuple[TopicPartition, int]]:
     """For each group the partition where it lags the most, and the next offset there; the largest lags first."""
-    lags = []
-    for offsets in poll.committed.values():
-        group_lags = [
-            (poll.ends[partition] - committed.offset, partition, max(committed.offset, poll.starts.get(partition, 0)))
-            for partition, committed in offsets.items()
-            if partition in poll.ends and committed.offset < poll.ends[partition]
-        ]
-        if group_lags:
-            lags.append(max(group_lags))
+    lags = [positions[0] for group in poll.committed if (positions := unread_positions(poll, group))]
     return [(partition, offset) for _, partition, offset in sorted(lags, reverse=True)]
+
+
+def unread_positions(poll: Poll, group: str) -> list[tuple[int, TopicPartition, int]]:
+    """The lag, the partition and the next offset wherever a group has unread records; the largest lags first."""
+    positions = [
+        (poll.ends[partition] - committed.offset, partition, max(committed.offset, poll.starts.get(partition, 0)))
+        for partition, committed in poll.committed.get(group, {}).items()
+        if partition in poll.ends and committed.offset < poll.ends[partition]
+    ]
+    return sorted(positions, reverse=True)
 
 
 def _clock_ms() -> int:

@@ -43,14 +43,20 @@ def compute_state(
     )
     cluster_traffic = traffic.cluster_rates(traffic_by_broker.values()) if is_complete else None
     topics = {topic.name: _topic_rates(topic, before, after, cluster_traffic) for topic in after.topics}
+    groups = lag.worst_first(group_lags(before, after, pieces))
+    return ClusterState(after, topics, groups, _bytes_read(groups, topics), traffic_by_broker, cluster_traffic)
+
+
+def group_lags(
+    before: Poll | None, after: Poll, pieces: Mapping[TopicPartition, Sequence[LogPiece]]
+) -> tuple[GroupLag, ...]:
     logs = {
         partition: KnownLog(after.starts[partition], end, pieces.get(partition, ()))
         for partition, end in after.ends.items()
         if partition in after.starts
     }
     earlier_offsets = _offsets(before) if before else None
-    groups = lag.worst_first(lag.group_lags(after.groups, earlier_offsets, _offsets(after), logs, after.at_ms))
-    return ClusterState(after, topics, groups, _bytes_read(groups, topics), traffic_by_broker, cluster_traffic)
+    return lag.group_lags(after.groups, earlier_offsets, _offsets(after), logs, after.at_ms)
 
 
 def replica_spread(topic: Topic, live_brokers: Sequence[int]) -> ReplicaSpread:

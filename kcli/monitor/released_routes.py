@@ -9,7 +9,7 @@ from kcli.monitor.command_requests import Editor
 from kcli.monitor.command_runner import ASKING, RUNNING, Change
 from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.forms import form_command
-from kcli.monitor.forms.cluster import throttle_option
+from kcli.monitor.forms.cluster import throttled
 from kcli.monitor.forms.command import Fields, FormCommand
 from kcli.monitor.json_output import Row
 from kcli_protocol.records.batch import Record
@@ -123,7 +123,7 @@ def _order_command(fields: Fields) -> FormCommand:
     if order not in UNDO_JOURNALS:
         raise Usage("There is no such form")
     command = form_command({"form": "undo", "journal": UNDO_JOURNALS[order]})
-    return command._replace(words=(*command.words, *throttle_option(fields))) if order == "rollback" else command
+    return throttled(command, fields) if order == "rollback" else command
 
 
 def _record(partition: int, has_append_time: bool, record: Record) -> Row:

@@ -18,11 +18,12 @@ from kcli.model.acls import (
 )
 from kcli.model.quotas import CLIENT, IP, USER, Entity, Scram
 from kcli.model.tokens import DelegationToken
-from kcli.monitor.forms.security import DEFAULT
 from kcli.monitor.json_output import Row
 from kcli.monitor.sentences import marked, parts
 from kcli_protocol.acls import EVERYBODY
 
+# In place of a name: the entities without a quota of their own.
+DEFAULT = "(default)"
 VERBS = {
     "ALL": "do everything with",
     "READ": "read",

@@ -8,9 +8,10 @@ from playwright.sync_api import expect
 from kcli.monitor.cluster_queries import MAX_SEARCHES
 from kcli.registry import AVRO, Schema
 from kcli.registry.client import RegistryClient
+from kcli.serialization.framing import prefix
 from tests.support.broker import kcli
 from tests.support.browser import open_tab
-from tests.support.clients import produce
+from tests.support.clients import create_topic, produce
 from tests.support.monitor_page import SHOWN, TRAP, MonitorPage, running_monitor
 
 NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
@@ -99,8 +100,7 @@ def test_a_record_is_sent_again_with_the_same_bytes(editor, cluster, topic: str,
     editor.main.locator(".records summary").click()
     editor.press(button)
     expect(editor.dialog).to_be_visible()
-    if button == "Edit and send":
-        editor.press("Preview")
+    editor.press("Preview")
     expect(editor.dialog).to_contain_text("It cannot be taken back.")
     editor.confirm()
     first, second = ({**row, "offset": 0, "timestamp": 0} for row in printed(cluster, topic))
@@ -113,14 +113,50 @@ def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, 
     RegistryClient(cluster.login).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
     editor.go("topic", name=topic)
     editor.shows(f"{topic}-value version 1, AVRO", "<img src=x")
-    editor.preview("Send record", {"Value": '{"id": "seven"}'})
     editor.press("Send record")
+    expect(editor.dialog.get_by_label("Value", exact=True)).to_have_value('{\n  "id": 0\n}')
+    editor.fill({"Value": '{"id": "seven"}'})
+    editor.press("Preview")
     expect(editor.dialog).to_contain_text("value.id")
     editor.fill({"Value": '{"id": 4711}'})
-    editor.change("Preview")
-    editor.go("records", name=topic, text="4711")
+    editor.preview("Preview")
+    editor.confirm(close=False)
+    expect(editor.dialog).to_contain_text("offset 0.")
+    editor.dialog.get_by_role("link", name="Show the record").click()
     expect(values(editor)).to_have_text(['{"id":4711}'])
     assert "value_schema" in printed(cluster, topic)[0]
+    editor.change("Send record", {"Value as": "text", "Partition": "1"}, preview="is sent without a schema")
+    editor.go("records", name=topic)
+    editor.shows("1 of 2 values has no schema: partition 1, offset ")
+    expect(editor.main.locator(".no-schema")).to_be_visible()
+
+
+def test_matches_are_marked_in_values_and_in_headers(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"x" * 500 + b"<b>(4711"])
+    produce(cluster.bootstrap, topic, [b"other"], headers={"trace": "a<B>(4711z"})
+    editor.go("records", name=topic, text="<b>(4711", order="oldest")
+    expect(editor.main.locator("mark")).to_have_text(["<b>(4711", "<B>(4711"])
+    editor.shows("header trace: a<B>(4711z")
+
+
+def test_dead_letters_are_listed_replayed_and_repaired(editor, cluster, topic: str) -> None:
+    if not cluster.has_registry:
+        pytest.skip("Apache Kafka has no schema registry")
+    schema_id = RegistryClient(cluster.login).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
+    letters = create_topic(cluster.bootstrap, f"{topic}.DLT")
+    headers = {"source": "web", "__connect.errors.topic": topic, "__connect.errors.exception.class.name": "Timeout"}
+    produce(cluster.bootstrap, letters, [prefix(schema_id) + bytes([2 * n]) for n in (1, 2, 3)], headers=headers)
+    editor.go("records", name=letters, partition=0, offset=1)
+    editor.main.locator(".records summary").first.click()
+    editor.change(f"Replay to {topic}", {"Also if it was replayed before": True}, preview="--letter 0/1")
+    editor.main.locator(".records summary").first.click()
+    editor.change(f"Repair and send to {topic}", {"Value": '{"id": 20}'}, preview=f"--schema {schema_id}")
+    editor.go("dead-letters", name=letters)
+    expect(editor.row("Dead letters", "Timeout").get_by_role("cell")).to_contain_text([topic, "3", "1"])
+    editor.change(f"Replay Timeout from {topic}", {"At most": "1"})
+    sent = {row["value_decoded"]["id"]: [header["key"] for header in row["headers"]] for row in printed(cluster, topic)}
+    replayed = ["source", "kcli.replay.attempts"]
+    assert sent == {1: replayed, 2: replayed, 20: ["source"]}
 
 
 def test_sql_shows_rows_as_text(editor, cluster, topic: str) -> None:

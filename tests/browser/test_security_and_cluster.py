@@ -10,7 +10,10 @@ from tests.support.clients import produce
 from tests.support.monitor_page import TRAP, MonitorPage, response_text, running_monitor
 from tests.support.secured import ACCOUNTS
 
-VIEWS = ("", "topics", "topic", "records", "groups", "brokers", "cluster", "security", "sql", "changes", "alerts")
+VIEWS = (
+    *("", "topics", "topic", "records", "dead-letters"),
+    *("groups", "brokers", "cluster", "security", "sql", "changes", "alerts"),
+)
 
 
 def test_a_new_user_can_log_in_and_the_password_is_nowhere(editor, cluster, monitor: str) -> None:
@@ -25,7 +28,11 @@ def test_a_new_user_can_log_in_and_the_password_is_nowhere(editor, cluster, moni
 
 def test_acls_are_sentences_that_decide_what_a_user_may_do(editor, topic: str) -> None:
     editor.go("topic", name=topic)
-    editor.change("Add ACL", {"User": "bob", "consume a topic": True, "In the group": "billing"}, preview="READ")
+    editor.change(
+        "Add ACL",
+        {"User": "bob", "consume a topic": True, "In the group": "billing"},
+        preview="User:bob may consume in the group billing.",
+    )
     sentence = f"User:bob may describe and read the topic {topic}."
     expect(editor.section("ACLs")).to_contain_text(sentence)
     editor.go("security")

@@ -20,6 +20,25 @@ def test_a_refused_topic_can_be_corrected_in_its_form(editor) -> None:
     expect(editor.row("Settings", "What happens to old segments")).to_contain_text("this topic")
 
 
+def test_a_retention_needs_a_unit_and_is_previewed_in_words(editor, cluster) -> None:
+    editor.go("topics")
+    editor.press("Create topic")
+    editor.fill({"Name": "refunds", "Keep records for": "30"})
+    expect(editor.dialog).to_contain_text("Add a unit to 30: 30d")
+    dialog = editor.preview("Preview", {"Keep records for": "30d"})
+    expect(dialog).to_contain_text("Records are deleted after 30d")
+    expect(dialog).to_contain_text(f"Create refunds at {cluster.options[1].split(',')[0]}")
+
+
+def test_internal_topics_are_hidden_until_they_are_asked_for(editor, admin, topic: str) -> None:
+    admin.alter_group_offsets("hidden", {(topic, 0): CommittedOffset(0)})
+    editor.go("topics")
+    editor.shows(topic)
+    expect(editor.main).not_to_contain_text("__consumer_offsets")
+    editor.fill({"Internal topics": True})
+    editor.shows("__consumer_offsets internal")
+
+
 def test_a_deleted_topic_comes_back_with_its_settings(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"1", b"2"])
     editor.go("topic", name=topic)
@@ -55,10 +74,9 @@ def test_settings_are_copied_to_another_topic(editor, cluster, topic: str) -> No
     editor.shows("1m (60000)")
 
 
-def test_a_topic_is_emptied_and_shows_its_producers(editor, cluster, topic: str) -> None:
-    produce(cluster.bootstrap, topic, [b"1", b"2", b"3"], config={"enable.idempotence": True})
+def test_a_topic_is_emptied(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"1", b"2", b"3"])
     editor.go("topic", name=topic)
-    expect(editor.section("Producers").get_by_role("rowheader")).to_have_count(1)
     editor.change("Delete records", {"all records": True}, preview="would delete 3 record(s) and keep 0")
     assert consume(cluster.bootstrap, topic, start=3) == []
     expect(editor.main.locator(".tile", has_text="counted in offsets").locator("strong")).to_have_text("0")
@@ -77,7 +95,10 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
     editor.change(
         "Reset offsets", {"an offset": True, "Offset": "2", "Topic": topic, "Partitions": "0"}, preview="skips 1"
     )
-    editor.change("Reset offsets", {"the beginning": True}, preview="2 -> 0")
+    expect(editor.preview("Reset offsets", {"the beginning": True})).to_contain_text("2 -> 0")
+    editor.confirm(close=False)
+    expect(editor.dialog.locator("pre")).to_contain_text(" ".join(cluster.options))
+    editor.press("Close")
     editor.undo_last("0 -> 2")
     assert admin.list_group_offsets(["billing"])["billing"][topic, 0].offset == 2
 

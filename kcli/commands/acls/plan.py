@@ -7,7 +7,17 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.errors import Failure, Usage
-from kcli.model.acls import CLUSTER, EVERY, OPERATIONS, Acl, AclEntry, AclRemoval, ResourcePattern
+from kcli.model.acls import (
+    CLUSTER,
+    CONSUMER_OPERATIONS,
+    EVERY,
+    OPERATIONS,
+    PRODUCER_OPERATIONS,
+    Acl,
+    AclEntry,
+    AclRemoval,
+    ResourcePattern,
+)
 from kcli.plan.principals import address, parse_principal
 from kcli_protocol.address_ranges import is_range
 
@@ -54,12 +64,12 @@ def requested(given: Given) -> Entries:
     """The entries for each resource; empty: all entries that it has. Raises Usage, Failure."""
     entries_of: Entries = {}
     if given["producer"]:
-        operations = {"TOPIC": ("WRITE", "DESCRIBE", "CREATE"), "TRANSACTIONAL_ID": ("WRITE", "DESCRIBE")}
+        operations = dict(PRODUCER_OPERATIONS)
         if given["idempotent"]:
             operations["CLUSTER"] = ("IDEMPOTENT_WRITE",)
         _add_entries(entries_of, given, operations)
     if given["consumer"]:
-        _add_entries(entries_of, given, {"TOPIC": ("READ", "DESCRIBE"), "GROUP": ("READ",)})
+        _add_entries(entries_of, given, CONSUMER_OPERATIONS)
     if not (given["producer"] or given["consumer"]):
         rows = entries(given, [operation(word) for word in given["operation"]])
         entries_of = dict.fromkeys(patterns(given), rows)

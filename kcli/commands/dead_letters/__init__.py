@@ -12,9 +12,9 @@ import click
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.dead_letters import plan, render
-from kcli.commands.dead_letters.headers import HeaderReader
 from kcli.commands.dead_letters.letters import LetterTopic, Selection
 from kcli.commands.dead_letters.replay import Replay, ReplayRules
+from kcli.common.dead_letter_headers import HeaderReader
 from kcli.common.ranges import options as range_options
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.source import RangeSource

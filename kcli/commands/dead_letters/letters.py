@@ -5,9 +5,9 @@ from functools import partial
 from typing import NamedTuple
 
 from kcli.client import Admin
-from kcli.commands.dead_letters.headers import HeaderReader
 from kcli.commands.dead_letters.journal import ReplayJournal
 from kcli.commands.dead_letters.plan import Letter, LetterFilter, Position
+from kcli.common.dead_letter_headers import HeaderReader
 from kcli.common.ranges.offset_range import Bounds, OffsetRange, ReadProgress, total
 from kcli.common.ranges.options import confirm_size
 from kcli.common.ranges.progress import ReadProgressBar

@@ -5,7 +5,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple, TypeVar
 
-from kcli.commands.dead_letters.headers import Cause
+from kcli.common.dead_letter_headers import Cause
 from kcli.errors import Failure, Usage
 from kcli.pipeline.encoding import OpenBatch, max_encoded_size
 from kcli.pipeline.partitioner import partition_for_key

@@ -5,7 +5,7 @@ from contextlib import ExitStack, closing
 from typing import NamedTuple
 
 from kcli.command_line import options, suggestions
-from kcli.commands.dead_letters import headers, plan, render
+from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.delivery import Delivery, Outgoing
 from kcli.commands.dead_letters.letters import LetterTopic, Selection
 from kcli.commands.dead_letters.newer_values import NewerValues
@@ -13,6 +13,7 @@ from kcli.commands.dead_letters.origins import Origins
 from kcli.commands.dead_letters.plan import Letter
 from kcli.commands.dead_letters.render import Reason, ReplayResult
 from kcli.common import confirmation
+from kcli.common.dead_letter_headers import attempts
 from kcli.common.ranges.progress import ReadProgressBar
 from kcli.common.ranges.source import RangeSource
 from kcli.connection import Connection
@@ -157,7 +158,7 @@ class Replay:
             return render.younger_original(origin)
         if record is None:
             return render.no_original(origin, is_readable=origin not in self._origins.unreadable)
-        if headers.attempts(record.headers) >= self._rules.max_attempts:
+        if attempts(record.headers) >= self._rules.max_attempts:
             return render.too_many_attempts(self._rules.max_attempts)
         return record
 

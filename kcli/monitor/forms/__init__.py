@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from kcli.errors import Usage
 from kcli.model.health import Finding
-from kcli.monitor.forms import cluster, groups, security, settings, topics
+from kcli.monitor.forms import cluster, dead_letters, groups, security, settings, topics
 from kcli.monitor.forms.command import Fields, FormCommand
 from kcli.render import shell_commands
 
@@ -14,6 +14,7 @@ FORMS: Mapping[str, Callable[[Fields], FormCommand]] = {
     **groups.FORMS,
     **security.FORMS,
     **cluster.FORMS,
+    **dead_letters.FORMS,
 }
 
 

@@ -12,6 +12,7 @@ from kcli.monitor.forms.command import (
     number,
     option,
     previewed,
+    rate_text,
     text,
     topic_name,
 )
@@ -28,12 +29,12 @@ def _drain(fields: Fields) -> FormCommand:
     brokers = re.split(r"[\s,]+", text(fields, "brokers"))
     if not all(map(str.isdecimal, brokers)):
         raise Usage("Enter the ids of the brokers: 3, or 3 4")
-    return FormCommand(("reassign", "drain", *brokers, *_execution_options(fields)))
+    return _reassignment(("drain", *brokers), fields)
 
 
 def _balance(fields: Fields) -> FormCommand:
     leaders_only = ("--leaders-only",) if fields.get("leaders") else ()
-    return FormCommand(("reassign", "balance", *leaders_only, *_execution_options(fields)))
+    return _reassignment(("balance", *leaders_only), fields)
 
 
 def _set_replicas(fields: Fields) -> FormCommand:
@@ -41,18 +42,20 @@ def _set_replicas(fields: Fields) -> FormCommand:
     if not replicas.isdecimal():
         raise Usage("Enter the new number of replicas")
     topic = option("--topic", topic_name(fields).replace(".", r"\."))
-    return FormCommand(("reassign", "set-rf", replicas, *topic, *_execution_options(fields)))
+    return _reassignment(("set-rf", replicas, *topic), fields)
 
 
-def _execution_options(fields: Fields) -> Words:
-    return ("--execute", "--watch", *throttle_option(fields))
+def _reassignment(words: Words, fields: Fields) -> FormCommand:
+    return throttled(FormCommand(("reassign", *words, "--execute", "--watch")), fields)
 
 
-def throttle_option(fields: Fields) -> Words:
+def throttled(command: FormCommand, fields: Fields) -> FormCommand:
+    """A command that moves replicas, with the limit in the field `throttle`."""
     rate = text(fields, "throttle")
-    if rate:
-        byte_count(rate)
-    return option("--throttle", rate)
+    if not rate:
+        return command
+    meaning = (f"Copying is limited to {rate_text(byte_count(rate))}.",)
+    return command._replace(words=(*command.words, *option("--throttle", rate)), meaning=meaning)
 
 
 def _stop_moves(fields: Fields) -> FormCommand:

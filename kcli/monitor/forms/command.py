@@ -5,9 +5,10 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple, TypeVar
 
 from kcli.errors import Usage
-from kcli.plan import throttles
+from kcli.plan import throttles, timestamps
 from kcli.plan.topics import LEGAL
 from kcli.render import shell_commands
+from kcli.render.units import format_duration, format_size
 
 Fields = Mapping[str, str]
 Words = tuple[str, ...]
@@ -15,8 +16,20 @@ Choice = TypeVar("Choice")
 
 SECRET_FILE = "@./secret.txt"  # stands for a password in the words; kcli reads the file that follows the @
 NUMBER = re.compile(r"-?[0-9]{1,19}")
-DURATION = re.compile(r"([0-9]{1,9}) *(ms|s|m|min|minutes?|h|hours?|d|days?)")
+DURATION = re.compile(r"([0-9]{1,18}) *(ms|s|m|min|minutes?|h|hours?|d|days?)")
 UNIT_MS = {"s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
+# A smaller number without a unit is hardly meant as milliseconds or bytes. Where nothing names the unit, as the name
+# of a setting does, a duration may also be meant in seconds.
+MIN_BARE_NUMBER, MIN_BARE_DURATION_MS = 1_000, 3_600_000
+# As the console producer's name of a schema: that of the subject which is named after the topic.
+LATEST_SCHEMA = "topic"
+
+
+class OutgoingRecord(NamedTuple):
+    """schemas: for the key and the value, if they are encoded: the schema, and the type of a Protobuf message"""
+
+    topic: str
+    schemas: Mapping[str, tuple[str, str | None]]
 
 
 class FormCommand(NamedTuple):
@@ -24,11 +37,14 @@ class FormCommand(NamedTuple):
 
     question   what the monitor asks before it runs the command; None: the command shows its plan and asks by itself
     dry_run    whether the command is run with --dry-run before that question
-    confirmed  options that are added after the answer, so that the command does not ask again
+    confirmed  options that are added after the answer, such as that the command does not ask again
     stdin      the line that the command reads
     secret     the content of SECRET_FILE; it is never shown or logged
     can_undo   whether `undo` can revert what the command writes to its journal
     stops      the name of other commands of the monitor that are stopped when this one is confirmed
+    meaning    sentences that say what the typed values come to
+    sends      the record in `stdin`, which is checked before the question
+    resets     the group whose offsets it resets
     """
 
     words: Words
@@ -39,6 +55,9 @@ class FormCommand(NamedTuple):
     secret: str | None = None
     can_undo: bool = True
     stops: str | None = None
+    meaning: Words = ()
+    sends: OutgoingRecord | None = None
+    resets: str | None = None
 
     def asking_about(self, cluster: str) -> "FormCommand":
         """The same command, with the cluster in its question."""
@@ -53,9 +72,11 @@ class FormCommand(NamedTuple):
         return pipe + shell_commands.line(self.words, cluster_options)
 
 
-def previewed(words: Words, question: str, *, confirmed: Words = (), can_undo: bool = True) -> FormCommand:
+def previewed(
+    words: Words, question: str, *, confirmed: Words = (), can_undo: bool = True, meaning: Words = ()
+) -> FormCommand:
     """A command whose preview is its --dry-run."""
-    return FormCommand(words, question, dry_run=True, confirmed=confirmed, can_undo=can_undo)
+    return FormCommand(words, question, dry_run=True, confirmed=confirmed, can_undo=can_undo, meaning=meaning)
 
 
 def option(name: str, value: str) -> Words:
@@ -101,21 +122,41 @@ def topic_name(fields: Fields, name: str = "topic") -> str:
     return topic
 
 
-def milliseconds(value: str) -> str:
-    """A duration such as 7d or 90 min in milliseconds; `forever` is -1."""
+def point_in_time(fields: Fields, name: str, missing: str | None = None) -> str:
+    """A time as kcli's options take it, but no number that means a time in 1970."""
+    value = text(fields, name, missing)
+    if doubt := timestamps.doubtful_text(value):
+        raise Usage(f"{doubt.message} {doubt.advice}")
+    return value
+
+
+def milliseconds(value: str, min_bare_number: int = MIN_BARE_DURATION_MS) -> int:
+    """A duration such as 7d or 90 min; `forever` is -1."""
     if value.lower() == "forever":
-        return "-1"
+        return -1
     if NUMBER.fullmatch(value):
-        return value
+        if 0 < int(value) < min_bare_number:
+            raise Usage(f"Add a unit to {value}: {value}d, {value}h, {value}m, {value}s or {value}ms")
+        return int(value)
     duration = DURATION.fullmatch(value.lower())
     if duration is None:
-        raise Usage(f"'{value}' is not a duration: enter 7d, 12h, 30m, 10s, or milliseconds")
-    return str(int(duration[1]) * (1 if duration[2] == "ms" else UNIT_MS[duration[2][0]]))
+        raise Usage(f"'{value}' is not a duration: enter 7d, 12h, 30m, 10s or 500ms")
+    return int(duration[1]) * (1 if duration[2] == "ms" else UNIT_MS[duration[2][0]])
 
 
-def byte_count(value: str) -> str:
-    """A size such as 50MB in bytes."""
+def byte_count(value: str) -> int:
+    """A size such as 50MB."""
+    if NUMBER.fullmatch(value) and 0 < int(value) < MIN_BARE_NUMBER:
+        raise Usage(f"Add a unit to {value}: {value}GB, {value}MB, {value}kB or {value}B")
     try:
-        return str(throttles.parse_rate(value))
+        return throttles.parse_rate(value)
     except ValueError:
-        raise Usage(f"'{value}' is not a size: enter 50MB, 1GiB, or bytes") from None
+        raise Usage(f"'{value}' is not a size: enter 50MB, 1GiB or 500B") from None
+
+
+def duration_text(ms: int) -> str:
+    return f"{ms} ms" if ms < UNIT_MS["s"] else format_duration(ms / 1000)
+
+
+def rate_text(bytes_per_second: int) -> str:
+    return f"{format_size(bytes_per_second)} per second"

@@ -3,13 +3,22 @@
 import re
 
 from kcli.errors import Usage
-from kcli.monitor.forms.command import Fields, FormCommand, Words, exact_name, number, option, text, topic_name
+from kcli.monitor.forms.command import (
+    Fields,
+    FormCommand,
+    Words,
+    exact_name,
+    number,
+    option,
+    point_in_time,
+    text,
+    topic_name,
+)
 
 
 def _reset(fields: Fields) -> FormCommand:
-    return FormCommand(
-        ("consumer-groups", "--reset-offsets", *_group(fields), *_scope(fields), *_target(fields), "--execute")
-    )
+    words = ("consumer-groups", "--reset-offsets", *_group(fields), *_scope(fields), *_target(fields), "--execute")
+    return FormCommand(words, resets=fields["group"])
 
 
 def _target(fields: Fields) -> Words:
@@ -19,7 +28,7 @@ def _target(fields: Fields) -> Words:
         case "end":
             return ("--to-latest",)
         case "time":
-            return option("--to-datetime", text(fields, "time", "Enter a time"))
+            return option("--to-datetime", point_in_time(fields, "time", "Enter a time"))
         case "offset":
             return option("--to-offset", number(fields, "offset", "Enter an offset"))
         case "shift":

@@ -1,15 +1,29 @@
 """Forms for users, ACLs, quotas and delegation tokens."""
 
+from collections.abc import Mapping, Sequence
+
 from kcli.connection.sasl import SCRAM
 from kcli.errors import Usage
-from kcli.model.acls import CLUSTER, EVERY, OPERATIONS, AccessQuestion
+from kcli.model.acls import (
+    CLUSTER,
+    CONSUMER_OPERATIONS,
+    EVERY,
+    OPERATIONS,
+    PRODUCER_OPERATIONS,
+    AccessQuestion,
+    Acl,
+    AclEntry,
+    ResourcePattern,
+)
 from kcli.model.quotas import CLIENT_QUOTAS, IP_QUOTAS
+from kcli.monitor import security_rows
 from kcli.monitor.forms.command import (
     SECRET_FILE,
     Fields,
     FormCommand,
     Words,
     choice,
+    duration_text,
     exact_name,
     milliseconds,
     option,
@@ -17,9 +31,9 @@ from kcli.monitor.forms.command import (
     text,
 )
 from kcli.monitor.forms.settings import alter_setting
+from kcli.monitor.security_rows import DEFAULT
 from kcli.plan import principals, rights
 
-DEFAULT = "(default)"  # in place of a name: the entities without a quota of their own
 BROKERS_LIMIT = "-1"  # as a period of a token
 
 
@@ -46,14 +60,36 @@ def _add_acl(fields: Fields) -> FormCommand:
     principal, purpose = _principal(text(fields, "principal", "Enter a user")), fields.get("may")
     if purpose not in ("produce", "consume"):
         words = _acl_options(fields, principal, text(fields, "name"))
-        return previewed(("acls", "--add", *words), "Add these ACLs?")
+        meaning = _acl_sentences(fields, principal, {_kind(fields): _operations(fields)})
+        return previewed(("acls", "--add", *words), "Add these ACLs?", meaning=meaning)
     words = (
         *("acls", "--add", *option("--allow-principal", principal), *option("--allow-host", text(fields, "host"))),
         *option("--topic", text(fields, "name", "Enter a topic, or * for all")),
         *(("--producer",) if purpose == "produce" else ("--consumer", *_group(fields))),
         *_pattern_type(fields),
     )
-    return previewed(words, "Add these ACLs?")
+    operations = {"TOPIC": PRODUCER_OPERATIONS["TOPIC"]} if purpose == "produce" else CONSUMER_OPERATIONS
+    return previewed(words, "Add these ACLs?", meaning=_acl_sentences(fields, principal, operations))
+
+
+def _acl_sentences(fields: Fields, principal: str, operations: Mapping[str, Sequence[str]]) -> Words:
+    """operations: by the kind of resource"""
+    permission, host = "DENY" if fields["may"] == "DENY" else "ALLOW", text(fields, "host") or EVERY
+    match = "PREFIXED" if fields.get("prefixed") else "LITERAL"
+    patterns = {kind: ResourcePattern(kind, text(fields, "name"), match) for kind in operations}
+    patterns["CLUSTER"] = ResourcePattern("CLUSTER", CLUSTER, "LITERAL")
+    if fields["may"] == "consume":
+        patterns["GROUP"] = ResourcePattern("GROUP", text(fields, "group"), match)
+    acls = [
+        Acl(patterns[kind], AclEntry(principal, host, operation, permission))
+        for kind, names in operations.items()
+        for operation in names
+    ]
+    return tuple("".join(row["sentence"]) for row in security_rows.acls(acls))
+
+
+def _operations(fields: Fields) -> list[str]:
+    return [operation for operation in text(fields, "operations", "Choose an operation").split(",") if operation]
 
 
 def _group(fields: Fields) -> Words:
@@ -68,7 +104,7 @@ def _remove_acl(fields: Fields) -> FormCommand:
 def _acl_options(fields: Fields, principal: str, name: str) -> Words:
     permission = choice(fields, "may", {"ALLOW": "allow", "DENY": "deny"}, "Choose what the user may do")
     kind, host = _kind(fields), text(fields, "host")
-    operations = [operation for operation in text(fields, "operations", "Choose an operation").split(",") if operation]
+    operations = _operations(fields)
     if kind != "CLUSTER" and not name:
         raise Usage("Enter a name, or * for all")
     return (
@@ -126,12 +162,13 @@ def _create_token(fields: Fields) -> FormCommand:
         *option("--owner-principal", owner and _principal(owner)),
         *option("--renewer-principal", renewer and _principal(renewer)),
     )
-    return previewed(words, "Create the token? The output will have its secret, under HMAC.")
+    meaning = _period_meaning(fields, "The token lives for at most {}.")
+    return previewed(words, "Create the token? The output will have its secret, under HMAC.", meaning=meaning)
 
 
 def _renew_token(fields: Fields) -> FormCommand:
     words = ("delegation-tokens", "--renew", *_token(fields), *option("--renew-time-period", _period(fields)))
-    return previewed(words, "Renew the token?")
+    return previewed(words, "Renew the token?", meaning=_period_meaning(fields, "The token is renewed for {}."))
 
 
 def _expire_token(fields: Fields) -> FormCommand:
@@ -144,7 +181,12 @@ def _token(fields: Fields) -> Words:
 
 
 def _period(fields: Fields) -> str:
-    return milliseconds(text(fields, "period") or BROKERS_LIMIT)
+    return str(milliseconds(text(fields, "period") or BROKERS_LIMIT))
+
+
+def _period_meaning(fields: Fields, sentence: str) -> Words:
+    period_ms = int(_period(fields))
+    return (sentence.format(duration_text(period_ms)),) if period_ms > 0 else ()
 
 
 FORMS = {

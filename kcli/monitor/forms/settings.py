@@ -5,28 +5,46 @@ import re
 from kcli.connection.properties import SECRET
 from kcli.errors import Usage
 from kcli.monitor.forms.command import (
+    MIN_BARE_NUMBER,
     SECRET_FILE,
     Fields,
     FormCommand,
     Words,
     byte_count,
     choice,
+    duration_text,
     milliseconds,
     number,
     option,
     previewed,
+    rate_text,
     text,
     topic_name,
 )
+from kcli.render.units import format_size
 
 NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.$-]*")
+RETENTION_MS = ("retention.ms", "log.retention.ms")
+NO_LIMIT = (1 << 63) - 1
 
 
 def setting_value(name: str, value: str) -> str:
-    """The value for a broker: durations and sizes may be typed with their units."""
+    """The value for a broker: durations and sizes are typed with their units."""
     if name.endswith(".ms"):
-        return milliseconds(value)
-    return byte_count(value) if name.endswith((".bytes", "_byte_rate")) else value
+        return str(milliseconds(value, MIN_BARE_NUMBER))
+    return str(byte_count(value)) if name.endswith((".bytes", "_byte_rate")) else value
+
+
+def setting_meaning(name: str, value: str) -> Words:
+    """What a broker's value of a duration or a size comes to; nothing for other settings."""
+    if name in RETENTION_MS:
+        if int(value) < 0:
+            return ("Records are not deleted because of their age.",)
+        return (f"Records are deleted after {duration_text(int(value))}.",)
+    for ending, as_text in ((".ms", duration_text), (".bytes", format_size), ("_byte_rate", rate_text)):
+        if name.endswith(ending) and 0 <= int(value) < NO_LIMIT:
+            return (f"{name} will be {as_text(int(value))}.",)
+    return ()
 
 
 def setting_name(fields: Fields) -> str:
@@ -48,7 +66,8 @@ def alter_setting(entity: Words, fields: Fields) -> FormCommand:
     if "[" in value or "]" in value:
         raise Usage("Enter the value without brackets; separate the items of a list by commas")
     assignment = f"{name}=[{value}]" if "," in value or "=" in value else f"{name}={value}"
-    return previewed((*words, "--add-config", assignment), f"Change {name}?", confirmed=("--yes",))
+    meaning = setting_meaning(name, value)
+    return previewed((*words, "--add-config", assignment), f"Change {name}?", confirmed=("--yes",), meaning=meaning)
 
 
 def _topic_setting(fields: Fields) -> FormCommand:

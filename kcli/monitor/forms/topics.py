@@ -1,25 +1,46 @@
 """Forms that create, grow, empty and delete topics, and that send records."""
 
+from collections.abc import Mapping
+
 from kcli.errors import Usage
 from kcli.model import exact_json
 from kcli.model.json_value import JsonValue
-from kcli.monitor.forms.command import Fields, FormCommand, Words, choice, number, option, previewed, text, topic_name
-from kcli.monitor.forms.settings import setting_value
+from kcli.monitor.forms.command import (
+    LATEST_SCHEMA,
+    Fields,
+    FormCommand,
+    OutgoingRecord,
+    choice,
+    milliseconds,
+    number,
+    option,
+    point_in_time,
+    previewed,
+    text,
+    topic_name,
+)
+from kcli.monitor.forms.settings import setting_meaning, setting_value
 
 REPEATED_FIELDS = ("partition", "key", "key_base64", "value", "value_base64", "headers")
+SCHEMA_OPTIONS = {"key": "--key-schema", "value": "--schema"}
 
 
 def _create(fields: Fields) -> FormCommand:
     topic = topic_name(fields)
-    settings = {"retention.ms": text(fields, "retention"), "cleanup.policy": text(fields, "cleanup")}
-    settings = {name: value for name, value in settings.items() if value} | dict(_pairs(fields, "settings"))
+    settings = {}
+    if retention := text(fields, "retention"):
+        settings["retention.ms"] = str(milliseconds(retention))
+    if cleanup := text(fields, "cleanup"):
+        settings["cleanup.policy"] = cleanup
+    settings |= {name: setting_value(name, value) for name, value in _pairs(fields, "settings")}
     words = (
         *("topics", "--create", *option("--topic", topic)),
         *option("--partitions", number(fields, "partitions")),
         *option("--replication-factor", number(fields, "replicas")),
-        *(word for name in settings for word in option("--config", f"{name}={setting_value(name, settings[name])}")),
+        *(word for name, value in settings.items() for word in option("--config", f"{name}={value}")),
     )
-    return previewed(words, f"Create {topic}?")
+    meaning = tuple(sentence for name, value in settings.items() for sentence in setting_meaning(name, value))
+    return previewed(words, f"Create {topic}?", meaning=meaning)
 
 
 def _delete(fields: Fields) -> FormCommand:
@@ -35,7 +56,7 @@ def _add_partitions(fields: Fields) -> FormCommand:
 
 def _empty(fields: Fields) -> FormCommand:
     only_old = choice(fields, "which", {"all": False, "old": True}, "Choose which records are deleted")
-    before = text(fields, "before", "Enter a time") if only_old else "latest"
+    before = point_in_time(fields, "before", "Enter a time") if only_old else "latest"
     return FormCommand(("delete-records", *option("--topic", topic_name(fields)), *option("--before", before)))
 
 
@@ -46,25 +67,40 @@ def _send(fields: Fields) -> FormCommand:
     record |= _content(fields, "key") | _content(fields, "value")
     if headers := _headers(fields):
         record["headers"] = headers
-    schemas = (
-        *(("--key-schema", "topic") if fields.get("keyAs") == "schema" else ()),
-        *(("--schema", "topic") if fields.get("valueAs") == "schema" else ()),
-    )
+    schemas = {part: _schema(fields, part) for part in SCHEMA_OPTIONS if fields.get(f"{part}As") == "schema"}
     return _producer(topic, record, schemas)
 
 
+def _schema(fields: Fields, part: str) -> tuple[str, str | None]:
+    """The field `keySchema` or `valueSchema`: an id, then the type of a Protobuf message. Empty: the topic's latest."""
+    schema_id, _, message_type = text(fields, f"{part}Schema").partition(" ")
+    if schema_id and not (schema_id.isascii() and schema_id.isdecimal()):
+        raise Usage(f"'{schema_id}' is not the id of a schema")
+    return schema_id or LATEST_SCHEMA, message_type or None
+
+
 def _send_again(fields: Fields) -> FormCommand:
-    """`record` is a line of console-consumer --output json."""
+    """`record` is a line of console-consumer --output json. In another topic, its key chooses its partition."""
     record = _json(fields.get("record", ""), "The record")
     if not isinstance(record, dict):
         raise Usage("The record is not a JSON object")
-    return _producer(topic_name(fields), {name: record[name] for name in REPEATED_FIELDS if name in record})
+    topic = topic_name(fields)
+    if record.get("topic", topic) != topic:
+        record.pop("partition", None)
+    return _producer(topic, {name: record[name] for name in REPEATED_FIELDS if name in record}, {})
 
 
-def _producer(topic: str, record: JsonValue, schemas: Words = ()) -> FormCommand:
-    words = ("console-producer", *option("--topic", topic), "--input", "json", *schemas)
-    question = f"Send this record to {topic}? It cannot be taken back."
-    return FormCommand(words, question, stdin=exact_json.dumps(record).decode())
+def _producer(topic: str, record: JsonValue, schemas: Mapping[str, tuple[str, str | None]]) -> FormCommand:
+    words = ("console-producer", *option("--topic", topic), "--input", "json")
+    for part, (schema, message_type) in schemas.items():
+        words += (SCHEMA_OPTIONS[part], schema, *option(f"--{part}-type", message_type or ""))
+    return FormCommand(
+        words,
+        f"Send this record to {topic}? It cannot be taken back.",
+        confirmed=("--print-offsets",),
+        stdin=exact_json.dumps(record).decode(),
+        sends=OutgoingRecord(topic, schemas),
+    )
 
 
 def _content(fields: Fields, part: str) -> dict[str, JsonValue]:

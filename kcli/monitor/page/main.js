@@ -3,13 +3,14 @@ import { addressOf, currentCluster, currentView, parameter } from "./shared/addr
 import { CHANGED } from "./shared/change.js";
 import { el, show, visibleText } from "./shared/dom.js";
 import { formatTimeOfDay } from "./shared/format.js";
-import { RequestError, failureText, getJson, session, storeKey } from "./shared/requests.js";
+import { RequestError, failureText, getJson, session, shownCluster, storeKey } from "./shared/requests.js";
 import { badge, heading } from "./shared/widgets.js";
 import { alerts } from "./views/alerts.js";
 import { broker } from "./views/broker.js";
 import { brokers } from "./views/brokers.js";
 import { changes } from "./views/changes.js";
 import { cluster } from "./views/cluster.js";
+import { deadLetters } from "./views/dead-letters.js";
 import { group } from "./views/group.js";
 import { groups } from "./views/groups.js";
 import { healthBanner, overview } from "./views/overview.js";
@@ -23,8 +24,8 @@ import { topics } from "./views/topics.js";
 //   update  shows the last poll; it gets the state of the overview
 //   load    asks the cluster for more: at the start, and after a change
 //   close   ends what it has started
-const VIEWS = new Map(Object.entries({ "": overview, topics, topic, records, groups, group, brokers, broker, cluster, security, sql, changes, alerts, moves: cluster }));
-const MENU_ENTRY = { topic: "topics", records: "topics", group: "groups", broker: "brokers", moves: "cluster" };
+const VIEWS = new Map(Object.entries({ "": overview, topics, topic, records, "dead-letters": deadLetters, groups, group, brokers, broker, cluster, security, sql, changes, alerts, moves: cluster }));
+const MENU_ENTRY = { topic: "topics", records: "topics", "dead-letters": "topics", group: "groups", broker: "brokers", moves: "cluster" };
 const RETRY_S = 1; // until the first poll has ended
 const NOT_FOUND = 404;
 const byId = (id) => document.getElementById(id);
@@ -99,7 +100,7 @@ function showStatus(state) {
   byId("light").ariaLabel = `Health: ${level}`;
   byId("looked").textContent = `${formatTimeOfDay(state.time)}, every ${state.intervalSeconds} s`;
   const subject = parameter("name") || document.querySelector("header [aria-current]")?.textContent;
-  document.title = visibleText(`${level === "good" ? "" : "⚠ "}${subject ? `${subject} · ` : ""}kcli monitor`);
+  document.title = visibleText(`${level === "good" ? "" : "⚠ "}${subject ? `${subject} · ` : ""}${shownCluster()?.title ?? ""} · kcli monitor`);
   if (trouble) showError(`The cluster has not answered since ${formatTimeOfDay(state.troubleSince)}: ${trouble.message}. The data below is older.`);
   else if (notKept) showError(`The history cannot be written: ${notKept.message}`);
   else if (notTold) showError(notTold.message);
@@ -111,6 +112,12 @@ function showError(text) {
   byId("trouble").hidden = false;
 }
 
+// Each cluster has a colour that follows from its name, so that two tabs are not confused. Red is for production.
+function hueOf(name) {
+  if (/^prod/i.test(name)) return 0;
+  return 60 + 40 * [...name].reduce((sum, character) => (31 * sum + character.codePointAt(0)) % 7, 0);
+}
+
 // The cluster, with a menu if the monitor shows several, and what the user may do.
 async function showSession() {
   try {
@@ -119,11 +126,12 @@ async function showSession() {
     return setTimeout(showSession, 1000 * RETRY_S); // `refresh` shows why
   }
   const { clusters, user, readOnly, canSignIn } = session;
+  document.documentElement.style.setProperty("--cluster-hue", hueOf(shownCluster().title));
   const switchCluster = ({ target }) =>
     location.assign(`/?${new URLSearchParams({ cluster: target.value })}${addressOf(MENU_ENTRY[currentView()] ?? currentView())}`);
   const options = clusters.map(({ name, title }) => el("option", { value: name, selected: name === currentCluster }, title));
   byId("session").replaceChildren(
-    clusters.length > 1 ? el("select", { "aria-label": "Cluster", onchange: switchCluster }, options) : el("b", { class: "name" }, clusters[0].title),
+    clusters.length > 1 ? el("select", { class: "cluster", "aria-label": "Cluster", onchange: switchCluster }, options) : el("b", { class: "cluster", title: clusters[0].description }, clusters[0].title),
     el("span", { title: readOnly && failureText(readOnly) }, user?.name, " ", readOnly && badge("neutral", "read-only")),
     canSignIn ? el("a", { href: "/sign-in" }, "Sign in as editor") : "",
   );

@@ -4,10 +4,12 @@ import base64
 from collections.abc import Sequence
 
 from kcli.common.consoles.decoding_formatter import DecodingFormatter
+from kcli.common.dead_letter_headers import ERROR_PREFIXES, HeaderReader
 from kcli.monitor.json_output import Row
 from kcli.monitor.records.selection import record_command
 from kcli.render import shell_commands
 from kcli.render.console import DecodedPart, DecodedRecord, Json
+from kcli.serialization import KEY, VALUE, framing
 from kcli.serialization.decoder import RecordDecoder
 from kcli_protocol.records.batch import Record
 
@@ -24,9 +26,11 @@ class RecordRows:
 
     def row(self, partition: int, has_append_time: bool, record: Record) -> Row:
         """`json` is null if the texts are cut."""
-        (printed,) = self._json.decoded([record], self._topic)
+        (printed,) = self._json.decoded([record], self._topic, partition)
         decoded = (printed.decoded_key, printed.decoded_value) if isinstance(printed, DecodedRecord) else (None, None)
         key, value = _content(record.key, decoded[0]), _content(record.value, decoded[1])
+        for name, content, data in ((KEY, key, record.key), (VALUE, value, record.value)):
+            content["namesSchema"] = framing.schema_id_of(data, record.headers, name) is not None
         headers = [{"name": _text(name), **_content(data, None)} for name, data in record.headers]
         size = sum(len(part["text"] or "") + len(part.get("name", "")) + 1 for part in (key, value, *headers))
         line = None
@@ -43,9 +47,19 @@ class RecordRows:
             "key": key,
             "value": value,
             "headers": headers,
+            "letter": _letter(record),
             "json": line and line.rstrip("\n"),
             "line": shell_commands.line(words, self._cluster_options),
         }
+
+
+def _letter(record: Record) -> Row | None:
+    """Where a dead letter comes from, and the headers that describe its failure; None: no header names an origin."""
+    cause = HeaderReader().cause(record.headers)
+    if cause.origin is None:
+        return None
+    error_headers = {_text(name) for name, _ in record.headers if name.startswith(ERROR_PREFIXES)}
+    return {"origin": cause.origin, "partition": cause.partition, "errorHeaders": sorted(error_headers)}
 
 
 def _content(data: bytes | None, decoded: DecodedPart | None) -> Row:

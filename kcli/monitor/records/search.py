@@ -93,7 +93,9 @@ class RecordSearch:
                 ranges = [part._replace(start=min(part.end, max(part.start, selection.offset or 0))) for part in ranges]
                 self._notices += source.open_transactions(keys)
                 yield from self._search(source, sum(part.length for part in ranges), ranges)
-        yield {"notices": self._filter_decoder.problems() or self._row_decoder.problems()}
+        of_shown = self._row_decoder.problems()
+        of_searched = [line for line in self._filter_decoder.problems() if line not in of_shown]
+        yield {"notices": [*of_shown, *(f"Among the searched records: {line}" for line in of_searched)]}
 
     def _partitions(self, source: RangeSource) -> tuple[list[Key], list[str]]:
         """Those to read, and the names of those without a leader."""

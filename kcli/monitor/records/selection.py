@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from kcli.errors import Usage
-from kcli.monitor.forms.command import Fields, Words, choice, number, option, text, topic_name
+from kcli.monitor.forms.command import Fields, Words, choice, number, option, point_in_time, text, topic_name
 
 NEWEST, OLDEST, LIVE = "newest", "oldest", "live"
 PAGE_SIZE = 50  # records, after which a search pauses
@@ -81,8 +81,8 @@ def selection_of(fields: Fields) -> Selection:
         OLDEST if offset else order,
         int(partition) if partition else None,
         int(offset) if offset else None,
-        text(fields, "since"),
-        text(fields, "until"),
+        point_in_time(fields, "since"),
+        point_in_time(fields, "until"),
         fields.get("key", ""),
         fields.get("text", ""),
         text(fields, "header"),

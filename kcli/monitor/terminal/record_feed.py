@@ -1,7 +1,6 @@
 """The records of the terminal's view: a search in a thread of its own, and its result as lines."""
 
 import threading
-import time
 from collections.abc import Collection
 from contextlib import closing
 
@@ -10,10 +9,10 @@ from kcli.monitor.json_output import Row
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.records.search import RecordSearch
 from kcli.monitor.records.selection import LIVE, Selection
+from kcli.monitor.terminal import details
 from kcli.report import printable
 
-MAX_LINES, MAX_KEY, MAX_VALUE = 1_000, 20, 400  # records, and characters
-HEAD = f"{'TIME':14}  {'PLACE':>10}  KEY  VALUE"
+MAX_RECORDS = 1_000
 
 
 class _Search:
@@ -21,7 +20,7 @@ class _Search:
 
     def __init__(self, search: RecordSearch, selection: Selection) -> None:
         self.selection, self.is_stopped, self.is_running = selection, False, False
-        self.lines: list[str] = []
+        self.records: list[Row] = []
         self.progress: Row = {}
         self.problem = ""
         self._search = search
@@ -45,9 +44,11 @@ class _Search:
     def _add(self, event: Row) -> None:
         self.problem = " ".join(event.get("notices", ())) or self.problem
         if "records" in event:
-            new, self.progress = [*map(_line, event["records"])], event
+            new, self.progress = event["records"], event
             is_live = self.selection.order == LIVE
-            self.lines = [*new[::-1], *self.lines][:MAX_LINES] if is_live else [*self.lines, *new][-MAX_LINES:]
+            self.records = (
+                [*new[::-1], *self.records][:MAX_RECORDS] if is_live else [*self.records, *new][-MAX_RECORDS:]
+            )
 
 
 class RecordFeed:
@@ -57,6 +58,10 @@ class RecordFeed:
     @property
     def selection(self) -> Selection | None:
         return self._current.selection if self._current else None
+
+    @property
+    def records(self) -> list[Row]:
+        return self._current.records if self._current else []
 
     @property
     def problem(self) -> str:
@@ -81,7 +86,7 @@ class RecordFeed:
         if self._current is None:
             return ["Choose a topic in view 3, and press Enter."]
         search = self._current
-        return [printable(f"{search.selection.topic}: {_account(search)}"), HEAD, *search.lines]
+        return [printable(f"{search.selection.topic}: {_account(search)}"), *details.records(search.records)]
 
 
 def _account(search: _Search) -> str:
@@ -92,18 +97,3 @@ def _account(search: _Search) -> str:
         return f"{'live' if search.is_running else 'stopped'}, new records: {progress['searched']:,}."
     verb = "searching" if search.is_running else "searched" if search.selection.is_filtered else "read"
     return f"{verb} {progress['searched']:,} of {progress['total']:,} records, the newest first."
-
-
-def _line(record: Row) -> str:
-    written = "-" if record["time"] is None else _local_time(record["time"])
-    key, value = (part.get("readable", part["text"]) for part in (record["key"], record["value"]))
-    place = f"{record['partition']}:{record['offset']}"
-    texts = ("null" if text is None else printable(text[:most]) for text, most in ((key, MAX_KEY), (value, MAX_VALUE)))
-    return "  ".join([f"{written:14}", f"{place:>10}", *texts])
-
-
-def _local_time(ms: int) -> str:
-    try:
-        return time.strftime("%m-%d %H:%M:%S", time.localtime(ms / 1000))
-    except (OverflowError, OSError, ValueError):  # producers may write any number
-        return str(ms)

@@ -6,6 +6,7 @@ import { badge, rowButton, sentence } from "./widgets.js";
 export const words = (name) => name.toLowerCase().replaceAll("_", " ");
 
 const PURPOSES = [["produce", "produce to a topic"], ["consume", "consume a topic"], ["ALLOW", "do something else"], ["DENY", "not do something"]];
+const FOLDS = ["running", "asking", "done"];
 const isClient = ({ may }) => may === "produce" || may === "consume";
 const isOther = ({ may }) => may === "ALLOW" || may === "DENY";
 const hasName = (values) => isClient(values) || (isOther(values) && values.kind !== "CLUSTER");
@@ -28,7 +29,7 @@ const inputs = (operations, { kind, name }) => [
 ];
 
 function remove({ sentence: parts, ...acl }) {
-  openChange({ title: "Remove ACL", about: sentence(parts), fields: { form: "remove-acl", ...acl }, danger: true });
+  openChange({ title: "Remove ACL", about: sentence(parts), fields: { form: "remove-acl", ...acl }, folds: FOLDS, danger: true });
 }
 
 const COLUMNS = [
@@ -40,7 +41,7 @@ const COLUMNS = [
 // resource: the `kind` and `name` that the ACLs apply to; without it, all. `load` returns the endpoint's response.
 export function aclTable(resource = {}) {
   let operations = null;
-  const add = changeButton("Add ACL", () => ({ fields: { form: "add-acl" }, inputs: inputs(operations, resource) }), { hidden: true });
+  const add = changeButton("Add ACL", () => ({ fields: { form: "add-acl" }, inputs: inputs(operations, resource), folds: FOLDS }), { hidden: true });
   const empty = resource.name ? "No ACL applies to it." : "There are no ACLs.";
   const table = new Table("ACLs", COLUMNS, { id: "acls", empty, actions: [add] });
   async function load() {

@@ -3,7 +3,7 @@
 import { currentView } from "./address.js";
 import { el, newId, show } from "./dom.js";
 import { formFields } from "./form.js";
-import { failureText, postJson, session } from "./requests.js";
+import { failureText, postJson, session, shownCluster } from "./requests.js";
 import { badge, button, commandLine, note } from "./widgets.js";
 
 const STATUS_INTERVAL_MS = 150;
@@ -25,6 +25,8 @@ export const STATES = {
 //   inputs  as for formFields; without any, the preview begins at once
 //   about   what the user should know first
 //   danger  whether something is lost
+//   folds   the states in which the command's output is folded away, because it is in Kafka's technical words
+//   after   a function of the output: what else is shown when it is done
 //   next    a function of the form's values: the address to go to when it is done and the dialog is closed
 export const openChange = (change) => new ChangeDialog(change).begin();
 
@@ -45,6 +47,7 @@ class ChangeDialog {
     this.form = formFields(inputs, () => this.showLine());
     this.fieldset = el("fieldset", {}, this.form.root);
     this.line = el("div", { class: "command" });
+    this.meaning = el("div", { class: "meaning", "aria-live": "polite" });
     this.result = el("div", { role: "status" });
     this.buttons = el("div", { class: "buttons" });
     const titleId = newId();
@@ -52,7 +55,8 @@ class ChangeDialog {
       event.preventDefault();
       if (!session.readOnly && !this.fieldset.disabled) this.start();
     };
-    const content = [el("h2", { id: titleId }, change.title), change.about && el("p", {}, change.about), this.fieldset, this.line];
+    const title = el("h2", { id: titleId }, change.title, " ", el("span", { class: "cluster" }, "at ", shownCluster()?.description));
+    const content = [title, change.about && el("p", {}, change.about), this.fieldset, this.line, this.meaning];
     this.dialog = el("dialog", { "aria-labelledby": titleId, onclose: () => this.closed() }, el("form", { onsubmit }, content, this.result, this.buttons));
     document.body.append(this.dialog);
     this.dialog.showModal();
@@ -70,9 +74,14 @@ class ChangeDialog {
 
   async showLine() {
     const values = this.values;
-    const { line, missing } = await postJson("line", { ...values, password: "" }).catch((error) => ({ missing: error.message }));
+    const { line, missing, meaning = [] } = await postJson("line", { ...values, password: "" }).catch((error) => ({ missing: error.message }));
     if (JSON.stringify(values) !== JSON.stringify(this.values)) return; // the user has typed more in the meantime
     show(this.line, line ? commandLine(line) : note(missing));
+    if (!this.fieldset.disabled) this.showMeaning(meaning);
+  }
+
+  showMeaning(sentences) {
+    show(this.meaning, sentences.map((text) => el("p", {}, text)));
   }
 
   showForm(...result) {
@@ -81,6 +90,7 @@ class ChangeDialog {
     else show(this.result, result);
     const preview = el("button", { type: "submit", class: "primary" }, this.change.inputs?.length ? "Preview" : "Try again");
     this.showButtons("form", this.closeButton(), !session.readOnly && preview);
+    if (result.length) this.dialog.scrollTo(0, this.dialog.scrollHeight);
   }
 
   // The buttons are replaced, never changed: a second click must not land on another meaning. The first gets the focus.
@@ -118,19 +128,24 @@ class ChangeDialog {
   }
 
   showStatus(status) {
-    const { id, state, output, question, line } = (this.status = status);
+    const { id, state, output, question, line, meaning } = (this.status = status);
     const isOver = state !== "running" && state !== "asking";
     if (isOver && state !== "declined") document.dispatchEvent(new Event(CHANGED));
     if (!this.dialog.open) return state === "running" ? this.askAgain() : this.declineIfOwn();
     if (!isOver) this.askAgain();
     if (!this.startedValues) show(this.line, commandLine(line));
-    const text = output.trim() ? el("pre", { tabindex: 0 }, output.trimEnd().replaceAll("\t", "  ")) : null;
+    this.showMeaning(meaning);
+    const printed = output.trim() ? el("pre", { tabindex: 0 }, output.trimEnd().replaceAll("\t", "  ")) : null;
+    const isFolded = printed && this.change.folds?.includes(state);
+    const text = isFolded ? el("details", {}, el("summary", { class: "quiet" }, "Output of the command"), printed) : printed;
     const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));
     const canEdit = this.startedValues && this.change.inputs?.length;
     if (state === "declined" && this.startedValues) return canEdit ? this.showForm() : this.dialog.close();
     if (state === "failed" && this.startedValues && !status.undo) return this.showForm(text, outcome);
-    show(this.result, text, outcome);
+    show(this.result, text, state === "done" && this.change.after?.(output), outcome);
     if (state === "running") this.result.querySelector("pre")?.scrollTo(0, 1e9);
+    // In a long form, a new question or result would be out of sight.
+    if (this.buttonsState !== `${state} ${question}`) this.dialog.scrollTo(0, this.dialog.scrollHeight);
     this.showButtons(`${state} ${question}`, ...this.commandButtons(status, id));
   }
 

@@ -1,7 +1,7 @@
 // Charts of the history, drawn by uPlot. Unknown values are gaps.
 import { parameter, setParameters } from "./address.js";
 import { el, show } from "./dom.js";
-import { formatTime, formatTimeOfDay } from "./format.js";
+import { formatDuration, formatTime, formatTimeOfDay } from "./format.js";
 import { getJson } from "./requests.js";
 import { button } from "./widgets.js";
 
@@ -12,6 +12,7 @@ const SPANS = [[1, "Hour"], [24, "Day"], [168, "Week"], [8760, "Year"]];
 const MIN_RANGE_MS = 300000; // so that a short history fills the chart
 const DAY_S = 86400;
 const WHOLE_STEPS = Array.from({ length: 18 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat(); // there is no half byte
+const DURATION_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, ...WHOLE_STEPS.map((days) => days * DAY_S)];
 const COLORS = ["--first", "--second", "--third"];
 
 const hours = () => SPANS.find(([spanHours]) => String(spanHours) === parameter("hours"))?.[0] ?? 1;
@@ -50,6 +51,7 @@ function chart(kind, name, { title, series, format, showIf }) {
     if (plot) {
       plot.setData(data, false);
       plot.setScale("x", range);
+      if (!plotElement.matches(":hover") && data[0].length) plot.setLegend({ idx: data[0].length - 1 });
     } else if (plotElement.isConnected) plot = createPlot(plotElement, series, data, range, format);
   }
   return { root, draw };
@@ -64,7 +66,7 @@ function createPlot(root, series, data, range, format) {
       width: root.clientWidth,
       height: HEIGHT,
       scales: { x: { time: true }, y: { range: (_, low, high) => [Math.min(0, low ?? 0), Math.max(1, high ?? 1) * 1.05] } },
-      axes: [{ ...axis, size: 30, space: 70, values: timeLabels }, { ...axis, size: 64, incrs: WHOLE_STEPS, values: (_, values) => values.map(format) }],
+      axes: [{ ...axis, size: 30, space: 70, values: timeLabels }, { ...axis, size: 64, incrs: format === formatDuration ? DURATION_STEPS : WHOLE_STEPS, values: (_, values) => values.map(format) }],
       series: [
         { value: (_, seconds) => (hours() === 1 ? formatTimeOfDay : formatTime)(seconds && seconds * 1000) },
         ...series.map(([label], index) => ({

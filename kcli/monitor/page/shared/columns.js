@@ -1,7 +1,7 @@
-// The tables that several views have: groups, brokers and controllers.
+// The tables that several views have: groups and brokers.
 import { el } from "./dom.js";
-import { formatBytes, formatCount, formatDuration, formatRate, formatTime } from "./format.js";
-import { Table, numberColumn } from "./table.js";
+import { formatBytes, formatCount, formatDuration, formatRate } from "./format.js";
+import { numberColumn } from "./table.js";
 import { badge, link } from "./widgets.js";
 
 const WIDE = { wide: true };
@@ -57,27 +57,3 @@ export const BROKER_COLUMNS = [
   numberColumn("Requests /s", "requestsPerSecond", formatRate, OPTIONAL),
   numberColumn("Delay, ms", "loopDelayMs", formatCount, { ...OPTIONAL, about: "The longest delay in the broker's event loop during the last minutes" }),
 ];
-
-const controllerRole = (row) => {
-  if (row.isLeader) return badge("good", "active");
-  if (row.late) return badge("critical", "down or behind");
-  return row.voter ? "follower" : "observer";
-};
-
-const CONTROLLER_COLUMNS = [
-  { title: "Node", field: "id" },
-  { title: "Role", field: "isLeader", cell: controllerRole },
-  numberColumn("Lag", "lag", formatCount, { about: "Records of the metadata log" }),
-  { title: "Caught up", field: "lastCaughtUp", format: formatTime, wide: true },
-];
-
-// `update` takes the state of the overview.
-export function quorumTable(title, { withObservers }) {
-  const table = new Table(title, CONTROLLER_COLUMNS, { id: "quorum", empty: "The cluster does not report them." });
-  function update({ quorum, controllersAnswer }) {
-    if (!controllersAnswer) return table.showReason([badge("critical", "no leader"), " Too few controllers answer to elect one."]);
-    const nodes = quorum?.nodes.filter((node) => withObservers || node.voter) ?? [];
-    table.show(nodes.map((node) => ({ ...node, isLeader: node.id === quorum.leader })));
-  }
-  return { root: table.root, footer: table.footer, update };
-}

@@ -4,7 +4,7 @@ export const UNKNOWN = "–";
 const BYTE_UNITS = ["B", "kB", "MB", "GB", "TB", "PB"];
 const TIME_UNITS = [[86400, "d"], [3600, "h"], [60, "m"], [1, "s"]];
 const NUMBERS = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
-const LOCAL_TIME = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?)?$/;
+const TYPED_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?([-+]\d\d:\d\d)?)?$/;
 
 const ifKnown = (value, format) => (value === null || value === undefined ? UNKNOWN : format(value));
 
@@ -13,8 +13,16 @@ export const countOf = (count, noun) => `${formatCount(count)} ${noun}${count ==
 export const formatRate = (value) => ifKnown(value, (rate) => (rate > 0 && rate < 100 ? rate.toFixed(1) : formatCount(rate)));
 export const perSecond = (value) => ifKnown(value, (rate) => `${formatRate(rate)} /s`);
 export const formatPercent = (value) => ifKnown(value, (share) => `${Math.round(100 * share)} %`);
-export const formatTime = (ms) => ifKnown(ms, (time) => new Date(time).toLocaleString("sv"));
-export const formatTimeOfDay = (ms) => ifKnown(ms, (time) => new Date(time).toLocaleTimeString("sv"));
+
+// The browser's zone at a time, such as +02:00.
+export function zoneOf(time) {
+  const minutes = -new Date(time).getTimezoneOffset();
+  const parts = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60].map((part) => String(part).padStart(2, "0"));
+  return Number.isNaN(minutes) ? "" : `${minutes < 0 ? "-" : "+"}${parts.join(":")}`;
+}
+
+export const formatTime = (ms) => ifKnown(ms, (time) => `${new Date(time).toLocaleString("sv")}${zoneOf(time)}`);
+export const formatTimeOfDay = (ms) => ifKnown(ms, (time) => `${new Date(time).toLocaleTimeString("sv")}${zoneOf(time)}`);
 
 export const formatBytes = (value) =>
   ifKnown(value, (size) => {
@@ -38,12 +46,16 @@ export const formatDuration = (seconds) =>
 
 // The page shows local times, and kcli reads a time without a zone as UTC: so a typed time gets the browser's zone.
 export function withZone(text) {
-  if (!LOCAL_TIME.test(text.trim())) return text;
-  const [date, time = "00:00"] = text.trim().split(/[T ]/);
-  const minutes = -new Date(`${date}T${time}`).getTimezoneOffset();
-  if (Number.isNaN(minutes)) return text;
-  const zone = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60].map((part) => String(part).padStart(2, "0"));
-  return `${date}T${time}${minutes < 0 ? "-" : "+"}${zone.join(":")}`;
+  const [, date, time = "00:00", zone = zoneOf(`${date}T${time}`)] = TYPED_TIME.exec(text.trim()) ?? [];
+  return date && zone ? `${date}T${time}${zone}` : text;
+}
+
+// A number of milliseconds or bytes in the largest unit that keeps it exact, as the forms take it.
+export function withUnit(number, unit) {
+  const sizes = unit === "ms" ? [...TIME_UNITS.map(([seconds, name]) => [1000 * seconds, name]), [1, "ms"]] : [[1e9, "GB"], [2 ** 30, "GiB"], [1e6, "MB"], [2 ** 20, "MiB"], [1, "B"]];
+  if (!/^[1-9]\d{0,14}$/.test(number)) return number;
+  const [size, name] = sizes.find(([candidate]) => number % candidate === 0);
+  return `${number / size}${name}`;
 }
 
 // JSON on several lines; other text unchanged. It is not parsed into values, because large numbers would be rounded.

@@ -15,6 +15,8 @@ export class RequestError extends Error {
 // The clusters, the user, and `readOnly`: why the user may not change anything, or null.
 export const session = { clusters: [], user: null, readOnly: { message: "The monitor has not answered yet" } };
 
+export const shownCluster = () => session.clusters.find(({ name }) => name === currentCluster) ?? session.clusters[0];
+
 // Move the key from the address into the browser's storage, so that a copied address does not contain it.
 export function storeKey() {
   const key = new URLSearchParams(location.hash.slice(1)).get("key");

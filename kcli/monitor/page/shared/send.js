@@ -1,15 +1,42 @@
-// The dialogs that send a record: a new one, a changed copy of another one, or the same again.
+// The dialogs that send a record: a new one, a changed copy of another one, the same again, or a repaired dead letter.
+import { addressOf } from "./address.js";
 import { openChange } from "./change.js";
+import { el } from "./dom.js";
+import { indentJson } from "./format.js";
 import { getJson } from "./requests.js";
 import { button } from "./widgets.js";
 
-const ENCODINGS = [["text", "text"], ["schema", "JSON, encoded with the topic's schema"], ["base64", "bytes, in base64"], ["null", "null"]];
+const ENCODINGS = [["text", "text"], ["schema", "JSON, encoded with a schema"], ["base64", "bytes, in base64"], ["null", "null"]];
 const SCHEMA_HEADER = /^__(key|value)_schema_id$/;
+const SENT = /^Sent to (\S+)-(\d+), offset (\d+)\.$/m;
+const MIN_ROWS = 6;
+const MAX_ROWS = 14;
 
-const contentInputs = (name, title, content, kind) => [
-  { name, title, kind, rows: 6, value: content.text, hint: name === "key" && "none", showIf: (values) => values[`${name}As`] !== "null" },
-  { name: `${name}As`, title: `${title} as`, kind: "select", choices: ENCODINGS, value: content.as },
-];
+export const topicInput = (name, title, value) => ({ name, title, value, suggestions: getJson("topic-names").then(({ names }) => names, () => []) });
+
+// The record's own schema comes first: the topic may have another one, or none.
+function schemaChoices({ schema }) {
+  const own = schema?.id ? [[[schema.id, schema.message].filter(Boolean).join(" "), `this record's: ${Object.values(schema).join(" ")}`]] : [];
+  return [...own, ["", "the topic's latest"]];
+}
+
+function contentInputs(name, title, content, kind) {
+  const value = content.as === "schema" && kind === "lines" ? indentJson(content.text) : content.text;
+  const rows = Math.min(MAX_ROWS, Math.max(MIN_ROWS, (value ?? "").split("\n").length));
+  const choices = schemaChoices(content);
+  const hasChoice = (values) => values[`${name}As`] === "schema" && choices.length > 1;
+  return [
+    { name, title, kind, rows, value, hint: name === "key" && "none", showIf: (values) => values[`${name}As`] !== "null" },
+    { name: `${name}As`, title: `${title} as`, kind: "select", choices: ENCODINGS, value: content.as },
+    { name: `${name}Schema`, title: `Schema of the ${name}`, kind: "select", choices, value: choices[0][0], showIf: hasChoice },
+  ];
+}
+
+function recordLink(output) {
+  const [, name, partition, offset] = SENT.exec(output) ?? [];
+  const onclick = ({ target }) => target.closest("dialog").close();
+  return name && el("a", { href: addressOf("records", { name, partition, offset }), onclick }, "Show the record");
+}
 
 // A field would change line breaks in a key, and carriage returns anywhere: such a text is edited in base64.
 function editable(content, unsafe) {
@@ -25,31 +52,47 @@ function headerLines({ headers, json }) {
   return JSON.stringify(JSON.parse(json).headers.filter(({ key }) => !SCHEMA_HEADER.test(key)));
 }
 
-// record: a row of the records' view, or only its `key` and `value`.
-export function openSend(topic, record) {
+// record: a row of the records' view, or only its `key` and `value`. Its partition counts only in this topic.
+export function openSend(topic, record, about) {
   openChange({
     title: "Send record",
-    fields: { form: "send", topic },
+    about,
+    fields: { form: "send" },
     inputs: [
       ...contentInputs("key", "Key", editable(record.key, /[\r\n]/), "text"),
       ...contentInputs("value", "Value", editable(record.value, /\r/), "lines"),
       { name: "headers", title: "Headers", kind: "lines", rows: 2, hint: "source=web", value: record.headers && headerLines(record) },
-      { name: "partition", title: "Partition", hint: "by the key", value: record.partition },
+      topicInput("topic", "Topic", topic),
+      { name: "partition", title: "Partition", hint: "by the key", value: record.partition, showIf: (values) => values.topic.trim() === topic },
     ],
+    after: recordLink,
   });
 }
 
 export const openSendAgain = (topic, record) =>
   openChange({
     title: "Send again",
-    about: "The record is sent with the same bytes and headers, to the same partition, with the present time.",
-    fields: { form: "send-again", topic, record: record.json },
+    about: "The record is sent with the same bytes and headers, and the present time. In this topic it keeps its partition; in another one, its key chooses it.",
+    fields: { form: "send-again", record: record.json },
+    inputs: [topicInput("topic", "Topic", topic)],
+    after: recordLink,
   });
+
+// The form for a dead letter: to where it came from, without the headers that describe its failure.
+export function openRepair(record) {
+  const { origin, partition, errorHeaders } = record.letter;
+  const json = JSON.stringify({ headers: JSON.parse(record.json).headers.filter(({ key }) => !errorHeaders.includes(key)) });
+  const headers = record.headers.filter(({ name }) => !errorHeaders.includes(name));
+  openSend(origin, { ...record, partition, headers, json }, "The letter stays in its topic, and does not count as replayed: a later replay sends it as it was.");
+}
 
 // If the topic has schemas, they are chosen, so that no record is sent that its consumers cannot read.
 export const sendButton = (topic) =>
   button("Send record", async () => {
     const { rows } = await getJson("schemas", { name: topic }).catch(() => ({}));
-    const content = (part) => ({ as: rows?.some(({ subject }) => subject === `${topic}-${part}`) ? "schema" : "text", text: "" });
+    const content = (part) => {
+      const schema = rows?.find(({ subject }) => subject === `${topic}-${part}`);
+      return { as: schema ? "schema" : "text", text: schema?.example ?? "" };
+    };
     openSend(topic, { key: content("key"), value: content("value") });
   });

@@ -2,7 +2,7 @@
 import { openChange } from "./change.js";
 import { el } from "./dom.js";
 import { choicesOf } from "./form.js";
-import { formatBytes, formatDuration } from "./format.js";
+import { formatBytes, formatDuration, withUnit } from "./format.js";
 import { Table, actionColumn } from "./table.js";
 import { badge, rowButton } from "./widgets.js";
 
@@ -26,12 +26,14 @@ function valueText(name, value) {
 
 const value = (row) => (row.secret ? el("span", { class: "quiet" }, "secret") : valueText(row.name, row.value));
 
-const HELP = { ms: "Milliseconds, or with a unit: 7d, 12h, 30m.", bytes: "Bytes, or with a unit: 500MB, 1GiB." };
+const HELP = { ms: "With a unit: 7d, 12h, 30m, 10s, 500ms.", bytes: "With a unit: 1GiB, 500MB, 100B." };
 
 function valueInput(row) {
   const input = { name: "value", title: "New value", value: row.value };
   if (row.secret) return { ...input, kind: "password" };
-  return row.choices.length ? { ...input, kind: "select", choices: choicesOf(row.choices) } : { ...input, help: HELP[unitOf(row.name)] };
+  if (row.choices.length) return { ...input, kind: "select", choices: choicesOf(row.choices) };
+  const unit = unitOf(row.name);
+  return unit ? { ...input, value: withUnit(row.value, unit), help: HELP[unit] } : input;
 }
 
 // fields: those of the form. scope: a function of a setting that returns the inputs for where it is changed.

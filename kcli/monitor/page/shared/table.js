@@ -21,10 +21,11 @@ const isKnown = (value) => value !== null && value !== undefined;
 export class Table {
   // id        begins the names of its parameters in the address; empty for the main table of a view
   // endpoint  the monitor filters, sorts and pages the rows, because there may be very many
+  // selection a function that returns more parameters for the endpoint
   // actions   buttons beside the filter
   // stacked   on small screens the first column gets a line of its own
-  constructor(title, columns, { id = "", empty = "None.", pageSize = 20, endpoint = null, actions = [], stacked = false } = {}) {
-    Object.assign(this, { title, columns, id, empty, endpoint, rows: null, pageSize: endpoint ? SERVER_PAGE_SIZE : pageSize });
+  constructor(title, columns, { id = "", empty = "None.", pageSize = 20, endpoint = null, selection = () => ({}), actions = [], stacked = false } = {}) {
+    Object.assign(this, { title, columns, id, empty, endpoint, selection, rows: null, pageSize: endpoint ? SERVER_PAGE_SIZE : pageSize });
     const label = `Filter ${title.toLowerCase()}`;
     this.filter = el("input", { type: "search", value: this.query.find, placeholder: "Filter", "aria-label": label, hidden: !endpoint });
     this.filter.oninput = () => this.change({ find: this.filter.value, from: "" });
@@ -52,9 +53,10 @@ export class Table {
 
   // Show the current page of the endpoint.
   async update() {
-    const query = this.query;
+    const request = () => ({ ...this.query, ...this.selection() });
+    const query = request();
     const { rows, total } = await getJson(this.endpoint, query);
-    if (!this.root.isConnected || JSON.stringify(query) !== JSON.stringify(this.query)) return; // changed in the meantime
+    if (!this.root.isConnected || JSON.stringify(query) !== JSON.stringify(request())) return; // changed in the meantime
     if (!rows.length && query.from) this.change({ from: "" });
     else this.showPage(rows, total, query);
   }

@@ -28,7 +28,7 @@ export const topicTabs = () =>
   el(
     "nav",
     { class: "tabs", "aria-label": "Views of this topic" },
-    [["topic", "Overview"], ["records", "Records"]].map(([view, title]) =>
+    [["topic", "Overview"], ["records", "Records"], ["dead-letters", "Dead letters"]].map(([view, title]) =>
       el("a", { href: addressOf(view, { name: parameter("name") }), "aria-current": view === currentView() && "page" }, title)),
   );
 

@@ -1,11 +1,10 @@
 // The cluster as a whole: partitions that move to other brokers, the quorum of controllers, and features.
 import { changeButton, openChange } from "../shared/change.js";
-import { quorumTable } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
-import { countOf, formatBytes, formatCount, formatPercent } from "../shared/format.js";
+import { countOf, formatBytes, formatCount, formatPercent, formatTime } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
-import { heading, link, note, rowButton } from "../shared/widgets.js";
+import { badge, heading, link, note, rowButton } from "../shared/widgets.js";
 
 const ids = (brokers) => brokers.join(", ") || "–";
 const progress = (share) => [share !== null && el("progress", { value: share, "aria-hidden": "true" }), " ", formatPercent(share)];
@@ -18,6 +17,24 @@ const MOVE_COLUMNS = [
   numberColumn("Size", "bytes", formatBytes, { wide: true }),
   numberColumn("Copied", "progress", progress),
 ];
+
+const controllerRole = (row) => {
+  if (row.isLeader) return badge("good", "active");
+  if (row.late) return badge("critical", "down or behind");
+  return row.voter ? "follower" : "observer";
+};
+
+const CONTROLLER_COLUMNS = [
+  { title: "Node", field: "id" },
+  { title: "Role", field: "isLeader", cell: controllerRole },
+  numberColumn("Lag", "lag", formatCount, { about: "Records of the metadata log" }),
+  { title: "Caught up", field: "lastCaughtUp", format: formatTime, wide: true },
+];
+
+function showQuorum(table, { quorum, controllersAnswer }) {
+  if (!controllersAnswer) table.showReason([badge("critical", "no leader"), " Too few controllers answer to elect one."]);
+  else table.show(quorum?.nodes.map((node) => ({ ...node, isLeader: node.id === quorum.leader })) ?? []);
+}
 
 const THROTTLE = { name: "throttle", title: "Limit for copying", hint: "50MB per second" };
 
@@ -59,13 +76,13 @@ export function cluster(root) {
   const stop = changeButton("Stop moves", stopMoves, { hidden: true, class: "danger" });
   const actions = [changeButton("Drain brokers", drain), changeButton("Balance", balance), stop];
   const moves = new Table("Moves", MOVE_COLUMNS, { id: "moves", empty: "No partition is moving.", actions });
-  const quorum = quorumTable("Quorum", { withObservers: true });
+  const quorum = new Table("Quorum", CONTROLLER_COLUMNS, { id: "quorum", empty: "The cluster does not report it." });
   const features = new Table("Features", FEATURE_COLUMNS, { id: "features" });
   root.append(heading("Cluster"), identity, moves.root, quorum.root, features.root);
 
   async function update(state) {
     show(identity, "Its id is ", el("b", { class: "name" }, state.clusterId ?? "unknown"), ".");
-    quorum.update(state);
+    showQuorum(quorum, state);
     show(quorum.footer, state.quorum && note(`Epoch ${formatCount(state.quorum.epoch)}, metadata up to offset ${formatCount(state.quorum.highWatermark)}.`));
     const { moves: rows, total } = await getJson("moves");
     if (rows) moves.show(rows);

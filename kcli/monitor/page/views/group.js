@@ -68,6 +68,7 @@ const tiles = (details) => [
 export function group(root) {
   const name = parameter("name");
   let details = {};
+  let delays = [];
   const [summary, commands] = [el("div", { class: "tiles" }), el("div")];
   const charts = chartRow("group", name, CHARTS);
   const partitions = new Table("Partitions", PARTITION_COLUMNS, { id: "partitions", empty: "It has committed no offsets." });
@@ -77,11 +78,24 @@ export function group(root) {
 
   async function update() {
     details = await getJson("group", { name });
-    show(summary, tiles(details));
-    partitions.show(details.rows);
+    showLag();
     members.show(details.owners);
     show(commands, terminalLines(...Object.values(details.commands)));
     await charts.draw();
+    // Without an answer, the values of the poll stay.
+    ({ rows: delays } = await getJson("group-delays", { name }).catch(() => ({ rows: [] })));
+    showLag();
+  }
+
+  // A poll knows the delay of only one partition of each group.
+  function showLag() {
+    const place = (row) => `${row.topic} ${row.partition}`;
+    const byPlace = new Map(delays.map((row) => [place(row), row]));
+    const withDelay = (row, { lagSeconds = null, unreadSince } = byPlace.get(place(row)) ?? {}) => (row.lagSeconds === null && row.lag ? { ...row, lagSeconds, unreadSince } : row);
+    const rows = details.rows.map((row) => withDelay(row));
+    const { lagSeconds, unreadSince } = rows.reduce((longest, row) => (row.lagSeconds > longest.lagSeconds ? row : longest), details);
+    show(summary, tiles({ ...details, lagSeconds, unreadSince }));
+    partitions.show(rows);
   }
   return { update };
 }

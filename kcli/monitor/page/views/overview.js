@@ -1,7 +1,7 @@
 // The overview: the cluster's health with commands that fix problems, its traffic, and the groups that lag the most.
 import { openChange } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
-import { BROKER_COLUMNS, GROUP_COLUMNS, quorumTable } from "../shared/columns.js";
+import { BROKER_COLUMNS, GROUP_COLUMNS } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { countOf, formatBytes, formatCount, formatRate, formatTimeOfDay, formatTraffic, perSecond } from "../shared/format.js";
 import { session } from "../shared/requests.js";
@@ -9,6 +9,7 @@ import { Table } from "../shared/table.js";
 import { badge, button, commandLine, note, section, sentence, terminalLines, tile } from "../shared/widgets.js";
 
 const VISIBLE_FINDINGS = 3; // below the headline; the others are collapsed
+const SMALL_SCREEN = matchMedia("(max-width: 760px)");
 
 const CHARTS = [
   { title: "Records per second", format: formatRate, series: [["in", "records in"], ["out", "records out"]] },
@@ -21,15 +22,12 @@ export function overview(root) {
   const charts = chartRow("cluster", "", CHARTS);
   const groups = new Table("Groups with the largest lag", GROUP_COLUMNS, { id: "groups", empty: "All groups have read all records." });
   const brokers = new Table("Brokers", BROKER_COLUMNS, { id: "brokers" });
-  const controllers = quorumTable("Controllers", { withObservers: false });
-  const halves = el("div", { class: "halves" }, section("Events of the last hour", recent), controllers.root);
-  root.append(health, charts.root, groups.root, halves, brokers.root, unknown);
+  root.append(health, charts.root, groups.root, section("Events of the last hour", recent), brokers.root, unknown);
 
   function update(state) {
     show(health, healthBanner(state), tiles(state));
     groups.show(state.worst);
     show(recent, events(state.changes));
-    controllers.update(state);
     brokers.show(state.brokers);
     show(unknown, state.unknown.length > 0 && section("Unknown", el("ul", {}, state.unknown.map((text) => el("li", {}, text)))));
     return charts.draw();
@@ -44,13 +42,14 @@ export function healthBanner({ health, outage, findings, doctor }) {
   const worst = outage ? null : others.shift();
   const list = (rows) => el("ul", { class: "findings" }, rows.map(findingItem));
   const collapsed = (title, rows) => el("details", { hidden: !rows.length }, el("summary", { class: "quiet" }, title), list(rows));
-  const hidden = others.slice(VISIBLE_FINDINGS);
+  const visibleCount = SMALL_SCREEN.matches ? 0 : VISIBLE_FINDINGS;
+  const hidden = others.slice(visibleCount);
   return el(
     "div",
     { class: `banner ${outage && health.level !== "critical" ? "warning" : health.level}` },
     el("h1", { tabindex: -1 }, worst ? findingText(worst) : (outage ?? health.sentence)),
-    el("div", {}, worst && solution(worst)),
-    list(others.slice(0, VISIBLE_FINDINGS)),
+    worst && SMALL_SCREEN.matches ? el("details", {}, el("summary", {}, "What to do"), solution(worst)) : el("div", {}, worst && solution(worst)),
+    list(others.slice(0, visibleCount)),
     collapsed(`Also: ${[...new Set(hidden.map((finding) => finding.check))].join(", ")}`, hidden),
     collapsed(countOf(notes.length, "note"), notes),
     findings.length > 0 && terminalLines(doctor),

@@ -3,12 +3,16 @@ import { parameter, setParameters } from "../shared/address.js";
 import { el, show } from "../shared/dom.js";
 import { formFields } from "../shared/form.js";
 import { countOf, formatBytes, formatCount, formatTime, indentJson } from "../shared/format.js";
-import { streamJson } from "../shared/requests.js";
-import { openSend, openSendAgain, sendButton } from "../shared/send.js";
+import { excerpt, highlighted, textPattern } from "../shared/matches.js";
+import { getJson, streamJson } from "../shared/requests.js";
+import { openReplay } from "../shared/replay.js";
+import { openRepair, openSend, openSendAgain, sendButton } from "../shared/send.js";
 import { badge, button, copyButton, heading, note, terminalLines, topicTabs } from "../shared/widgets.js";
 
 const MAX_SHOWN = 500; // records; the page forgets those that were found first
 const SUMMARY_CHARACTERS = 300;
+const NAMED_PLACES = 3; // of values without a schema
+const ORDERS = [["", "newest first"], ["oldest", "oldest first"], ["live", "live"]];
 const isNotLive = ({ order }) => order !== "live";
 
 const INPUTS = [
@@ -16,10 +20,11 @@ const INPUTS = [
   { name: "key", title: "Key", hint: "exactly" },
   { name: "header", title: "Header", hint: "name=value" },
   { name: "partition", title: "Partition", hint: "all" },
-  { name: "order", title: "Show", kind: "select", choices: [["", "newest first"], ["oldest", "oldest first"], ["live", "live"]] },
+  { name: "offset", title: "From offset", hint: "in that partition", showIf: isNotLive },
+  // From an offset, records are read forwards.
+  { name: "order", title: "Show", kind: "select", choices: ({ offset }) => (offset.trim() ? ORDERS.slice(1) : ORDERS) },
   { name: "since", title: "Since", kind: "time", hint: "-1h, or a date", showIf: isNotLive },
   { name: "until", title: "Until", kind: "time", hint: "now", showIf: isNotLive },
-  { name: "offset", title: "From offset", showIf: (values) => isNotLive(values) && values.partition !== "" },
   { name: "matchCase", title: "Match case", kind: "checkbox" },
   { name: "committed", title: "Only committed", kind: "checkbox" },
 ];
@@ -28,6 +33,7 @@ export function records(root) {
   const name = parameter("name");
   const form = formFields(INPUTS.map((input) => ({ ...input, value: parameter(input.name) })));
   const results = el("section", { "aria-label": "Records" });
+  const hasSchema = getJson("schemas", { name }).then(({ rows }) => rows?.some(({ subject }) => subject === `${name}-value`), () => false);
   let search = null;
 
   function start() {
@@ -35,6 +41,7 @@ export function records(root) {
     search = new Search({ name, ...form.values() });
     results.replaceChildren(search.root);
     search.run();
+    hasSchema.then((isTrue) => isTrue && search.expectSchemas());
   }
   const onsubmit = (event) => {
     event?.preventDefault();
@@ -44,8 +51,8 @@ export function records(root) {
   form.root.append(el("button", { type: "submit", class: "primary" }, "Search"));
   form.root.querySelector("select").onchange = () => onsubmit();
   root.append(heading(name, sendButton(name)), topicTabs(), el("section", {}, el("form", { class: "inline", role: "search", onsubmit }, form.root)), results);
-  // A record that was sent belongs at the top of the newest ones; other results stay as they are.
-  const load = () => (!search || search.showsNewest) && start();
+  // A record that was sent may belong among the results.
+  const load = () => !search?.isLive && start();
   return { load, close: () => search?.stop() };
 }
 
@@ -54,10 +61,20 @@ class Search {
     Object.assign(this, { selection, progress: {}, found: 0, notices: new Set(), error: null, line: null, controller: null });
     this.isLive = selection.order === "live";
     this.isFiltered = Boolean(selection.text || selection.key || selection.header);
-    this.showsNewest = !this.isFiltered && !selection.order && !selection.until && !selection.offset;
+    this.pattern = textPattern(selection.text, selection.matchCase);
+    this.withoutSchema = { count: 0, places: [] };
     this.list = el("ol", { class: "records" });
+    const titles = [["time", "Time"], ["partition", "Partition"], ["offset", "Offset"], ["key", "Key"], ["content", "Value"]];
+    this.head = el("div", { class: "records-head", "aria-hidden": "true", hidden: true }, titles.map(([name, title]) => el("span", { class: name }, title)));
     [this.above, this.below] = [el("div"), el("div")];
-    this.root = el("div", {}, this.above, this.list, this.below);
+    this.root = el("div", {}, this.above, this.head, this.list, this.below);
+  }
+
+  // Among values with a schema, those without one are marked: consumers often fail at them.
+  expectSchemas() {
+    this.expectsSchemas = true;
+    this.list.classList.add("with-schemas");
+    this.showProgress();
   }
 
   stop() {
@@ -86,10 +103,23 @@ class Search {
     if (rows) {
       this.progress = progress;
       this.found += rows.length;
-      for (const row of rows) this.list[this.isLive ? "prepend" : "append"](recordItem(this.selection.name, row));
+      for (const row of rows) this.addRow(row);
       while (this.list.children.length > MAX_SHOWN) this.list[this.isLive ? "lastChild" : "firstChild"].remove();
     }
     this.showProgress();
+  }
+
+  addRow(row) {
+    this.head.hidden = false;
+    this.list[this.isLive ? "prepend" : "append"](recordItem(this.selection.name, row, this.pattern));
+    if (row.value.schema && !this.expectsSchemas) this.expectSchemas();
+    if (lacksSchema(row.value) && this.withoutSchema.count++ < NAMED_PLACES) this.withoutSchema.places.push(`partition ${row.partition}, offset ${row.offset}`);
+  }
+
+  schemaNotices() {
+    const { count, places } = this.withoutSchema;
+    if (!count || !this.expectsSchemas) return [];
+    return [`${formatCount(count)} of ${countOf(this.found, "value")} ${count === 1 ? "has" : "have"} no schema: ${places.join("; ")}${count > places.length ? "; …" : "."}`];
   }
 
   showProgress() {
@@ -102,7 +132,7 @@ class Search {
     show(
       this.above,
       el("div", { class: "bar" }, el("span", { role: "status", "aria-busy": String(isRunning) }, account, forgotten), control()),
-      el("div", {}, this.error && el("p", { class: "trouble", role: "alert" }, this.error), [...this.notices].map((text) => el("p", { class: "notice" }, text))),
+      el("div", {}, this.error && el("p", { class: "trouble", role: "alert" }, this.error), [...this.schemaNotices(), ...this.notices].map((text) => el("p", { class: "notice" }, text))),
     );
     show(this.below, el("div", { class: "bar" }, !this.isLive && this.found > 0 && control()), this.line && terminalLines(this.line));
   }
@@ -131,20 +161,36 @@ class Search {
 }
 
 const textOf = ({ text, readable }) => readable ?? text;
-const shortened = (content) => (content.text === null ? el("i", { class: "quiet" }, "null") : textOf(content).slice(0, SUMMARY_CHARACTERS));
+const lacksSchema = ({ text, namesSchema }) => text !== null && !namesSchema;
+
+function schemaBadge(content) {
+  if (lacksSchema(content)) return el("span", { class: "badge warning no-schema" }, "no schema");
+  return content.namesSchema && !content.schema && badge("critical", "not decoded");
+}
 
 // One line for each record. Its details are made when it is opened, because most never are.
-function recordItem(topic, record) {
+function recordItem(topic, record, pattern) {
+  const shortened = (content) => (content.text === null ? el("i", { class: "quiet" }, "null") : excerpt(textOf(content), pattern, SUMMARY_CHARACTERS));
+  const matches = (...texts) => texts.some((text) => pattern?.test(text ?? ""));
+  // If only a header has the text, the line shows that header.
+  const header = !matches(textOf(record.key), textOf(record.value)) && record.headers.find((row) => matches(row.name, textOf(row)));
   const summary = el(
     "summary",
     {},
     el("time", {}, formatTime(record.time)),
-    el("span", { class: "place", title: "Partition and offset" }, `${record.partition}:${record.offset}`),
+    el("span", { class: "partition" }, record.partition),
+    el("span", { class: "offset" }, record.offset),
     el("span", { class: "key" }, shortened(record.key)),
-    el("span", { class: "value" }, shortened(record.value)),
+    el(
+      "span",
+      { class: "content" },
+      schemaBadge(record.value),
+      header && el("span", { class: "badge" }, "header ", highlighted(header.name, pattern), ": ", shortened(header)),
+      el("span", { class: "value" }, shortened(record.value)),
+    ),
   );
   const details = el("details", {}, summary);
-  details.addEventListener("toggle", () => details.append(recordDetails(topic, record)), { once: true });
+  details.addEventListener("toggle", () => details.append(recordDetails(topic, record, pattern)), { once: true });
   return el("li", {}, details);
 }
 
@@ -157,27 +203,32 @@ async function wholeRecord(topic, record) {
   throw new Error("The record has been deleted.");
 }
 
-function recordDetails(topic, record) {
+function recordDetails(topic, record, pattern) {
   const root = el("div", { class: "record" });
   const withWhole = (use) => () => wholeRecord(topic, record).then(use, (error) => root.append(el("p", { class: "trouble" }, error.message)));
   const encoding = ({ as, schema }) => (as === "base64" ? " (not UTF-8)" : schema ? ` (${Object.values(schema).join(" ")})` : "");
-  const part = (title, content) =>
-    content.text !== null && [el("h3", {}, title, encoding(content)), el("pre", { tabindex: 0 }, indentJson(textOf(content)))];
-  const header = (row) => el("div", {}, el("b", {}, row.name), ": ", textOf(row) ?? "null");
+  const part = (title, content, mark) =>
+    content.text !== null && [el("h3", {}, title, encoding(content), " ", mark), el("pre", { tabindex: 0 }, highlighted(indentJson(textOf(content)), pattern))];
+  const header = (row) => el("div", {}, el("b", {}, highlighted(row.name, pattern)), ": ", highlighted(textOf(row) ?? "null", pattern));
+  const letter = { topic, partition: record.partition, offset: record.offset };
   show(
     root,
     part("Key", record.key),
-    part("Value", record.value),
+    part("Value", record.value, schemaBadge(record.value)),
     record.headers.length > 0 && [el("h3", {}, "Headers"), el("pre", {}, record.headers.map(header))],
     note(`Partition ${record.partition}, offset ${record.offset}, ${formatBytes(record.bytes)}.`),
     el(
       "div",
       { class: "bar" },
-      !record.json && button("Show all of it", withWhole((whole) => root.replaceWith(recordDetails(topic, whole)))),
+      !record.json && button("Show all of it", withWhole((whole) => root.replaceWith(recordDetails(topic, whole, pattern)))),
       copyButton("Copy as JSON", async () => (await wholeRecord(topic, record)).json),
       copyButton("Copy the kcli line", record.line),
       button("Send again", withWhole((whole) => openSendAgain(topic, whole))),
       button("Edit and send", withWhole((whole) => openSend(topic, whole))),
+      record.letter && [
+        button(`Replay to ${record.letter.origin}`, () => openReplay(letter)),
+        button(`Repair and send to ${record.letter.origin}`, withWhole(openRepair)),
+      ],
     ),
   );
   return root;

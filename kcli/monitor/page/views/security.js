@@ -4,7 +4,7 @@ import { addressOf, parameter, setParameters } from "../shared/address.js";
 import { changeButton, openChange } from "../shared/change.js";
 import { el, show } from "../shared/dom.js";
 import { choicesOf, formFields } from "../shared/form.js";
-import { formatBytes, formatCount, formatTime } from "../shared/format.js";
+import { formatBytes, formatCount, formatTime, withUnit } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { badge, heading, note, rowButton, section, sentence, terminalLines } from "../shared/widgets.js";
@@ -39,7 +39,7 @@ const QUOTAS = {
   controller_mutation_rate: ["Creating and deleting partitions", (rate) => `${rate} /s`],
   connection_creation_rate: ["New connections of an address", (rate) => `${rate} /s`],
 };
-const LIMIT = { name: "value", title: "Limit", help: "A number; for writing and reading also with a unit: 10MB." };
+const LIMIT = { name: "value", title: "Limit", help: "For writing and reading, per second and with a unit: 10MB." };
 const isForAddress = ({ setting }) => setting === "connection_creation_rate";
 
 const newQuota = () => ({
@@ -63,7 +63,7 @@ function quotaButtons({ value, ...quota }) {
   const subject = `${quota.setting} of ${entity(quota).join("")}`;
   const open = (title, fields, inputs) => openChange({ title, about: sentence(entity(quota)), fields: { form: "quota", ...quota, ...fields }, inputs });
   return [
-    rowButton("Change", subject, () => open("Change quota", {}, [{ ...LIMIT, value }])),
+    rowButton("Change", subject, () => open("Change quota", {}, [{ ...LIMIT, value: quota.setting.endsWith("_byte_rate") ? withUnit(value, "bytes") : value }])),
     rowButton("Remove", subject, () => open("Remove quota", { reset: true })),
   ];
 }
@@ -135,14 +135,15 @@ export function security(root) {
   const table = (title, id, columns, empty, action) => new Table(title, columns, { id, empty, pageSize: 10, actions: [action], stacked: true });
   const users = table("Users", "users", USER_COLUMNS, "No user has a SCRAM password.", changeButton("Add user", newUser));
   const quotas = table("Quotas", "quotas", QUOTA_COLUMNS, "There are no quotas.", changeButton("Add quota", newQuota));
-  const tokens = table("Delegation tokens", "tokens", TOKEN_COLUMNS, "There are no tokens.", changeButton("Create token", newToken));
+  const createToken = changeButton("Create token", newToken, { hidden: true });
+  const tokens = table("Delegation tokens", "tokens", TOKEN_COLUMNS, "There are no tokens.", createToken);
   root.append(heading("Security"), section("May a user do this?", question), acls.root, users.root, quotas.root, tokens.root);
   let access = null;
 
   async function load() {
     users.load("users");
     quotas.load("quotas");
-    tokens.load("tokens");
+    tokens.load("tokens").then((response) => (createToken.hidden = !response?.rows));
     const response = await acls.load();
     if (!response?.rows) return access || show(question, note("That needs the ACLs."));
     if (!access) question.replaceChildren((access = accessForm(response.operations)).root);

@@ -1,13 +1,13 @@
-// One topic: its traffic, consumers, producers, settings, partitions, ACLs and schemas, and all changes to it.
+// One topic: its traffic, consumers, settings, partitions, ACLs and schemas, and all changes to it.
 import { aclTable } from "../shared/acls.js";
 import { addressOf, parameter } from "../shared/address.js";
 import { changeButton } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
 import { GROUP_COLUMNS } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
-import { countOf, formatBytes, formatCount, formatRate, formatTime, formatTraffic, indentJson, perSecond } from "../shared/format.js";
+import { countOf, formatBytes, formatCount, formatRate, formatTraffic, indentJson, perSecond } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
-import { sendButton } from "../shared/send.js";
+import { sendButton, topicInput } from "../shared/send.js";
 import { settingsTable } from "../shared/settings.js";
 import { Table, numberColumn } from "../shared/table.js";
 import { badge, heading, note, section, terminalLines, tile, topicTabs } from "../shared/widgets.js";
@@ -30,30 +30,22 @@ const partitionColumns = (name) => [
   numberColumn("Size", "bytes", formatBytes, { wide: true }),
 ];
 
-const PRODUCER_COLUMNS = [
-  { title: "Producer id", field: "producer", cell: (row) => [row.producer, " ", row.inTransaction && badge("accent", "in a transaction")] },
-  { title: "Transactional id", field: "transactionalId", optional: true },
-  numberColumn("Partitions", "partitions", formatCount, { wide: true }),
-  { title: "Last record", field: "lastWrite", format: (ms) => formatTime(ms < 0 ? null : ms) },
-];
-
 export function topic(root) {
   const name = parameter("name");
   let details = null;
   const changes = changeButtons(name, () => details);
-  const [summary, schemas, commands] = [el("div", { class: "tiles" }), el("div", {}, note("Loading …")), el("div")];
+  const [warning, summary, schemas, commands] = [el("div"), el("div", { class: "tiles" }), el("div", {}, note("Loading …")), el("div")];
   const charts = chartRow("topic", name, CHARTS);
   const groups = new Table("Consumers", GROUP_COLUMNS, { id: "groups", empty: "No group reads this topic." });
-  const noProducers = "None is known. Brokers remember only idempotent producers, for about a day.";
-  const producers = new Table("Producers", PRODUCER_COLUMNS, { id: "producers", pageSize: 5, empty: noProducers });
   const settings = settingsTable({ form: "topic-setting", topic: name }, { actions: [changes.copySettings] });
   const partitions = new Table("Partitions", partitionColumns(name), { id: "partitions", actions: [changes.addPartitions, changes.setReplicas] });
   const acls = aclTable({ kind: "TOPIC", name });
-  root.append(heading(name, sendButton(name), changes.empty, changes.remove), topicTabs(), summary, charts.root);
-  root.append(groups.root, settings.root, partitions.root, producers.root, acls.root, section("Schemas", schemas), commands);
+  root.append(heading(name, sendButton(name), changes.empty, changes.remove), topicTabs(), warning, summary, charts.root);
+  root.append(groups.root, settings.root, partitions.root, acls.root, section("Schemas", schemas), commands);
 
   async function update() {
     details = await getJson("topic", { name });
+    show(warning, details.warning && el("p", { class: "notice" }, details.warning));
     show(summary, tiles(details));
     groups.show(details.groups);
     partitions.show(details.rows);
@@ -62,7 +54,6 @@ export function topic(root) {
   }
   function load() {
     settings.load("settings", { kind: "topic", name });
-    producers.load("producers", { name });
     acls.load();
     getJson("schemas", { name }).then(schemaList, (error) => note(error.message)).then((content) => show(schemas, content));
   }
@@ -87,8 +78,8 @@ function schemaList({ rows, refused }) {
 function changeButtons(name, current) {
   const change = (title, form, more, attributes) =>
     changeButton(title, () => ({ fields: { form, topic: name }, ...more(current() ?? {}) }), attributes);
-  const use = ({ records, groups = [] }) =>
-    `It has ${countOf(records, "record")}. ${groups.length ? `${countOf(groups.length, "group")} with offsets in it: ${groups.slice(0, 5).map((row) => row.group).join(", ")}.` : "No group reads it."}`;
+  const use = ({ records, groups = [], warning }) =>
+    warning ?? `It has ${countOf(records, "record")}. ${groups.length ? `${countOf(groups.length, "group")} with offsets in it: ${groups.slice(0, 5).map((row) => row.group).join(", ")}.` : "No group reads it."}`;
   return {
     addPartitions: change("Add partitions", "add-partitions", ({ partitions }) => ({
       about: `It has ${countOf(partitions, "partition")}. With more, the records of a key may go to another partition than before, so their order can be lost.`,
@@ -100,7 +91,7 @@ function changeButtons(name, current) {
     })),
     copySettings: change("Copy settings", "copy-settings", () => ({
       about: "The other topic gets the settings of this one, and loses its others.",
-      inputs: [{ name: "to", title: "To the topic", suggestions: getJson("topic-names").then(({ names }) => names, () => []) }],
+      inputs: [topicInput("to", "To the topic")],
     })),
     empty: change("Delete records", "empty-topic", (details) => ({
       about: `${use(details)} The topic and its settings stay. Deleted records cannot be restored.`,
@@ -108,6 +99,7 @@ function changeButtons(name, current) {
         { name: "which", title: "Delete", kind: "radio", choices: [["all", "all records"], ["old", "the records before a time"]] },
         { name: "before", title: "Before", kind: "time", showIf: ({ which }) => which === "old" },
       ],
+      folds: ["done"],
       danger: true,
     })),
     remove: change("Delete topic", "delete-topic", (details) => ({

@@ -1,8 +1,8 @@
-// All topics: their size, traffic, and how evenly they are spread.
-import { addressOf } from "../shared/address.js";
+// All topics: their health, size and traffic. Internal ones are hidden until the user asks for them.
+import { addressOf, parameter } from "../shared/address.js";
 import { changeButton } from "../shared/change.js";
 import { el } from "../shared/dom.js";
-import { formatBytes, formatCount, formatPercent, formatRate, formatTraffic } from "../shared/format.js";
+import { formatBytes, formatCount, formatRate, formatTraffic } from "../shared/format.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { badge, heading, link } from "../shared/widgets.js";
 
@@ -15,19 +15,16 @@ const wide = (title, field, format, about) => numberColumn(title, field, format,
 const traffic = (title, field, more) => ({ ...wide(title, field), cell: (row) => formatTraffic(row, field), ...more });
 
 const COLUMNS = [
-  { title: "Topic", field: "topic", cell: (row) => link("topic", row.topic) },
+  { title: "Topic", field: "topic", cell: (row) => [link("topic", row.topic), row.internal && [" ", badge("neutral", "internal")]] },
   { title: "Health", field: "partitionsOutOfSync", cell: health },
   wide("Partitions", "partitions", formatCount),
   wide("Replicas", "replicationFactor", formatCount, "Of each partition"),
-  wide("Records", "records", formatCount),
+  numberColumn("Records", "records"),
   wide("Size", "bytes", formatBytes, "Of one replica of each partition"),
   wide("In /s", "recordsInPerSecond", formatRate),
   traffic("Bytes in", "bytesInPerSecond"),
   traffic("Bytes out", "bytesOutPerSecond", { optional: true }),
-  wide("Spread", "spread", formatPercent, "Brokers with replicas of the topic"),
-  wide("Skew", "skew", formatPercent, "Brokers with more than their share of replicas"),
-  wide("Leader skew", "leaderSkew", formatPercent, "Brokers that lead more than their share of partitions"),
-  actionColumn((row) => el("a", { href: addressOf("records", { name: row.topic }), "aria-label": `Records of ${row.topic}` }, "Records")),
+  { ...actionColumn((row) => el("a", { href: addressOf("records", { name: row.topic }), "aria-label": `Records of ${row.topic}` }, "Records")), wide: true },
 ];
 
 const POLICIES = [
@@ -51,7 +48,11 @@ const creation = () => ({
 });
 
 export function topics(root) {
-  const table = new Table("Topics", COLUMNS, { endpoint: "topics", empty: "There are no topics." });
+  const internal = el("input", { type: "checkbox", checked: parameter("internal") === "true" });
+  internal.onchange = () => table.change({ internal: internal.checked, from: "" });
+  const actions = [el("label", {}, internal, " Internal topics")];
+  const selection = () => ({ internal: String(internal.checked) });
+  const table = new Table("Topics", COLUMNS, { endpoint: "topics", selection, actions, empty: "Applications have no topics yet." });
   root.append(heading("Topics", changeButton("Create topic", creation, { class: "primary" })), table.root);
   return { update: () => table.update() };
 }

@@ -6,9 +6,9 @@ import struct
 import pytest
 
 from kcli.commands.dead_letters import plan, render
-from kcli.commands.dead_letters.headers import Cause, HeaderReader
 from kcli.commands.dead_letters.key_history import KeyHistory
 from kcli.commands.dead_letters.plan import Letter, LetterFilter, OffsetSet
+from kcli.common.dead_letter_headers import Cause, HeaderReader
 from kcli.errors import Usage
 from kcli_protocol.records.batch import GZIP, NONE, Record
 

@@ -290,3 +290,35 @@ def test_an_error_in_a_thread_ends_the_monitor_with_a_message(poll_loop: PollLoo
     assert ended.wait(10)
     poll_loop.stop()
     assert repr(poll_loop.bug) == "ValueError('a bug')"
+
+
+def test_internal_topics_can_be_left_out_and_have_a_warning(poll_loop: PollLoop, script: Script, fetch) -> None:
+    script("topic _schemas 1:1:1")
+    poll_loop.run_once()
+    assert [fetch(f"/api/topics?{query}").data["total"] for query in ("", "internal=false")] == [3, 2]
+    assert "the schema registry loses all schemas" in fetch("/api/topic?name=_schemas").data["warning"]
+
+
+def test_the_delays_of_all_partitions_of_a_group_are_looked_up(poll_loop: PollLoop, script: Script, fetch) -> None:
+    script("group g Classic consumer Empty\ncommit g orders 0 1\ncommit g orders 1 2")
+    poll_loop.run_once()
+    rows = fetch("/api/group-delays?name=g").data["rows"]
+    assert [row["unreadSince"] for row in rows] == [1700000060000, 1700000120000]
+
+
+def test_a_reset_is_neither_consumption_nor_progress(poll_loop: PollLoop, script: Script, fetch, monkeypatch) -> None:
+    def poll_at(seconds: int) -> None:
+        monkeypatch.setattr("time.monotonic_ns", lambda: seconds * 10**9)
+        poll_loop.run_once()
+        poll_loop.doctor_loop.run_once()
+
+    script("log a.b 0 0 5000 1700000000000 1\ngroup ledger Classic consumer Empty\ncommit ledger a.b 0 0")
+    poll_at(1000)
+    for seconds, offset in ((1400, 2000), (1410, 4000)):
+        script(f"commit ledger a.b 0 {offset}")
+        poll_at(seconds)
+        group = fetch("/api/group?name=ledger").data
+        assert (group["recordsOutPerSecond"], group["catchUpSeconds"], group["trend"]) == (0, None, None)
+        messages = [finding["message"] for finding in fetch("/api/findings").data["findings"]]
+        assert "Group 'ledger' has no members" in " ".join(messages)
+        poll_loop.announce_reset("ledger")

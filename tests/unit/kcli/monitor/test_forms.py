@@ -11,7 +11,7 @@ from kcli.monitor.forms import FORMS, fix_command, form_command
 CLUSTER_OPTIONS = ("--context", "x")
 ELECT = ("leader-election", "--election-type", "preferred", "--all-topic-partitions")
 MORE = ("reassign", "balance")
-ASKS_BY_ITSELF = {"drain", "balance", "set-replicas", "stop-moves", "reset", "undo", "empty-topic"}
+ASKS_BY_ITSELF = {"drain", "balance", "set-replicas", "stop-moves", "reset", "undo", "empty-topic", "replay"}
 EXAMPLES = {
     "create-topic topic=a partitions=3 retention=2d 'settings=segment.bytes = 1MiB'": "topics --create --topic a "
     "--partitions 3 --config retention.ms=172800000 --config segment.bytes=1048576",
@@ -20,6 +20,10 @@ EXAMPLES = {
     "empty-topic topic=a which=all": "delete-records --topic a --before latest",
     "empty-topic topic=a which=old before=-7d": "delete-records --topic a --before=-7d",
     "send topic=a value=1 valueAs=schema": "console-producer --topic a --input json --schema topic",
+    "send topic=a value=1 valueAs=schema 'valueSchema=7 shop.Order'": "console-producer --topic a --input json "
+    "--schema 7 --value-type shop.Order",
+    "replay topic=a origin=b reason=c max=1": "dead-letters replay --topic a --origin b --reason c --max 1",
+    "replay topic=a partition=0 offset=96 again=yes": "dead-letters replay --topic a --letter 0/96 --again",
     "send-again topic=a record={}": "console-producer --topic a --input json",
     "topic-setting topic=a setting=b.ms value=forever": "configs --alter --topic a --add-config b.ms=-1",
     "topic-setting topic=a setting=b value=c,d=e": "configs --alter --topic a --add-config b=[c,d=e]",
@@ -77,6 +81,8 @@ def test_every_form_has_an_example() -> None:
         *("topic-setting topic=a setting=b value=],c=[d", "topic-setting topic=a setting=b=c,d value=e"),
         *("topic-setting topic=a setting=retention.ms value=soon", "send topic=a value={ valueAs=schema"),
         "add-acl principal=ann may=ALLOW kind=TOPIC name=a",
+        *("send topic=a value=1 valueAs=schema valueSchema=a.avsc", "replay topic=a offset=96"),
+        *("empty-topic topic=a which=old before=500", "reset group=g to=time time=1798283000"),
     ],
 )
 def test_an_incomplete_or_wrong_form_is_refused(example: str) -> None:
@@ -106,3 +112,43 @@ def test_only_commands_that_fix_a_finding_are_accepted() -> None:
     for line in (f"kcli {' '.join(MORE)} --context x", "kcli topics --delete --topic orders"):
         with pytest.raises(Usage):
             fix_command(findings, line, CLUSTER_OPTIONS)
+
+
+@pytest.mark.parametrize(
+    "example",
+    [
+        *("create-topic topic=a retention=30", "create-topic topic=a retention=604800"),
+        *("create-topic topic=a settings=retention.bytes=5", "topic-setting topic=a setting=retention.ms value=30"),
+        *("create-token period=7", "renew-token token=t period=86400", "balance throttle=50"),
+        "quota user=ann setting=producer_byte_rate value=10",
+    ],
+)
+def test_a_number_that_may_be_meant_in_another_unit_is_refused(example: str) -> None:
+    with pytest.raises(Usage, match="Add a unit to"):
+        form_command(fields_of(example))
+
+
+@pytest.mark.parametrize(
+    ("example", "meaning"),
+    [
+        ("create-topic topic=a retention=30ms", "Records are deleted after 30 ms."),
+        ("create-topic topic=a retention=forever", "Records are not deleted because of their age."),
+        ("topic-setting topic=a setting=retention.ms value=3600000", "Records are deleted after 1h 0m."),
+        ("topic-setting topic=a setting=segment.bytes value=1GB", "segment.bytes will be 1.0 GB."),
+        ("renew-token token=t period=90s", "The token is renewed for 1m 30s."),
+        ("drain brokers=3 throttle=50000", "Copying is limited to 50.0 kB per second."),
+        ("add-acl principal=* may=DENY kind=TOPIC name=a operations=READ", "Nobody may read the topic a."),
+        (
+            "add-acl principal=bob may=consume name=a group=g",
+            "User:bob may consume in the group g. User:bob may describe and read the topic a.",
+        ),
+    ],
+)
+def test_a_form_says_what_its_values_come_to(example: str, meaning: str) -> None:
+    assert " ".join(form_command(fields_of(example)).meaning) == meaning
+
+
+@pytest.mark.parametrize(("topic", "line"), [("a", '{"partition":3,"value":"v"}'), ("b", '{"value":"v"}')])
+def test_a_record_keeps_its_partition_only_in_its_own_topic(topic: str, line: str) -> None:
+    record = '{"topic":"a","partition":3,"offset":1,"value":"v"}'
+    assert form_command({"form": "send-again", "topic": topic, "record": record}).stdin == line

@@ -6,8 +6,12 @@ from kcli.connection import Connection
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
+from kcli.monitor.records.rows import RecordRows
+from kcli.monitor.terminal import details
 from kcli.monitor.terminal.screen import VIEWS, Screen
 from kcli.render.lag import Window
+from kcli.serialization.decoder import RecordDecoder
+from kcli_protocol.records.batch import Record
 from tests.support.world import Script
 
 WINDOW = Window(80, 22)
@@ -61,3 +65,35 @@ def test_topics_are_chosen_with_arrows_and_filtered(screen: Screen) -> None:
         screen.type(key)
     screen.end_typing()
     assert [line.split()[0][-7:] for line in lines(screen)[1:]] == ["long-25"]
+
+
+def test_a_group_is_opened_and_closed(screen: Screen) -> None:
+    screen.show_view("Groups")
+    screen.move(lines=2)
+    screen.open_row()
+    assert lines(screen)[4].split()[:6] == ["group-12", "orders", "0", "12", "100", "88"]
+    assert lines(screen)[-1] == "It has no members."
+    assert max(map(len, lines(screen))) <= WINDOW.columns
+    screen.close_row()
+    assert [line.split()[0] for style, line in screen.body() if style == "reverse"] == ["group-12"]
+
+
+def row(key: bytes | None, value: bytes) -> dict:
+    rows = RecordRows("orders", RecordDecoder(lambda: None), (), whole=False)
+    return rows.row(0, False, Record(7, -1, key, value, [("source", b"\x1b")]))
+
+
+def test_values_begin_in_the_same_column() -> None:
+    assert details.records([row(b"a", b"1"), row(b"longer", b"2")]) == [
+        "TIME  PLACE  KEY     VALUE",
+        "-     0:7    a       1",
+        "-     0:7    longer  2",
+    ]
+
+
+def test_an_open_record_shows_all_of_its_value_and_its_headers() -> None:
+    assert details.record(row(None, b"x" * 100), WINDOW) == [
+        *("Partition 0, offset 7, -", "", "KEY", "null"),
+        *("", "VALUE", "x" * 80, "x" * 20),
+        *("", "HEADERS", "source: \\x1b"),
+    ]

@@ -1,0 +1,47 @@
+"""The groups of a dead letter topic for the page, as kcli dead-letters finds them."""
+
+import subprocess
+import time
+from contextlib import ExitStack
+
+import orjson
+
+from kcli.errors import Failure, Usage
+from kcli.monitor.command_process import kcli_arguments
+from kcli.monitor.event_streams import Events
+from kcli.monitor.forms.command import Fields
+from kcli.monitor.forms.dead_letters import letter_options
+from kcli.monitor.monitored_cluster import MonitoredCluster
+from kcli.render import shell_commands
+
+TIME_LIMIT_S, EVENT_INTERVAL_S = 60.0, 0.25
+
+
+def letter_events(cluster: MonitoredCluster, fields: Fields) -> Events:
+    """The first event has `line`, and the last one `count`, `groups` and `notices`. Raises Failure."""
+    words = ("dead-letters", *letter_options(fields))
+    yield {"line": shell_commands.line(words, cluster.cluster_options)}
+    deadline_s = time.monotonic() + TIME_LIMIT_S
+    with ExitStack() as resources:
+        arguments, settings = kcli_arguments((*words, "--yes", "--output", "json"), cluster.connection, resources)
+        try:
+            process = subprocess.Popen(
+                arguments, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, pass_fds=[settings]
+            )
+        except OSError as error:
+            raise Failure(f"kcli cannot be started: {error.strerror}") from error
+        resources.enter_context(process)
+        resources.callback(process.kill)
+        while time.monotonic() < deadline_s:
+            try:
+                output, errors = process.communicate(timeout=EVENT_INTERVAL_S)
+            except subprocess.TimeoutExpired:
+                # The caller can stop the work only between two events.
+                yield {}
+                continue
+            messages = errors.decode(errors="replace").strip()
+            if not output.strip():
+                raise Usage(messages or f"kcli dead-letters has ended with exit code {process.returncode}")
+            yield {**orjson.loads(output), "notices": messages.splitlines()}
+            return
+    raise Usage(f"Reading was stopped after {TIME_LIMIT_S:g} s", "Enter a time in Since, or use a terminal.")

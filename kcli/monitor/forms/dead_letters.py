@@ -1,0 +1,29 @@
+"""The form that sends dead letters back to the topics that they came from."""
+
+from kcli.errors import Usage
+from kcli.monitor.forms.command import Fields, FormCommand, Words, number, option, point_in_time, text, topic_name
+
+
+def letter_options(fields: Fields) -> Words:
+    """The options that choose letters, for their summary and for a replay."""
+    partition, offset = number(fields, "partition"), number(fields, "offset")
+    if bool(partition) != bool(offset):
+        raise Usage("A single letter is chosen by its partition and its offset")
+    return (
+        *option("--topic", topic_name(fields)),
+        *option("--letter", offset and f"{partition}/{offset}"),
+        *option("--origin", text(fields, "origin")),
+        *option("--reason", text(fields, "reason")),
+        *option("--since", point_in_time(fields, "since")),
+        *option("--origin-header", text(fields, "originHeader")),
+        *option("--reason-header", text(fields, "reasonHeader")),
+    )
+
+
+def _replay(fields: Fields) -> FormCommand:
+    flags = (f"--{name}" for name in ("again", "overwrite") if fields.get(name))
+    words = ("dead-letters", "replay", *letter_options(fields), *option("--max", number(fields, "max")), *flags)
+    return FormCommand(words, can_undo=False)
+
+
+FORMS = {"replay": _replay}

@@ -1,0 +1,72 @@
+// The records of a dead letter topic, grouped by where they came from and why they failed, and their replay.
+import { addressOf, parameter, setParameters } from "../shared/address.js";
+import { el, show } from "../shared/dom.js";
+import { formFields } from "../shared/form.js";
+import { countOf, formatCount, formatTime } from "../shared/format.js";
+import { openReplay } from "../shared/replay.js";
+import { streamJson } from "../shared/requests.js";
+import { Table, actionColumn, numberColumn } from "../shared/table.js";
+import { button, heading, link, note, rowButton, terminalLines, topicTabs } from "../shared/widgets.js";
+
+const MESSAGE_CHARACTERS = 300;
+
+const INPUTS = [
+  { name: "since", title: "Since", kind: "time", hint: "-1h, or a date" },
+  { name: "originHeader", title: "Header of the origin", hint: "if kcli knows none" },
+  { name: "reasonHeader", title: "Header of the reason", hint: "if kcli knows none" },
+];
+
+const reason = ({ exception, stage, example }) => [exception ?? "No header names it.", stage && ` (${stage})`, el("small", {}, example.message?.slice(0, MESSAGE_CHARACTERS))];
+
+// selection: a function that returns the topic and the form's values for which the table is shown.
+function columns(name, selection) {
+  const buttons = ({ origin, exception, example }) => [
+    el("a", { href: addressOf("records", exception ? { name, text: exception } : { name, partition: example.partition, offset: example.offset }) }, "Records"),
+    origin && rowButton("Replay", `${exception ?? "letters"} from ${origin}`, () => openReplay({ ...selection(), origin, reason: exception })),
+  ];
+  return [
+    { title: "Reason", field: "exception", cell: reason },
+    { title: "From", field: "origin", cell: ({ origin }) => (origin ? link("topic", origin) : "unknown") },
+    numberColumn("Letters", "count"),
+    numberColumn("Replayed", "replayed", formatCount, { wide: true, about: "From the monitor's machine" }),
+    numberColumn("Newest", "newestMs", formatTime, { wide: true }),
+    actionColumn(buttons),
+  ];
+}
+
+export function deadLetters(root) {
+  const name = parameter("name");
+  const form = formFields(INPUTS.map((input) => ({ ...input, value: parameter(input.name) })));
+  let selection = {};
+  let controller = null;
+  const replayAll = button("Replay all", () => openReplay(selection), { hidden: true });
+  const table = new Table("Dead letters", columns(name, () => selection), { empty: "There are none.", actions: [replayAll], stacked: true });
+
+  async function load() {
+    controller?.abort();
+    controller = new AbortController();
+    selection = { topic: name, ...form.values() };
+    replayAll.hidden = true;
+    table.showReason("Reading …");
+    show(table.footer);
+    const result = {};
+    try {
+      for await (const event of streamJson("dead-letters", selection, controller.signal)) Object.assign(result, event);
+    } catch (error) {
+      return error.name !== "AbortError" && table.showReason(error.message);
+    }
+    const hasLetters = result.groups.some(({ origin, exception }) => origin || exception);
+    if (hasLetters || !result.count) table.show(result.groups);
+    else table.showReason(`None of its ${countOf(result.count, "record")} has the headers of a dead letter. If they have other headers, enter their names.`);
+    replayAll.hidden = !result.groups.some(({ origin }) => origin);
+    show(table.footer, hasLetters && result.notices.map((text) => note(text)), terminalLines(result.line));
+  }
+  const onsubmit = (event) => {
+    event.preventDefault();
+    setParameters(form.values(), { remember: true });
+    load();
+  };
+  form.root.append(el("button", { type: "submit", class: "primary" }, "Read"));
+  root.append(heading(name), topicTabs(), el("section", {}, el("form", { class: "inline", onsubmit }, form.root)), table.root);
+  return { load, close: () => controller?.abort() };
+}

@@ -1,0 +1,78 @@
+"""Helps with a record that the page sends: an example from its schema, and checks before the user is asked."""
+
+from collections.abc import Iterator
+from http import HTTPStatus
+
+from kcli.connection import Connection
+from kcli.errors import Failure, Usage
+from kcli.model import Topic, exact_json
+from kcli.monitor.forms.command import LATEST_SCHEMA, OutgoingRecord
+from kcli.monitor.records.examples import AvroExample, json_schema_example
+from kcli.plan.json_records import JsonRecordParser
+from kcli.registry import AVRO, PROTOBUF, RegistryRefused, SchemaSource, SchemaVersion, discovery
+from kcli.render.units import count_of
+from kcli.serialization import KEY, VALUE, InvalidValue, framing
+from kcli.serialization.encoder import schema_encoder
+
+NULL = b"null"
+
+
+def latest_schema(source: SchemaSource, subject: str) -> SchemaVersion | None:
+    try:
+        return source.version(subject)
+    except RegistryRefused as refused:
+        if refused.status != HTTPStatus.NOT_FOUND:
+            raise
+        return None
+
+
+def example(source: SchemaSource, version: SchemaVersion) -> str | None:
+    """JSON with the fields of a schema; None: kcli cannot use the schema, which the check of a record explains."""
+    try:
+        codec = schema_encoder(source, f"{version.subject}@{version.version}").codec
+    except Failure:
+        return None
+    if version.schema.type == PROTOBUF:
+        return exact_json.dumps(codec.decode(b"")).decode()
+    schema = exact_json.loads(version.schema.text.encode())
+    value = AvroExample().of(schema) if version.schema.type == AVRO else json_schema_example(schema)
+    return exact_json.dumps(value).decode()
+
+
+def check_record(outgoing: OutgoingRecord, line: str, topic: Topic | None, connection: Connection) -> Iterator[str]:
+    """Encode a line as the producer will, and yield what the user should know. Raises Failure: it cannot be sent.
+
+    topic  None: it does not exist
+    """
+    try:
+        record = JsonRecordParser(encoded=outgoing.schemas).parse(line.encode(), 1)
+    except Failure as failure:
+        raise Usage(failure.message.replace("Line 1", "The record", 1)) from failure
+    assert record is not None
+    if topic is None:
+        yield f"There is no topic {outgoing.topic}. The brokers may create it."
+    elif record.partition is not None and record.partition >= len(topic.partitions):
+        partitions = count_of(len(topic.partitions), "partition")
+        raise Usage(f"There is no partition {record.partition}: {topic.name} has {partitions}")
+    for part, data in ((KEY, record.key), (VALUE, record.value)):
+        subject = f"{outgoing.topic}-{part}"
+        if part in outgoing.schemas and data is not None and data.strip() != NULL:
+            name, message_type = outgoing.schemas[part]
+            source = discovery.schema_source(connection) or discovery.require_registry(connection)
+            encoder = schema_encoder(source, subject if name == LATEST_SCHEMA else name, message_type, subject=subject)
+            try:
+                encoder.encode_text(data)
+            except InvalidValue as error:
+                raise Usage(f"The {part} does not fit the schema: {error.describe(part)}") from error
+            yield f"The {part} fits its schema."
+        elif part not in outgoing.schemas and data is not None and not framing.schema_id_of(data, record.headers, part):
+            yield from _missing_schema(part, subject, connection)
+
+
+def _missing_schema(part: str, subject: str, connection: Connection) -> Iterator[str]:
+    try:
+        source = discovery.schema_source(connection)
+        if source and latest_schema(source, subject):
+            yield f"The {part} is sent without a schema, though there is {subject}: consumers may fail to read it."
+    except Failure as failure:
+        yield f"Whether the {part} needs a schema is unknown: {failure.message}"

@@ -1,0 +1,75 @@
+"""The terminal's views of one group and of records as lines of text, with times in the local zone."""
+
+import time
+from collections.abc import Sequence
+
+from kcli.model.groups import GroupLag
+from kcli.monitor import text
+from kcli.monitor.json_output import Row
+from kcli.monitor.state import ClusterState
+from kcli.render import lag
+from kcli.render.lag import Window
+from kcli.report import printable
+
+# The characters of a key and a value in the list of records.
+MAX_KEY, MAX_VALUE = 20, 400
+
+
+def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]:
+    """One group with its partitions and its members."""
+    described = state.poll.groups.get(group_lag.group)
+    members = [
+        f"{member.client_id} at {member.host}: "
+        + (", ".join(f"{topic}-{index}" for topic, index in member.assignment) or "no partitions")
+        for member in (described.members if described else ())
+    ]
+    unlimited, shown = window._replace(lines=None), group_lag._replace(group=printable(group_lag.group))
+    return [
+        *text.groups_table([group_lag], unlimited).splitlines(),
+        "",
+        *lag.partitions([shown], _local_time, unlimited).splitlines(),
+        "",
+        *text.wrapped(["MEMBERS", *map(printable, members)] if members else ["It has no members."], window),
+    ]
+
+
+def records(rows: Sequence[Row]) -> list[str]:
+    """The head of a table, and a line for each record. Among values with a schema, those without one are marked."""
+    expects_schemas = any(row["value"].get("schema") for row in rows)
+    table = [("TIME", "PLACE", "KEY", "VALUE")]
+    for row in rows:
+        lacks_schema = expects_schemas and row["value"]["text"] is not None and not row["value"]["namesSchema"]
+        key, value = printable(_text(row["key"])[:MAX_KEY])[:MAX_KEY], printable(_text(row["value"])[:MAX_VALUE])
+        place = f"{row['partition']}:{row['offset']}"
+        table.append(
+            (_local_time(row["time"], "%m-%d %H:%M:%S"), place, key, f"[no schema] {value}" if lacks_schema else value)
+        )
+    widths = [max(len(cells[column]) for cells in table) for column in range(3)]
+    return ["  ".join([*map(str.ljust, cells, widths), cells[-1]]) for cells in table]
+
+
+def record(row: Row, window: Window) -> list[str]:
+    """All of one record. Long lines are continued without changing a character."""
+    lines = [f"Partition {row['partition']}, offset {row['offset']}, {_local_time(row['time'])}"]
+    for title, content in (("KEY", row["key"]), ("VALUE", row["value"])):
+        schema = " ".join(map(str, content.get("schema", {}).values()))
+        lines += ["", f"{title} ({schema})" if schema else title, *_text(content).split("\n")]
+    if row["headers"]:
+        lines += ["", "HEADERS", *(f"{header['name']}: {_text(header)}" for header in row["headers"])]
+    if row["json"] is None:
+        lines += ["", "This is the beginning of a large record. To see all of it:", row["line"]]
+    width = window.columns
+    return [line[start : start + width] for line in map(printable, lines) for start in range(0, len(line) or 1, width)]
+
+
+def _text(content: Row) -> str:
+    shown: str | None = content.get("readable", content["text"])
+    return "null" if shown is None else shown
+
+
+def _local_time(ms: int | None, pattern: str = "%Y-%m-%d %H:%M:%S%z") -> str:
+    try:
+        return "-" if ms is None else time.strftime(pattern, time.localtime(ms / 1000))
+    except (OverflowError, OSError, ValueError):
+        # Producers may write any number.
+        return str(ms)
