@@ -9,8 +9,9 @@ from collections.abc import Mapping, Sequence
 from itertools import zip_longest
 from typing import NamedTuple
 
-from kcli.errors import Refused, Unreachable, error_message
+from kcli.errors import Failure, Refused, Unreachable, error_message
 from kcli.pipeline.client_settings import ProducerSettings
+from kcli.pipeline.decoding import decompress_records
 from kcli.pipeline.encoding import Batch
 from kcli.pipeline.network import FOREVER_MS, Network
 from kcli.pipeline.offset_lookup import Key
@@ -22,6 +23,8 @@ from kcli_protocol.errors import ErrorCode
 BACKLOG_BYTES = 8 << 20  # more is not queued: the delivery time-out of a batch begins when it is
 Number = tuple[int, int, int]  # producer id, epoch, sequence number
 ABOUT_RECORDS = TOO_LARGE | {ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTAMP}
+# A batch that is called corrupt this often was not damaged on its way.
+CORRUPT_ATTEMPTS = 3
 
 
 class RefusedRecords(NamedTuple):
@@ -88,23 +91,24 @@ class BatchProducer(Sender):
         self._delivered_counts[topic, partition] += batch.count
 
     def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
+        is_corrupt = result.error == ErrorCode.CORRUPT_MESSAGE and batch.attempts >= CORRUPT_ATTEMPTS
         if queue.key in self._refusals:
             self._discard(queue, batch)
-        elif result.error not in ABOUT_RECORDS or batch.may_be_in_log:
+        elif not (result.error in ABOUT_RECORDS or is_corrupt) or batch.may_be_in_log:
             super()._on_error(queue, batch, result)
-        elif batch.encoded.count > 1 and not result.record_errors:
-            # The queue halves the batch, until the refused record is alone.
-            super()._on_error(queue, batch, result._replace(error=ErrorCode.MESSAGE_TOO_LARGE))
         elif not queue.is_first(batch):
             # It is sent again when the results of the earlier batches are known.
             super()._on_error(queue, batch, result._replace(error=ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER))
-        else:
+        elif reasons := _reasons(batch.encoded, result):
             assert batch.number, "a batch is numbered when it is sent"
-            delivered, reason = self._delivered_counts[queue.key], result.message or error_message(result.error)
-            reasons = {delivered + index: message or reason for index, message in result.record_errors or [(0, None)]}
-            self._refusals[queue.key] = RefusedRecords(delivered, result.error, reasons)
+            delivered = self._delivered_counts[queue.key]
+            in_write = {delivered + index: reason for index, reason in reasons.items()}
+            self._refusals[queue.key] = RefusedRecords(delivered, result.error, in_write)
             self._refused_numbers[queue.key] = batch.number
             self._discard(queue, batch)
+        else:
+            # The queue halves the batch, until the refused record is alone.
+            super()._on_error(queue, batch, result._replace(error=ErrorCode.MESSAGE_TOO_LARGE))
 
     def _discard(self, queue: PartitionQueue, answered: QueuedBatch) -> None:
         """Forget a batch that is not in the log, and those of its queue that wait."""
@@ -112,6 +116,19 @@ class BatchProducer(Sender):
         queue.remove_expired(float("inf"))
         self._active.pop(queue, None)
         self._has_new_results = True
+
+
+def _reasons(batch: Batch, result: ProduceResult) -> dict[int, str]:
+    """Why records of a refused batch are refused, by their indexes; empty if only its halves can show which."""
+    reason = result.message or error_message(result.error)
+    try:
+        decompress_records(batch.codec, batch.body)
+    except Failure as failure:
+        # A batch that was passed on as it is may be damaged or too large, and cannot be divided then.
+        return dict.fromkeys(range(batch.count), failure.message)
+    if batch.count == 1 and not result.record_errors:
+        return {0: reason}
+    return {index: message or reason for index, message in result.record_errors}
 
 
 def _raise_refusal(failed: FailedRecords) -> None:

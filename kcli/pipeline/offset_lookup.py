@@ -14,6 +14,7 @@ from kcli_protocol.messages.list_offsets import (
     ListOffsetsResponse,
     ListOffsetsTopic,
 )
+from kcli_protocol.records.compression import MAX_DECOMPRESSED_BYTES
 
 Key = tuple[str, int]
 NO_REPLICA = -1  # the replica id of consumers
@@ -41,6 +42,15 @@ def partition_failure(error: int, key: Key) -> Failure:
     if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
         return Refused(error, f"Not authorized to access topics: [{key[0]}]")
     return Refused(error, f"{key[0]}-{key[1]}: {error_message(error)}")
+
+
+def _not_searchable(key: Key) -> Failure:
+    return Refused(
+        ErrorCode.CORRUPT_MESSAGE,
+        f"{key[0]}-{key[1]} cannot be searched by time: one of its batches is damaged, or holds more than its broker "
+        f"decompresses ({MAX_DECOMPRESSED_BYTES} bytes at kcli's).",
+        "Choose the records by their offsets instead.",
+    )
 
 
 class OffsetRequests:
@@ -121,7 +131,9 @@ class OffsetLookup:
 
     def _on_offsets(self, offsets: Mapping[Key, FoundOffset]) -> None:
         for key, offset in offsets.items():
-            if offset.error and offset.error not in RETRIABLE:
+            if offset.error == ErrorCode.CORRUPT_MESSAGE:
+                self._failure = _not_searchable(key)
+            elif offset.error and offset.error not in RETRIABLE:
                 self._failure = partition_failure(offset.error, key)
             elif not offset.error and self.missing.pop(key, None) is not None:
                 self.found[key] = offset

@@ -142,11 +142,11 @@ def _without(batches: Sequence[Batch], indexes: Sequence[int]) -> list[Batch]:
     kept, first = list[Batch](), 0
     for batch in batches:
         removed = set(indexes[bisect_left(indexes, first) : bisect_left(indexes, first + batch.count)])
-        if removed:
+        if not removed:
+            kept.append(batch)
+        elif len(removed) < batch.count:
             records = enumerate(own_records(batch), first)
             kept += _encode((record for index, record in records if index not in removed), batch.codec)
-        else:
-            kept.append(batch)
         first += batch.count
     return kept
 

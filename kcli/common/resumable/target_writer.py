@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.common.ranges.source import RangeSource
-from kcli.errors import Refused, Setup
+from kcli.errors import Setup
 from kcli.pipeline.api_versions import LATEST
 from kcli.pipeline.batch_producer import BatchProducer, Number, RefusedRecords
 from kcli.pipeline.client_settings import ProducerSettings
@@ -89,13 +89,11 @@ class TargetWriter:
         ends = self._cluster.offsets(dict.fromkeys(keys, LATEST))
         return {key: WriteStart(*self._producer.next_number(key), ends[key]) for key in keys}
 
-    def write(self, batches: Mapping[Key, Sequence[Batch]]) -> None:
-        """Returns when all batches are acknowledged. Raises Failure: some of them may have arrived."""
-        for (topic, partition), refused in self.write_until_refused(batches).items():
-            raise Refused(refused.code, f"Cannot write to {topic}-{partition}: {refused.reasons[min(refused.reasons)]}")
-
     def write_until_refused(self, batches: Mapping[Key, Sequence[Batch]]) -> dict[Key, RefusedRecords]:
-        """As `write`, but a partition that refuses records only ends its own part; the next write may continue it."""
+        """Returns when each partition has acknowledged all its batches, or has refused records.
+
+        The next write may continue such a partition. Raises Failure: some of the batches may have arrived.
+        """
         refusals = self._producer.write(batches)
         self.check(batches)
         self.written |= self._cluster.log_positions(self._cluster.offsets(dict.fromkeys(batches, LATEST)))

@@ -14,6 +14,7 @@ from kcli.errors import Failure, Setup
 from kcli.pipeline.encoding import encode_values
 from kcli.pipeline.truncation import LogTruncated
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records.batch import GZIP
 from tests.support.log_broker import LOSE, LogCluster
 from tests.unit.kcli.common.test_ranges import opened
 from tests.unit.kcli.pipeline.test_fetcher import QUICK, T0, batch
@@ -32,7 +33,7 @@ def interrupted_write(cluster: LogCluster) -> dict[tuple[str, int], WriteStart]:
     """Write three of the four batches."""
     with process(cluster) as writer:
         starts = writer.starts([T0])
-        writer.write({T0: BATCHES[:3]})
+        writer.write_until_refused({T0: BATCHES[:3]})
     return starts
 
 
@@ -51,7 +52,7 @@ def test_batches_that_are_in_the_log_but_not_visible_yet_are_not_appended_again(
         arrived = writer.read_back(starts)[T0]
         assert arrived.count == 2
         writer.continue_write(T0, arrived)
-        writer.write({T0: BATCHES[1:]})
+        writer.write_until_refused({T0: BATCHES[1:]})
         assert cluster.values() == VALUES
 
 
@@ -69,7 +70,7 @@ def test_nothing_is_written_to_another_topic_of_the_same_name() -> None:
         writer.starts([T0])
         cluster.ids["t"] = UUID(int=99)
         with pytest.raises(Replaced, match="Topic t was deleted and created again"):
-            writer.write({T0: BATCHES})
+            writer.write_until_refused({T0: BATCHES})
         assert cluster.values() == []
 
 
@@ -85,7 +86,7 @@ def test_another_cluster_at_the_same_address_is_noticed() -> None:
 def test_lost_writes_are_noticed_also_if_the_log_has_grown_again(later_batches: int) -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, process(cluster) as writer:
         writer.starts([T0])
-        writer.write({T0: BATCHES})
+        writer.write_until_refused({T0: BATCHES})
         cluster.elect_unclean(T0, 8)
         writer.starts([T0])
         cluster.elect_unclean(T0, 4, [batch(VALUES)] * later_batches)
@@ -102,9 +103,20 @@ def test_a_refused_record_ends_only_its_partition_and_the_next_write_continues_t
         assert {key: (refused.delivered, refused.code, *refused.reasons) for key, refused in refusals.items()} == {
             T0: (3, ErrorCode.MESSAGE_TOO_LARGE, 3)
         }
-        writer.write({T0: [encode_values([b"3"], [1], 1000, 0, None), *BATCHES[2:]]})
+        writer.write_until_refused({T0: [encode_values([b"3"], [1], 1000, 0, None), *BATCHES[2:]]})
         assert cluster.values() == VALUES * 2
         assert writer.read_back(starts)[T0].count == 8
+
+
+def test_a_refused_batch_that_cannot_be_divided_is_refused_as_a_whole() -> None:
+    undecodable = BATCHES[1]._replace(codec=GZIP)
+    with (
+        LogCluster({"t": 1}, troubles=[None, *[ErrorCode.CORRUPT_MESSAGE.value] * 3]) as cluster,
+        process(cluster) as writer,
+    ):
+        refused = writer.write_until_refused({T0: [BATCHES[0], undecodable]})[T0]
+        assert (refused.delivered, list(refused.reasons)) == (2, [2, 3])
+        assert refused.reasons[2].startswith("A record batch cannot be decompressed (gzip)")
 
 
 def test_settings_without_idempotence_are_refused() -> None:
