@@ -255,7 +255,9 @@ def test_a_small_terminal_shows_the_same_and_records(cluster: Cluster, tmp_path:
         try:
             screen.shows(b"(controller)")
             screen.type(b"3/orders\r\r")
-            screen.shows(b"PLACE")
+            screen.shows(b"onerror")
+            screen.type(b"\r")
+            screen.shows(b"HEADERS")
             screen.type(b"q")
             assert process.wait(WAIT_S) == 0
         finally:

@@ -12,7 +12,7 @@ from kcli.plan.json_records import JsonRecordParser
 from kcli.registry import AVRO, PROTOBUF, RegistryRefused, SchemaSource, SchemaVersion, discovery
 from kcli.render.units import count_of
 from kcli.serialization import KEY, VALUE, InvalidValue, framing
-from kcli.serialization.encoder import schema_encoder
+from kcli.serialization.encoder import UnknownSchema, schema_encoder
 
 NULL = b"null"
 
@@ -59,9 +59,11 @@ def check_record(outgoing: OutgoingRecord, line: str, topic: Topic | None, conne
         if part in outgoing.schemas and data is not None and data.strip() != NULL:
             name, message_type = outgoing.schemas[part]
             source = discovery.schema_source(connection) or discovery.require_registry(connection)
-            encoder = schema_encoder(source, subject if name == LATEST_SCHEMA else name, message_type, subject=subject)
+            schema = subject if name == LATEST_SCHEMA else name
             try:
-                encoder.encode_text(data)
+                schema_encoder(source, schema, message_type, subject=subject).encode_text(data)
+            except UnknownSchema as failure:
+                raise Usage(failure.message, f"Choose another topic, or send the {part} as text.") from failure
             except InvalidValue as error:
                 raise Usage(f"The {part} does not fit the schema: {error.describe(part)}") from error
             yield f"The {part} fits its schema."

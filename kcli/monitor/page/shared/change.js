@@ -26,6 +26,7 @@ export const STATES = {
 //   about   what the user should know first
 //   danger  whether something is lost
 //   folds   the states in which the command's output is folded away, because it is in Kafka's technical words
+//   reword  a function of the command's output: the text that is shown instead
 //   after   a function of the output: what else is shown when it is done
 //   next    a function of the form's values: the address to go to when it is done and the dialog is closed
 export const openChange = (change) => new ChangeDialog(change).begin();
@@ -135,7 +136,7 @@ class ChangeDialog {
     if (!isOver) this.askAgain();
     if (!this.startedValues) show(this.line, commandLine(line));
     this.showMeaning(meaning);
-    const printed = output.trim() ? el("pre", { tabindex: 0 }, output.trimEnd().replaceAll("\t", "  ")) : null;
+    const printed = output.trim() ? el("pre", { tabindex: 0 }, (this.change.reword?.(output) ?? output).trimEnd().replaceAll("\t", "  ")) : null;
     const isFolded = printed && this.change.folds?.includes(state);
     const text = isFolded ? el("details", {}, el("summary", { class: "quiet" }, "Output of the command"), printed) : printed;
     const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));

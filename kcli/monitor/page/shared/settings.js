@@ -26,6 +26,9 @@ function valueText(name, value) {
 
 const value = (row) => (row.secret ? el("span", { class: "quiet" }, "secret") : valueText(row.name, row.value));
 
+// The preview's new value gets its unit, as the former one has.
+const withMeaning = (name) => (output) => output.replace(/ -> (\d+)$/m, (text, number) => (meaning(name, number) ? `${text} (${meaning(name, number)})` : text));
+
 const HELP = { ms: "With a unit: 7d, 12h, 30m, 10s, 500ms.", bytes: "With a unit: 1GiB, 500MB, 100B." };
 
 function valueInput(row) {
@@ -40,7 +43,7 @@ function valueInput(row) {
 export function settingsTable(fields, { scope = () => [], actions = [] } = {}) {
   const about = (row) => [row.about, " Now: ", value(row), ".", row.changed && [" Default: ", valueText(row.name, row.default), "."]];
   const open = (title, row, more, inputs) =>
-    openChange({ title: `${title} ${row.name}`, confirm: title, about: about(row), fields: { ...fields, setting: row.name, ...more }, inputs });
+    openChange({ title: `${title} ${row.name}`, confirm: title, about: about(row), fields: { ...fields, setting: row.name, ...more }, inputs, reword: withMeaning(row.name) });
   const buttons = (row) => [
     !row.readOnly && rowButton("Change", row.name, () => open("Change", row, {}, [valueInput(row), ...scope(row)])),
     row.changed && rowButton("Reset", row.name, () => open("Reset", row, { reset: true }, scope(row))),

@@ -99,7 +99,7 @@ function changeButtons(name, current) {
         { name: "which", title: "Delete", kind: "radio", choices: [["all", "all records"], ["old", "the records before a time"]] },
         { name: "before", title: "Before", kind: "time", showIf: ({ which }) => which === "old" },
       ],
-      folds: ["done"],
+      reword: (output) => output.replace(/^partition: (\S+)\tlow_watermark: (?:\d+ -> )?(\d+)/gm, "$1, new first offset $2").replaceAll("\t", ": "),
       danger: true,
     })),
     remove: change("Delete topic", "delete-topic", (details) => ({

@@ -1,0 +1,21 @@
+"""The cluster that printed command lines name."""
+
+import click
+import pytest
+
+from kcli.command_line import suggestions
+
+
+@pytest.mark.parametrize(
+    ("config", "cluster"),
+    [
+        pytest.param("/dev/fd/5", "--context 'my prod'", id="run by the monitor"),
+        pytest.param("a.properties", "--bootstrap-server b:1 --command-config a.properties", id="typed"),
+    ],
+)
+def test_private_options_are_shown_as_the_user_knows_the_cluster(monkeypatch, config: str, cluster: str) -> None:
+    monkeypatch.setenv(suggestions.SHOWN_OPTIONS, "--context 'my prod'")
+    with click.Context(click.Command("kcli")):
+        suggestions.use_cluster("b:1", config)
+        assert suggestions.suggest_command("topics", "undo") == f"kcli topics undo {cluster}"
+        assert suggestions.cluster_options(private=True) == ("--bootstrap-server", "b:1", "--command-config", config)
