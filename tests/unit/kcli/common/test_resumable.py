@@ -114,6 +114,7 @@ def test_a_refused_batch_that_cannot_be_divided_is_refused_as_a_whole() -> None:
         LogCluster({"t": 1}, troubles=[None, *[ErrorCode.CORRUPT_MESSAGE.value] * 3]) as cluster,
         process(cluster) as writer,
     ):
+        writer.starts([T0])
         refused = writer.write_until_refused({T0: [BATCHES[0], undecodable]})[T0]
         assert (refused.delivered, list(refused.reasons)) == (2, [2, 3])
         assert refused.reasons[2].startswith("A record batch cannot be decompressed (gzip)")
