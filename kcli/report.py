@@ -25,3 +25,14 @@ def printable(text: str) -> str:
     return "".join(
         character if character.isprintable() else character.encode("unicode_escape").decode() for character in text
     )
+
+
+def printable_json(text: str) -> str:
+    """The same JSON, with control characters and invisible ones as its own escapes."""
+    if text.replace("\n", "").isprintable():
+        return text
+    import json
+
+    return "".join(
+        character if character.isprintable() or character == "\n" else json.dumps(character)[1:-1] for character in text
+    )

@@ -14,6 +14,7 @@ The names that a declaration needs of `jopt_simple` and `connecting` can be impo
 import contextlib
 import functools
 import io
+import sys
 import time
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
@@ -45,7 +46,7 @@ from kcli.command_line.jopt_simple import (
 )
 from kcli.command_line.printing import print_safely
 from kcli.errors import FAILED, SUCCESS, Failure, Setup
-from kcli.report import Report
+from kcli.report import Report, printable_json
 
 if TYPE_CHECKING:
     from kcli.model.timestamps import TypedTimestamp
@@ -91,7 +92,8 @@ def output(body: Callable[..., Report]) -> Body:
         if output == "text":
             print_safely(report.text, nl=False)
         else:
-            click.echo(_serialize(report.data, output), nl=False)
+            text = _serialize(report.data, output)
+            click.echo(printable_json(text) if output == "json" and sys.stdout.isatty() else text, nl=False)
         for failure in report.failures:
             print_safely(failure, err=True)
         if report.advice:

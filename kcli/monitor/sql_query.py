@@ -1,25 +1,40 @@
 """Runs a query of the page with kcli sql --read-only, within limits, and reports its rows as a series of events."""
 
 import os
+import re
 import selectors
+import site
 import subprocess
+import sys
+import tempfile
 import time
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Mapping
 from contextlib import ExitStack
 from typing import IO
 
+from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, Usage
 from kcli.model import exact_json
 from kcli.model.json_value import JsonValue
+from kcli.monitor import limited_process
 from kcli.monitor.command_process import kcli_arguments, unnamed_file
 from kcli.monitor.forms.command import Fields, text
 from kcli.monitor.json_output import Row
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.render import shell_commands
 
-TIME_LIMIT_S, STOP_TIMEOUT_S, EVENT_INTERVAL_S = 30.0, 2.0, 0.25
+TIME_LIMIT_S, EVENT_INTERVAL_S = 30.0, 0.25
 MAX_ROWS, MAX_OUTPUT_BYTES, MAX_CELL_CHARACTERS, MAX_MESSAGE_BYTES = 1_000, 16 << 20, 2_000, 10_000
-LIMITS = ("--read-only", "--max-size", "1GB", "--memory", "256MB")
+LIMITS = ("--read-only", "--max-size", "1GB", "--memory", "256MB", "--max-temp-size", "2GB")
+# Of the monitor's environment, a query gets what Python needs to start, and what a login needs, if there is one.
+PYTHON_VARIABLES = re.compile(r"PYTHON(PATH|HOME)|(DY)?LD_LIBRARY_PATH")
+LOGIN_VARIABLES = re.compile(r"HOME|PATH|KAFKA_OPTS|AWS_\w+|KRB5\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|no)_proxy)")
+# Libraries would otherwise reserve memory in advance, some of it for each processor.
+SMALL_LIBRARIES = {"ARROW_DEFAULT_MEMORY_POOL": "system", "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "2"}
+OUT_OF_MEMORY = re.compile(r"^(Out of Memory Error|There is not enough memory)|bad_alloc", re.MULTILINE)
+# It tells a user at a terminal what to wait for.
+ANNOUNCEMENT = re.compile(r"^Reading .* from \d+ partitions? of .*\n?", re.MULTILINE)
+NARROW_IT = "Narrow it by timestamp, partition or offset, or run it in a terminal."
 
 
 def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, None, None]:
@@ -40,7 +55,9 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, No
                 return
         exit_code = process.wait()
         messages.seek(0)
-        message = messages.read(MAX_MESSAGE_BYTES).decode(errors="replace").strip()
+        message = ANNOUNCEMENT.sub("", messages.read(MAX_MESSAGE_BYTES).decode(errors="replace")).strip()
+        if exit_code < 0 or (exit_code and OUT_OF_MEMORY.search(message)):
+            raise Usage("The query needs more memory or temporary files than the monitor allows", NARROW_IT)
         if exit_code:
             raise Usage(message or f"kcli sql has ended with exit code {exit_code}")
         yield {"notices": message.splitlines()}
@@ -50,20 +67,37 @@ def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources
     arguments, settings = kcli_arguments(("sql", *LIMITS, "--output", "json", "-"), cluster.connection, resources)
     try:
         stdin = resources.enter_context(unnamed_file(query))
-        process = subprocess.Popen(arguments, stdin=stdin, stdout=subprocess.PIPE, stderr=messages, pass_fds=[settings])
+        # The monitor removes the temporary files, which a killed process would leave.
+        folder = resources.enter_context(tempfile.TemporaryDirectory(prefix="kcli-query-"))
+        process = subprocess.Popen(
+            [sys.executable, "-P", "-m", limited_process.__name__, *arguments],
+            stdin=stdin,
+            stdout=subprocess.PIPE,
+            stderr=messages,
+            pass_fds=[settings],
+            env=query_environment(os.environ, cluster.connection.settings) | {"TMPDIR": folder},
+        )
     except OSError as error:
         raise Failure(f"kcli cannot be started: {error.strerror}") from error
     resources.enter_context(process)
-    resources.callback(_stop, process)
+    resources.callback(process.kill)
     return process
 
 
-def _stop(process: subprocess.Popen[bytes]) -> None:
-    process.terminate()  # first, so that it removes its temporary files
-    try:
-        process.wait(STOP_TIMEOUT_S)
-    except subprocess.TimeoutExpired:
-        process.kill()
+def query_environment(environment: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
+    """The environment of a query. settings: those of the connection to the cluster"""
+    has_login = settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in settings
+    # Without HOME, Python might not find what was installed with pip install --user.
+    user_packages = {"PYTHONUSERBASE": site.getuserbase()} if site.ENABLE_USER_SITE else {}
+    return (
+        SMALL_LIBRARIES
+        | user_packages
+        | {
+            name: value
+            for name, value in environment.items()
+            if PYTHON_VARIABLES.fullmatch(name) or (has_login and LOGIN_VARIABLES.fullmatch(name))
+        }
+    )
 
 
 def _lines(output: IO[bytes]) -> Iterator[list[bytes]]:
@@ -80,10 +114,7 @@ def _lines(output: IO[bytes]) -> Iterator[list[bytes]]:
                 raise Usage(f"The result is larger than {MAX_OUTPUT_BYTES >> 20} MB", "Select fewer columns or rows.")
             *lines, rest = (rest + (data or b"")).split(b"\n")
             yield lines
-    raise Usage(
-        f"The query was stopped after {TIME_LIMIT_S:g} s",
-        "Narrow it by timestamp, partition or offset, or run it in a terminal.",
-    )
+    raise Usage(f"The query was stopped after {TIME_LIMIT_S:g} s", NARROW_IT)
 
 
 def _row(line: bytes) -> dict[str, JsonValue]:

@@ -15,7 +15,11 @@ def to_json(unscaled: bytes, scale: int, notation: Notation) -> str | float:
     unscaled  in two's complement, big-endian
     """
     text = _to_text(unscaled, scale)
-    return float(text) if notation is Notation.NUMERIC and Decimal(repr(float(text))) == Decimal(text) else text
+    if notation is not Notation.NUMERIC:
+        return text
+    # DuckDB cannot read every number with an exponent into a DECIMAL that could hold it.
+    shortest = repr(float(text))
+    return float(text) if "e" not in shortest and Decimal(shortest) == Decimal(text) else text
 
 
 def _to_text(unscaled: bytes, scale: int) -> str:

@@ -173,8 +173,11 @@ def test_sql_has_no_files_and_a_limit_of_rows(editor, tmp_path) -> None:
     (tmp_path / "notes.txt").write_text("private")
     for query in (f"SELECT * FROM read_text('{tmp_path}/notes.txt')", f"COPY (SELECT 1) TO '{tmp_path}/new.csv'"):
         editor.go("sql", query=query)
+        editor.press("Run")
         expect(editor.main.get_by_role("alert")).to_be_visible()
         expect(editor.main).not_to_contain_text("private")
     assert not (tmp_path / "new.csv").exists()
     editor.go("sql", query="SELECT * FROM range(100000000)")
+    editor.shows("Press Run to start this query.")
+    editor.press("Run")
     editor.shows("1,000 rows.", "Only the first 1,000 rows are shown.")

@@ -49,6 +49,7 @@ MAX_QUERY_BYTES = 1 << 20
 @click.option(
     "--memory", metavar="SIZE", help="Memory for records and results; more goes to temporary files. Default: 1GB."
 )
+@click.option("--max-temp-size", metavar="SIZE", help="Fail rather than write more to temporary files: 10GB.")
 @click.option("--read-only", is_flag=True, help="Allow only queries, and no access to files.")
 @click.option("--yes", is_flag=True, help="Do not ask before more than 1 GB is read.")
 @options.connection(opened=False)
@@ -76,6 +77,8 @@ def command(
         rate=range_options.parse_bytes("--limit-rate", given["limit_rate"]),
         yes=yes,
     )
+    memory_bytes = range_options.parse_bytes("--memory", memory)
+    temp_bytes = range_options.parse_bytes("--max-temp-size", given["max_temp_size"])
     is_interactive = query is None and sys.stdin.isatty()
     script = [] if is_interactive else statements.split(_query_text(query))
     if not script and not is_interactive:
@@ -84,7 +87,7 @@ def command(
         with (
             stop_on_signals(),
             options.open_admin(connection) as admin,
-            database.open_database(range_options.parse_bytes("--memory", memory), read_only=read_only) as tables,
+            database.open_database(memory_bytes, read_only=read_only, temp_bytes=temp_bytes) as tables,
         ):
             session = Session(tables, connection, admin, read_options, output)
             if is_interactive:

@@ -1,13 +1,40 @@
-"""The SQL types of keys and values, chosen by what the records contain."""
+"""The SQL types of keys and values: those that their schemas declare, checked against what the records contain.
 
-from typing import NamedTuple
+DuckDB makes NULL of a value that does not fit a type. So a type is as wide as the records need, and where values cannot
+fit, a warning counts them.
+"""
 
-MAX_FIELDS = 1000  # an object with more different fields is a map with data as its keys: it stays JSON
-WIDE_INTEGERS = ("UBIGINT", "HUGEINT")  # DuckDB chooses these for any positive numbers, and for mixed signs
-UNKNOWN = "NULL"  # the type of a field that no record has a value for
+from collections.abc import Collection, Sequence
+from typing import NamedTuple, NoReturn
 
-# A type as DuckDB's json_structure writes it: a name, a list of one type, or the types of an object's fields.
-Structure = str | list["Structure"] | dict[str, "Structure"]
+from kcli.commands.sql.declared_types import (
+    DOUBLE,
+    INTEGER,
+    JSON,
+    TEXT,
+    TIMES,
+    Decimal,
+    Declared,
+    Entries,
+    Fields,
+    Items,
+)
+from kcli.commands.sql.field_usage import FieldUsage, Names, refers_to
+from kcli.commands.sql.statements import quote
+from kcli.commands.sql.stored_values import MAX_DEPTH, UNKNOWN, Every, Path, StoredValues, Structure
+from kcli.errors import Failure
+from kcli.render.units import count_of
+from kcli.report import printable
+
+# An object with more different fields is a map with data as its keys: it stays JSON.
+MAX_FIELDS = 1000
+# Schemas whose types use each other can describe any number of columns. Further ones without values are JSON.
+MAX_EMPTY_COLUMNS = 5000
+# The most digits that a DECIMAL, a BIGINT and a DOUBLE hold exactly.
+DECIMAL_DIGITS, BIGINT_DIGITS, DOUBLE_DIGITS = 38, 18, 15
+# DuckDB chooses these for any positive numbers, and for mixed signs. Unsigned types cannot be subtracted safely.
+WIDE_INTEGERS = ("UBIGINT", "HUGEINT")
+NUMBERS = (INTEGER, DOUBLE, *WIDE_INTEGERS)
 
 
 class Contents(NamedTuple):
@@ -26,22 +53,242 @@ class Contents(NamedTuple):
         return self.binaries > self.documents + self.texts
 
 
-def usable_structure(structure: Structure, *, has_huge_numbers: bool) -> Structure:
-    """A structure that SQL can express and calculate with.
+class Typing(NamedTuple):
+    """What a statement needs of the types.
 
-    has_huge_numbers  whether a number may be too large for BIGINT. Unsigned types cannot be subtracted safely.
+    is_plain          times are texts and maps are objects, as in JSON: the statement does not work otherwise
+    has_only_doubles  decimals are DOUBLE: a result of the statement has too many digits for DECIMAL
     """
-    if isinstance(structure, list):
-        return [usable_structure(item, has_huge_numbers=has_huge_numbers) for item in structure]
-    if isinstance(structure, dict):
-        names = {name.lower() for name in structure if name}  # SQL has no empty names, and ignores their case
-        if len(names) < len(structure) or len(names) > MAX_FIELDS:
-            return "JSON"
-        return {name: usable_structure(field, has_huge_numbers=has_huge_numbers) for name, field in structure.items()}
-    if structure in WIDE_INTEGERS and not has_huge_numbers:
-        return "BIGINT"
-    return "VARCHAR" if structure == UNKNOWN else structure
+
+    usage: FieldUsage
+    is_plain: bool = False
+    has_only_doubles: bool = False
 
 
-def has_all_fields(structure: Structure) -> bool:
-    return isinstance(structure, dict) and bool(structure) and UNKNOWN not in structure.values()
+class TypeChooser:
+    """Chooses the type of a topic's keys or values. `warnings` are for the user."""
+
+    def __init__(self, topic: str, part: str, values: StoredValues, typing: Typing) -> None:
+        self._topic, self._part, self._values, self._typing = topic, part, values, typing
+        self._empty_columns = 0
+        self.warnings: list[str] = []
+
+    def of_documents(self, declared: Declared, fields: Collection[str] | None) -> str:
+        """fields: those that the statement uses; None: all. Raises Failure."""
+        # Finding the structure of some fields is several times as fast as finding that of all.
+        observed: Structure = {name: self._values.structure((name,)) for name in fields or ()}
+        assert isinstance(observed, dict)
+        if not observed or UNKNOWN in observed.values():
+            observed = self._values.structure(())
+        return self._choose((), declared, observed, (), fields)
+
+    def of_texts(self, declared: Declared) -> str:
+        """For keys or values that are no objects or arrays. Keys without a schema are always texts."""
+        if self._typing.is_plain:
+            return TEXT
+        if declared and TEXT not in declared:
+            return self._scalar((), [other for other in declared if isinstance(other, str | Decimal)], TEXT)
+        if not declared and self._part == "value" and self._is_used(self._typing.usage.compared, ()):
+            survey = self._values.survey(())
+            if 2 * survey.finite > survey.values:
+                return self._number((), [])
+        return TEXT
+
+    def _choose(
+        self,
+        path: Path,
+        declared: Declared,
+        observed: Structure,
+        around: Sequence[Fields] = (),
+        used_fields: Collection[str] | None = None,
+    ) -> str:
+        """around: the records that contain this value"""
+        records = [other for other in declared if isinstance(other, Fields)]
+        maps = [other for other in declared if isinstance(other, Entries) and not self._typing.is_plain]
+        if observed == JSON and (records or maps):
+            # This is also what DuckDB calls objects that are all empty.
+            survey = self._values.survey(path)
+            observed = {} if survey.empty_objects == survey.values else JSON
+        if observed == UNKNOWN:
+            self._empty_columns += 1
+            is_recursive = any(record in around for record in records)
+            if is_recursive or len(path) >= MAX_DEPTH or self._empty_columns > MAX_EMPTY_COLUMNS:
+                return JSON
+            newest = declared[0] if declared else TEXT
+            observed = (
+                [UNKNOWN] if isinstance(newest, Items) else {} if isinstance(newest, Fields | Entries) else UNKNOWN
+            )
+        if isinstance(observed, list):
+            items = [item for other in declared if isinstance(other, Items) for item in other.declared]
+            return f"{self._choose((*path, Every.ITEM), items, observed[0], around)}[]"
+        if isinstance(observed, dict) and maps and not records:
+            entry_path, entries = (*path, Every.ENTRY), [entry for other in maps for entry in other.declared]
+            entry = self._values.structure(entry_path) if observed else UNKNOWN
+            return f"MAP(VARCHAR, {self._choose(entry_path, entries, entry, around)})"
+        if isinstance(observed, dict):
+            return self._struct(path, declared, observed, around, used_fields)
+        return self._scalar(path, [other for other in declared if isinstance(other, str | Decimal)], observed)
+
+    def _struct(
+        self,
+        path: Path,
+        declared: Declared,
+        observed: dict[str, Structure],
+        around: Sequence[Fields],
+        used_fields: Collection[str] | None,
+    ) -> str:
+        records = list(dict.fromkeys(other for other in declared if isinstance(other, Fields)))
+        entries = [entry for other in declared if isinstance(other, Entries) for entry in other.declared]
+        names = self._field_names(records, observed)
+        lower_names = {name.lower() for name in names if name}
+        used = {name.lower() for name in used_fields or ()}
+        # If a name is mistyped, DuckDB needs all names to suggest another.
+        if used and used <= lower_names:
+            names, lower_names = [name for name in names if name.lower() in used], used
+        # SQL has no empty names, and ignores their case.
+        if not names or len(lower_names) < len(names) or (len(names) > MAX_FIELDS and not records):
+            return self._json(path)
+        fields = []
+        for name in names:
+            alternatives = [other for record in records for other in record.by_name.get(name, ())] or entries
+            sql_type = self._choose((*path, name), alternatives, observed.get(name, UNKNOWN), (*around, *records))
+            fields.append(f"{quote(name)} {sql_type}")
+        return f"STRUCT({', '.join(fields)})"
+
+    def _field_names(self, records: Sequence[Fields], observed: Collection[str]) -> list[str]:
+        """Those of the schemas in their order, then those that only records have."""
+        spellings = {name.lower(): name for name in observed}
+        declared = [
+            name
+            for record in records
+            for name in record.by_name
+            if not record.is_on_demand or name.lower() in self._typing.usage.words
+            if name in observed or (name and spellings.setdefault(name.lower(), name) == name)
+        ]
+        return list(dict.fromkeys([*declared, *observed]))
+
+    def _scalar(self, path: Path, declared: Sequence[str | Decimal], observed: str) -> str:
+        numbers = [other for other in declared if isinstance(other, Decimal) or other in NUMBERS]
+        times = [name for name in TIMES if name in declared]
+        if observed == UNKNOWN and declared and len(numbers) < len(declared):
+            # No record decides between the versions, so the latest does.
+            if isinstance(declared[0], Decimal):
+                return self._number(path, numbers)
+            return self._time(path, times[0]) if declared[0] in times else declared[0]
+        if numbers and len(numbers) == len(declared):
+            return self._declared_number(path, numbers, observed)
+        if times and observed in (TEXT, JSON) and all(other in times or other == TEXT for other in declared):
+            return self._time(path, times[0], is_optional=TEXT in declared)
+        if times and observed == TEXT:
+            return self._time(path, times[0], is_optional=True)
+        if observed == JSON and set(declared) == {TEXT}:
+            return TEXT
+        if observed == JSON or (observed == TEXT and numbers):
+            return self._mixed(path, numbers, observed)
+        if observed in NUMBERS:
+            return self._declared_number(path, numbers, observed)
+        return TEXT if observed == UNKNOWN else observed
+
+    def _declared_number(self, path: Path, declared: Sequence[str | Decimal], observed: str) -> str:
+        """Most fields need no survey."""
+        if not any(isinstance(other, Decimal) for other in declared):
+            if observed == DOUBLE or (observed == UNKNOWN and DOUBLE in declared):
+                return DOUBLE
+            if observed in (UNKNOWN, INTEGER) and DOUBLE not in declared:
+                return INTEGER
+            if observed in WIDE_INTEGERS and DOUBLE not in declared:
+                return (
+                    "HUGEINT" if self._values.has_huge_integers() and self._values.misfits(path, INTEGER) else INTEGER
+                )
+        return self._number(path, declared)
+
+    def _number(self, path: Path, declared: Sequence[str | Decimal]) -> str:
+        """The type for the numbers of a field, also for those that are written as texts."""
+        survey = self._values.survey(path)
+        self._warn_of_nulls(path, survey.values - survey.finite - survey.not_finite, "number")
+        decimals = [other for other in declared if isinstance(other, Decimal)]
+        if survey.not_finite or (decimals and self._typing.has_only_doubles):
+            return DOUBLE
+        if decimals and DOUBLE not in declared:
+            whole_digits = max(1, survey.whole_digits, *(decimal.whole_digits for decimal in decimals))
+            scale = max(survey.scale, *(decimal.scale for decimal in decimals))
+            if Decimal() not in decimals and whole_digits + scale <= DECIMAL_DIGITS:
+                return f"DECIMAL({whole_digits + scale}, {scale})"
+            scale = scale if survey.whole_digits + scale <= DECIMAL_DIGITS else survey.scale
+            if survey.whole_digits + scale <= DECIMAL_DIGITS:
+                return f"DECIMAL({DECIMAL_DIGITS}, {scale})"
+            self._warn(path, f"is rounded to a DOUBLE: a DECIMAL has only {DECIMAL_DIGITS} digits")
+            return DOUBLE
+        are_integers = not survey.scale and survey.whole_digits <= DECIMAL_DIGITS
+        if are_integers and (survey.whole_digits > DOUBLE_DIGITS or DOUBLE not in declared):
+            is_huge = survey.whole_digits > BIGINT_DIGITS and self._values.misfits(path, INTEGER)
+            return "HUGEINT" if is_huge else INTEGER
+        return DOUBLE
+
+    def _time(self, path: Path, sql_type: str, *, is_optional: bool = False) -> str:
+        """is_optional: a schema also allows other texts"""
+        if self._typing.is_plain or self._is_used(self._typing.usage.as_text, path):
+            return TEXT
+        misfits = self._values.misfits(path, sql_type)
+        if misfits and is_optional:
+            return TEXT
+        self._warn_of_nulls(path, misfits, "time")
+        precise_type = f"{sql_type}_NS"
+        has_nanoseconds = sql_type.startswith("TIMESTAMP") and self._values.has_nanoseconds(path)
+        return precise_type if has_nanoseconds and self._values.misfits(path, precise_type) == misfits else sql_type
+
+    def _mixed(self, path: Path, numbers: Sequence[str | Decimal], observed: str) -> str:
+        """A field with values of several types shows them all, unless SQL would then compare its numbers as texts.
+
+        numbers  the numeric types that its schemas have
+        raises   Failure: the statement compares it, and it is not clear whether as numbers or as texts
+        """
+        survey = self._values.survey(path)
+        count = survey.finite + survey.not_finite if survey.numbers or numbers else 0
+        if count and self._is_used(self._typing.usage.compared, path):
+            if 2 * count >= survey.values:
+                return self._number(path, numbers)
+            if count > 1:
+                self._refuse_comparison(path, self._name(path))
+        if count and observed == JSON:
+            self._warn(path, "has numbers and other values, so its type is JSON")
+        return self._json(path) if observed == JSON else observed
+
+    def _json(self, path: Path) -> str:
+        """Raises Failure: the statement would compare numbers inside it as texts."""
+        names = self._names(path)
+        for reference in sorted(self._typing.usage.compared):
+            for size in range(1, len(reference)):
+                if refers_to(reference[:size], names) and self._values.survey((*path, *reference[size:])).numbers:
+                    self._refuse_comparison(path, ".".join(reference))
+        return JSON
+
+    def _refuse_comparison(self, path: Path, field: str) -> NoReturn:
+        raise Failure(
+            f"{self._name(path)} of {self._topic} has no single type, so SQL would compare its numbers as texts.",
+            f"Write TRY_CAST({field} AS DOUBLE) for its numbers, or {field}::VARCHAR for texts.",
+        )
+
+    def _warn_of_nulls(self, path: Path, count: int, expected: str) -> None:
+        if count:
+            self._warn(
+                path, f"is NULL for {count_of(count, 'value')} that {'is' if count == 1 else 'are'} no {expected}"
+            )
+
+    def _warn(self, path: Path, predicate: str) -> None:
+        self.warnings.append(f"{self._name(path)} of {self._topic} {predicate}.")
+
+    def _is_used(self, references: Collection[Names], path: Path) -> bool:
+        names = self._names(path)
+        # A reference to the value of a map ends with its key.
+        is_entry = path[-1:] == (Every.ENTRY,)
+        return any(
+            refers_to(reference, names) or (is_entry and len(reference) > 1 and refers_to(reference[:-1], names))
+            for reference in references
+        )
+
+    def _names(self, path: Path) -> Names:
+        return (self._part, *(step for step in path if isinstance(step, str)))
+
+    def _name(self, path: Path) -> str:
+        return printable(".".join(self._names(path)))

@@ -1,9 +1,11 @@
 """A temporary DuckDB database: its limits, its clock, and its errors as messages."""
 
+import os
 import re
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from typing import Any
 
 import duckdb
 import pyarrow
@@ -16,6 +18,8 @@ from kcli.pipeline.stop_signals import Stopped, stop_on_signals
 
 MIN_MAJOR_VERSION = 2
 DEFAULT_MEMORY_BYTES = 1_000_000_000
+# Source: "Environment" in DuckDB's guide to performance.
+MEMORY_BYTES_PER_THREAD = 125_000_000
 CLOCK_FUNCTIONS = ("now", "get_current_timestamp", "transaction_timestamp")
 # What a constant becomes in a comparison with a column, as a number.
 AS_NUMBER = {
@@ -27,8 +31,11 @@ Database = duckdb.DuckDBPyConnection
 
 
 @contextmanager
-def open_database(memory_bytes: int | None, *, read_only: bool) -> Iterator[Database]:
-    """What does not fit into `memory_bytes` goes to a folder that only this user can read. Raises Setup."""
+def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int | None = None) -> Iterator[Database]:
+    """What does not fit into `memory_bytes` goes to a folder that only this user can read. Raises Setup.
+
+    temp_bytes  the most that this folder may hold; None: most of its disk
+    """
     if int(duckdb.__version__.partition(".")[0]) < MIN_MAJOR_VERSION:
         raise missing_libraries("kcli sql", [f"duckdb>={MIN_MAJOR_VERSION}"])
     try:
@@ -37,7 +44,10 @@ def open_database(memory_bytes: int | None, *, read_only: bool) -> Iterator[Data
         raise Setup(
             f"Cannot make a temporary folder: {error.strerror}", "Set TMPDIR to a folder with space."
         ) from error
-    with folder, duckdb.connect(config={"temp_directory": folder.name}) as database:
+    config: dict[str, Any] = {"temp_directory": folder.name}
+    if memory_bytes is not None:
+        config["threads"] = min(os.cpu_count() or 1, max(2, memory_bytes // MEMORY_BYTES_PER_THREAD))
+    with folder, duckdb.connect(config=config) as database:
         database.execute(f"""
             SET memory_limit = '{memory_bytes or DEFAULT_MEMORY_BYTES} bytes';
             SET TimeZone = 'UTC';
@@ -45,8 +55,17 @@ def open_database(memory_bytes: int | None, *, read_only: bool) -> Iterator[Data
             SET python_enable_replacements = false;
             CREATE SCHEMA {CLUSTER_SCHEMA};
         """)
+        if temp_bytes is not None:
+            database.execute(f"SET max_temp_directory_size = '{temp_bytes} bytes'")
         if read_only:
-            database.execute("""
+            # A query can read all settings, and DuckDB fills some from the environment.
+            database.execute(f"""
+                SET http_proxy = '';
+                SET http_proxy_username = '';
+                SET http_proxy_password = '';
+                SET home_directory = {literal(folder.name)};
+                SET secret_directory = {literal(folder.name)};
+                SET allow_persistent_secrets = false;
                 SET autoinstall_known_extensions = false;
                 SET autoload_known_extensions = false;
                 SET enable_external_access = false;

@@ -12,13 +12,15 @@ from typing import NamedTuple
 import sqlglot
 from sqlglot import exp
 
-from kcli.commands.sql import conditions, statements
+from kcli.commands.sql import conditions, field_usage, statements
 from kcli.commands.sql.conditions import EVERY_RECORD, AnyOf, Condition, Evaluate
+from kcli.commands.sql.field_usage import FieldUsage
 from kcli.errors import Failure
 
 CLUSTER_SCHEMA = "kcli"
 COLUMNS = ("partition", "offset", "timestamp", "key", "value", "headers")
-EXACT_COLUMNS = ("key_bytes", "value_bytes", "header_list")  # a topic has them only in statements that name them
+# A topic has these only in statements that name them.
+EXACT_COLUMNS = ("key_bytes", "value_bytes", "header_list", "key_schema", "value_schema")
 EXPLAIN = re.compile(r"explain\s+(analy[sz]e\s+)?", re.IGNORECASE)
 # With these parts only, each row of the result comes from one record.
 ROW_BY_ROW = frozenset({"expressions", "from_", "where", "limit", "offset"})
@@ -39,6 +41,7 @@ class Needs(NamedTuple):
     cluster_tables: frozenset[str]
     columns: Columns
     row_limit: int | None = None
+    usage: FieldUsage = FieldUsage()
 
 
 def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Needs:
@@ -63,6 +66,7 @@ def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Need
         frozenset(cluster_tables),
         _used_columns(tree),
         0 if needs_only_types else None if explain else _row_limit(tree),
+        field_usage.of_statement(tree),
     )
 
 
@@ -82,6 +86,7 @@ def _everything_named(words: list[str], topics: Collection[str]) -> Needs:
         dict.fromkeys(named_topics, EVERY_RECORD),
         frozenset(name for schema, name in zip(lower_words, lower_words[2:], strict=False) if schema == CLUSTER_SCHEMA),
         dict.fromkeys([*COLUMNS, *(name for name in EXACT_COLUMNS if name in lower_words)]),
+        usage=FieldUsage(frozenset(lower_words)),
     )
 
 

@@ -1,4 +1,4 @@
-"""Rows of a result as a table, or as CSV. Their cells are texts; None is NULL."""
+"""Rows of a result as a table, as CSV or as JSON. Their cells are texts; None is NULL."""
 
 import re
 from collections.abc import Sequence
@@ -10,8 +10,14 @@ from kcli.report import printable
 
 INTEGER_TYPES = ("tinyint", "smallint", "integer", "bigint", "hugeint")
 NUMBER_TYPES = frozenset({*INTEGER_TYPES, *(f"u{name}" for name in INTEGER_TYPES), "float", "double", "decimal"})
-FORMULA = re.compile(r"[=@\t\r]|[+-](?![\d.]*\Z)")  # how a cell begins that a spreadsheet would run
-NEEDS_QUOTES = re.compile(r'[,;"\r\n]|\A\Z')
+# How a cell begins that a spreadsheet would run.
+FORMULA = re.compile(r"[\t\r]|\s*(?:[=@]|[+-](?![\d.]*\Z))")
+NEEDS_QUOTES = re.compile(r'[,;"\t\r\n]|\A\Z')
+STRING_OR_NOT_FINITE = re.compile(r'"(?:[^"\\]|\\.)*+"|(NaN|-?Infinity)')
+# tabulate puts GAP between columns, and makes each that much wider than its heading.
+GAP = 2
+# A column is not wrapped to fewer characters.
+MIN_WRAPPED_WIDTH = 24
 Rows = Sequence[Sequence[str | None]]
 
 
@@ -20,19 +26,67 @@ class Column(NamedTuple):
     is_number: bool
 
 
-def table_page(columns: Sequence[Column], rows: Rows, *, with_heading: bool) -> str:
-    """One line for each row: line breaks and other control characters are escaped."""
+def table_page(columns: Sequence[Column], rows: Rows, *, with_heading: bool, width: int | None = None) -> str:
+    """Line breaks and other control characters are escaped.
+
+    width  of the terminal. Long cells are wrapped; if that is not enough, each cell gets lines of its own.
+           None: each row is one line
+    """
+    names = [printable(column.name) for column in columns]
     cells = [
         ["NULL" if cell is None else cell if cell.isprintable() else printable(cell) for cell in row] for row in rows
     ]
+    if width is not None and cells:
+        cell_width = _widest_cell(names, cells, width)
+        if cell_width is None:
+            return _cells_below_each_other(names, cells, width)
+        cells = [["\n".join(_wrap(cell, cell_width)) for cell in row] for row in cells]
     text = tabulate.tabulate(
         cells,
-        [printable(column.name) for column in columns],
+        names,
         "plain",
         disable_numparse=True,
         colalign=["right" if column.is_number else "left" for column in columns] if rows else None,
     )
     return f"{text}\n" if with_heading else text.partition("\n")[2] + "\n"
+
+
+def _widest_cell(names: Sequence[str], cells: Sequence[Sequence[str]], width: int) -> int | None:
+    """The most characters that a line of a cell may have, so that the table fits; None: too few to read."""
+    longest = [max(map(len, column)) for column in zip(*cells, strict=True)]
+    for limit in range(max(width, MIN_WRAPPED_WIDTH), MIN_WRAPPED_WIDTH - 1, -1):
+        widths = [max(len(name) + GAP, min(length, limit)) for name, length in zip(names, longest, strict=True)]
+        if sum(widths) + GAP * (len(widths) - 1) <= width:
+            return limit
+    return None
+
+
+def _cells_below_each_other(names: Sequence[str], cells: Sequence[Sequence[str]], width: int) -> str:
+    indent = min(max(map(len, names)), width // 3) + GAP
+    lines: list[str] = []
+    for row in cells:
+        for name, cell in zip(names, row, strict=True):
+            *own_lines, label = [name, ""] if len(name) + GAP > indent else [name]
+            first, *others = _wrap(cell, max(width - indent, 1))
+            lines += [*own_lines, label.ljust(indent) + first, *(" " * indent + line for line in others)]
+        lines.append("")
+    return "".join(f"{line}\n" for line in lines)
+
+
+def _wrap(text: str, width: int) -> list[str]:
+    """Lines end after a blank or a comma where there is one."""
+    if len(text) <= width:
+        return [text]
+    lines: list[str] = re.findall(rf".{{1,{width}}}\Z|.{{{width // 3},{width - 1}}}[ ,]|.{{{width}}}", text)
+    return lines
+
+
+def json_page(rows: Rows) -> str:
+    """Each row has one cell, with the JSON of DuckDB. NaN and the infinities become texts, which JSON allows."""
+    text = "".join(f"{line}\n" for (line,) in rows)
+    if "NaN" not in text and "Infinity" not in text:
+        return text
+    return STRING_OR_NOT_FINITE.sub(lambda match: f'"{match[1]}"' if match[1] else match[0], text)
 
 
 def csv_page(columns: Sequence[Column], rows: Rows, *, with_heading: bool) -> str:

@@ -1,18 +1,25 @@
 """Prints the result of a statement page by page, so that it may be larger than the memory."""
 
+import sys
 from collections.abc import Iterator
+from functools import partial
 
 import click
 import duckdb
 
-from kcli.command_line.printing import print_safely
+from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.commands.sql import render
 from kcli.commands.sql.database import Database
 from kcli.common.consoles.notices import warn
 from kcli.render.units import count_of
+from kcli.report import printable_json
 
 PAGE_ROWS = 10_000
 NESTED_TYPES = frozenset({"struct", "list", "array", "map", "union"})
+
+
+class PartlyPrinted(duckdb.Error):
+    """An error of a statement whose first rows are printed."""
 
 
 def run_and_print(database: Database, statement: str, output: str) -> None:
@@ -26,14 +33,15 @@ def run_and_print(database: Database, statement: str, output: str) -> None:
         print_safely("\n".join(text for _, text in result.fetchall()))
     elif output == "json":
         for page in _pages(result.set_alias("result row").project('to_json("result row")::VARCHAR')):
-            click.echo("".join(f"{line}\n" for (line,) in page), nl=False)
+            text = render.json_page(page)
+            click.echo(printable_json(text) if sys.stdout.isatty() else text, nl=False)
     else:
         types = [column_type.id for column_type in result.types]
         columns = [
             render.Column(name, kind in render.NUMBER_TYPES) for name, kind in zip(result.columns, types, strict=True)
         ]
         cells = [f"to_json(#{n})" if kind in NESTED_TYPES else f"#{n}" for n, kind in enumerate(types, start=1)]
-        write = render.csv_page if output == "csv" else render.table_page
+        write = render.csv_page if output == "csv" else partial(render.table_page, width=terminal_columns())
         for number, page in enumerate(_pages(result.project(", ".join(f"{cell}::VARCHAR" for cell in cells)))):
             print_safely(write(columns, page, with_heading=number == 0), nl=False)
 
@@ -45,7 +53,7 @@ def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, .
         try:
             batch = next(batches, None)
         except OSError as error:  # Arrow passes on an error of the query in this form
-            raise duckdb.Error(str(error)) from error
+            raise (duckdb.Error if is_first else PartlyPrinted)(str(error)) from error
         if batch is None:
             break
         yield list(zip(*(column.to_pylist() for column in batch.columns), strict=True))

@@ -22,6 +22,7 @@ from kcli.render import unknown
 
 CLUSTER_TABLES = [f"{CLUSTER_SCHEMA}.{name}" for name in TABLES]
 MISSING_TABLE = re.compile(r'Table with name "?(.+?)"? does not exist')
+DECIMAL_OVERFLOW = re.compile(r".*(Out of Range|Conversion) Error: .*DECIMAL")
 # DuckDB's own list would be empty: topics are tables only while a statement uses them.
 SHOW_TABLES = ["show", "tables"]
 
@@ -58,17 +59,28 @@ class Session:
             needs = plan.analyse(statement, topics, partial(database.evaluate, self._database))
             is_complete = self._read_cluster_tables(needs.cluster_tables)
             try:
+                reading = None
                 if needs.topics:
                     reading = TopicReading(self._database, self._connection, statement, needs, self._read_options)
                     cleanup.callback(reading.drop)
                     reading.read(self._admin)
-                results.run_and_print(self._database, statement, self._output)
+                self._print_result(statement, reading)
             except duckdb.CatalogException as error:
                 if missing := MISSING_TABLE.search(str(error)):
                     advice = did_you_mean(missing[1], self.table_names) or "SHOW TABLES lists all."
                     raise Failure(f"There is no topic or table '{missing[1]}'.", advice) from error
                 raise
         return is_complete
+
+    def _print_result(self, statement: str, reading: TopicReading | None) -> None:
+        try:
+            results.run_and_print(self._database, statement, self._output)
+        except duckdb.Error as error:
+            may_repeat = DECIMAL_OVERFLOW.match(str(error)) and not isinstance(error, results.PartlyPrinted)
+            if not (may_repeat and reading and reading.use_doubles()):
+                raise
+            warn("A result has too many digits for DECIMAL, so decimals are rounded to DOUBLE in this statement.")
+            results.run_and_print(self._database, statement, self._output)
 
     def _read_cluster_tables(self, names: frozenset[str]) -> bool:
         """Returns whether nothing is missing in them."""

@@ -1,16 +1,22 @@
 """Reads the records that one statement needs, and makes them its tables."""
 
 from collections.abc import Iterator, Sequence
+from functools import cache, cached_property, partial
 from typing import NamedTuple
 
 import duckdb
 
 from kcli.client import Admin
 from kcli.commands.sql import topic_ranges
+from kcli.commands.sql.column_types import Typing
 from kcli.commands.sql.database import Database
+from kcli.commands.sql.declared_types import Declared
+from kcli.commands.sql.field_usage import PARTS
 from kcli.commands.sql.plan import Needs
 from kcli.commands.sql.record_columns import RecordColumns
-from kcli.commands.sql.topic_table import PARTS, TopicTable
+from kcli.commands.sql.topic_schemas import TopicSchemas
+from kcli.commands.sql.topic_table import TopicTable, publish_for
+from kcli.common.consoles.schema_census import SchemaCensus
 from kcli.common.ranges import options as range_options
 from kcli.common.ranges.offset_range import Estimate, OffsetRange, describe_size, total
 from kcli.common.ranges.progress import ReadProgressBar
@@ -18,9 +24,10 @@ from kcli.common.ranges.reader import RangeReader
 from kcli.common.ranges.source import RangeSource
 from kcli.connection import Connection
 from kcli.errors import Failure, few_of
+from kcli.registry import discovery
 from kcli.render.units import count_of, format_size
 from kcli.serialization import Notation
-from kcli.serialization.decoder import record_decoder
+from kcli.serialization.decoder import RecordDecoder
 
 # Records go to the database in chunks. The first ones are small, since a LIMIT may need no more.
 FIRST_CHUNK_RECORDS, MAX_CHUNK_RECORDS, MAX_CHUNK_BYTES = 1000, 250_000, 32 << 20
@@ -45,11 +52,17 @@ class TopicReading:
     ) -> None:
         self._database, self._connection, self._options = database, connection, options
         self._statement, self._needs = statement, needs
-        self._decoder, self._bar = record_decoder(connection, notation=Notation.NUMERIC), ReadProgressBar()
+        self._find_source = cache(partial(discovery.schema_source, connection))
+        self._decoder, self._bar = RecordDecoder(self._find_source, notation=Notation.NUMERIC), ReadProgressBar()
+        self._census, self._has_only_doubles = SchemaCensus(), False
         self._tables = {topic: TopicTable(database, topic, needs.columns) for topic in needs.topics}
+        self._chunks = {
+            topic: RecordColumns(table.columns, self._decoder, self._census) for topic, table in self._tables.items()
+        }
 
     def read(self, admin: Admin) -> None:
-        self._publish()
+        for table in self._tables.values():
+            table.publish(Typing(self._needs.usage), {})
         self._check_names()
         # A statement that has a row without any record is an aggregate: it needs all of them, whatever its LIMIT.
         may_stop = self._needs.row_limit == 0 or (self._needs.row_limit is not None and self._count_rows() == 0)
@@ -64,15 +77,45 @@ class TopicReading:
             else:
                 self._confirm(size)
                 list(chunks)
-        for line in (*self._publish(), *self._decoder.problems()):
+        for line in dict.fromkeys([*self._publish(), *self._problems()]):
             self._bar.notice(line)
+
+    def use_doubles(self) -> bool:
+        """Give decimals the type DOUBLE, for results that DECIMAL cannot hold. Returns whether there are any."""
+        views = self._view_definitions()
+        self._has_only_doubles = True
+        self._publish()
+        return self._view_definitions() != views
 
     def drop(self) -> None:
         for table in self._tables.values():
             table.drop()
 
     def _publish(self) -> list[str]:
-        return [warning for table in self._tables.values() for warning in table.publish()]
+        """Give the tables the types with which the statement works; returns warnings for the user."""
+        declared = {topic: self._declared(topic) for topic in self._tables}
+        typing = Typing(self._needs.usage, has_only_doubles=self._has_only_doubles)
+        return publish_for(self._database, self._statement, self._tables, declared, typing)
+
+    def _declared(self, topic: str) -> dict[str, Declared]:
+        return {
+            part: self._schemas.declared(topic, part, named.values())
+            for part, named in self._chunks[topic].schemas.items()
+            if part in self._needs.columns and self._schemas is not None
+        }
+
+    @cached_property
+    def _schemas(self) -> TopicSchemas | None:
+        source = self._find_source()
+        return None if source is None else TopicSchemas(source)
+
+    def _problems(self) -> list[str]:
+        lines = [*self._decoder.problems(), *self._census.sentences()]
+        uses_schemas = not self._needs.columns.keys().isdisjoint(PARTS)
+        return [*lines, *self._schemas.problems] if uses_schemas and self._schemas else lines
+
+    def _view_definitions(self) -> list[str]:
+        return [table.definition for table in self._tables.values()]
 
     def _check_names(self) -> None:
         """Report mistyped names before anything is read. The fields of keys and values are not known yet."""
@@ -128,15 +171,14 @@ class TopicReading:
 
     def _load_chunks(self, reader: RangeReader) -> Iterator[int]:
         """Fill the tables; yields the number of records so far after each full chunk."""
-        chunks = {topic: RecordColumns(table.columns, self._decoder) for topic, table in self._tables.items()}
         count = 0
         for batch in reader:
-            chunk = chunks[batch.topic]
+            chunk = self._chunks[batch.topic]
             chunk.add(batch)
             self._bar.show(reader.progress)
             if chunk.count >= min(max(count, FIRST_CHUNK_RECORDS), MAX_CHUNK_RECORDS) or chunk.size >= MAX_CHUNK_BYTES:
                 count += chunk.count
                 self._tables[batch.topic].append(chunk.take())
                 yield count
-        for topic, chunk in chunks.items():
+        for topic, chunk in self._chunks.items():
             self._tables[topic].append(chunk.take())

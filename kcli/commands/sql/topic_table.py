@@ -1,25 +1,28 @@
 """A topic as a table of DuckDB: its records are stored as they arrive, and a view gives keys and values their types.
 
-The types come from all records that were read, so no field is lost because it appears late.
+The types come from the schemas and from all records that were read, so no field is lost because it appears late.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 import duckdb
 import orjson
 import pyarrow
 
-from kcli.commands.sql import column_types
-from kcli.commands.sql.column_types import Contents, Structure
-from kcli.commands.sql.plan import COLUMNS, EXACT_COLUMNS, Columns
+from kcli.commands.sql.column_types import Contents, TypeChooser, Typing
+from kcli.commands.sql.declared_types import TEXT, Decimal, Declared
+from kcli.commands.sql.field_usage import PARTS
+from kcli.commands.sql.plan import COLUMNS, EXACT_COLUMNS, EXPLAIN, Columns
 from kcli.commands.sql.statements import literal, quote
+from kcli.commands.sql.stored_values import StoredValues
 from kcli.render.units import count_of
 
-PARTS = ("key", "value")
-HUGE_NUMBER = r"[:,\[]\s*(9[2-9]\d{17}|\d{20})"  # from 2 ** 63 on, and a little below
 MAX_TIMESTAMP_MS = 9 * 10**15  # SQL has no later times; some producers write nanoseconds by mistake
 HEADER = pyarrow.struct([("name", pyarrow.string()), ("value", pyarrow.binary())])
+SCHEMA = pyarrow.struct(
+    [("type", pyarrow.string()), ("id", pyarrow.int64()), ("guid", pyarrow.string()), ("message", pyarrow.string())]
+)
 ARROW_TYPES = {
     "partition": pyarrow.int32(),
     "offset": pyarrow.int64(),
@@ -30,42 +33,52 @@ ARROW_TYPES = {
     "key_bytes": pyarrow.large_binary(),
     "value_bytes": pyarrow.large_binary(),
     "header_list": pyarrow.list_(HEADER),
+    "key_schema": SCHEMA,
+    "value_schema": SCHEMA,
 }
 
 
 class TypedColumn(NamedTuple):
-    """The expression of a key or value in the view. misfits: the records for which it is NULL, as they are not JSON"""
+    """The expression of a key or value in the view, and what the user has to know about it."""
 
     expression: str
-    misfits: int = 0
+    warnings: Sequence[str] = ()
 
 
 class TopicTable:
-    """The records of one topic for one statement, with the columns that it uses. `drop` frees them."""
+    """The records of one topic for one statement, with the columns that it uses. `drop` frees them.
+
+    definition  the columns of the view, as of the last `publish`
+    """
 
     def __init__(self, database: duckdb.DuckDBPyConnection, topic: str, columns: Columns) -> None:
         self._database, self._topic, self._fields = database, topic, columns
         self.columns = [name for name in (*COLUMNS, *EXACT_COLUMNS) if name in columns] or ["partition"]
         self._stored = quote(f"records of {topic}")  # no topic has such a name
+        self._values: dict[str, StoredValues] = {}
+        self.definition = ""
         self._insert(f"CREATE OR REPLACE TEMP TABLE {self._stored} AS", [[] for _ in self.columns])
 
     def append(self, values: Sequence[Sequence[object]]) -> None:
         """Add records: a list of values for each of `columns`."""
         self._insert(f"INSERT INTO {self._stored}", values)
+        self._values.clear()
 
-    def publish(self) -> list[str]:
-        """Create the view with the topic's name over the records so far; returns warnings for the user."""
-        columns = {name: self._typed(name) if name in PARTS else TypedColumn(quote(name)) for name in self.columns}
-        expressions = ", ".join(f"{column.expression} AS {quote(name)}" for name, column in columns.items())
+    def publish(self, typing: Typing, declared: Mapping[str, Declared]) -> list[str]:
+        """Create the view with the topic's name over the records so far; returns warnings for the user.
+
+        declared  what the schemas say about keys and values
+        raises    Failure: the statement would compare numbers as texts
+        """
+        columns = {
+            name: self._typed(name, typing, declared.get(name, [])) if name in PARTS else TypedColumn(quote(name))
+            for name in self.columns
+        }
+        self.definition = ", ".join(f"{column.expression} AS {quote(name)}" for name, column in columns.items())
         self._database.execute(
-            f"CREATE OR REPLACE TEMP VIEW {quote(self._topic)} AS SELECT {expressions} FROM {self._stored}"
+            f"CREATE OR REPLACE TEMP VIEW {quote(self._topic)} AS SELECT {self.definition} FROM {self._stored}"
         )
-        return [
-            f"{name} is NULL for {count_of(column.misfits, 'record')} of {self._topic} without a JSON object or "
-            f"array. The column {name}_bytes has the bytes."
-            for name, column in columns.items()
-            if column.misfits
-        ]
+        return [warning for column in columns.values() for warning in column.warnings]
 
     def drop(self) -> None:
         self._database.execute(f"DROP VIEW IF EXISTS temp.{quote(self._topic)}; DROP TABLE temp.{self._stored}")
@@ -79,43 +92,78 @@ class TopicTable:
         finally:
             self._database.unregister("new records")
 
-    def _typed(self, part: str) -> TypedColumn:
+    def _typed(self, part: str, typing: Typing, declared: Declared) -> TypedColumn:
         text, binary, is_document = f"{part}_text", f"{part}_binary", f"{part}_is_document"
         counts = f"count(*) FILTER ({is_document}), count({text}) FILTER (NOT {is_document}), count({binary})"
         contents = Contents(*self._count(counts))
-        if not any(contents):
-            return TypedColumn("NULL")  # every field of it is NULL, too
-        if contents.is_binary:
+        if not any(contents) and (typing.is_plain or not declared):
+            # Every field of it is NULL, too.
+            return TypedColumn("NULL")
+        is_scalar = [isinstance(alternative, str | Decimal) for alternative in declared]
+        declares_fields = bool(declared) and not any(is_scalar) and not typing.is_plain
+        has_fields = declares_fields and (contents.documents > 0 or not any(contents))
+        if contents.is_binary and not has_fields:
             return TypedColumn(f"coalesce({binary}, encode({text}))")
-        if not contents.is_nested:
-            return TypedColumn(f"coalesce({text}, {binary}::VARCHAR)")
-        document = f"CASE WHEN {is_document} THEN {text} END"
-        structure = orjson.dumps(self._structure(document, self._fields[part])).decode()
-        return TypedColumn(f"json_transform({document}, {literal(structure)})", contents.texts + contents.binaries)
-
-    def _structure(self, document: str, fields: Iterable[str] | None) -> Structure:
-        """The types of these fields, which is several times as fast as finding those of all."""
-        structure: Structure = {name: self._structure_of(f"{document}->{_pointer(name)}") for name in fields or ()}
-        if not column_types.has_all_fields(structure):  # with all fields, DuckDB finds the name or suggests another
-            structure = self._structure_of(document)
-        huge_numbers = f"count(*) FILTER (regexp_matches({document}, {literal(HUGE_NUMBER)}))"
-        has_integers = any(name in str(structure) for name in column_types.WIDE_INTEGERS)
-        has_huge_numbers = has_integers and self._count(huge_numbers) != (0,)
-        return column_types.usable_structure(structure, has_huge_numbers=has_huge_numbers)
-
-    def _structure_of(self, expression: str) -> Structure:
-        """json_group_structure needs memory for each row, so it gets only one example of each structure."""
-        ((text,),) = self._database.execute(f"""
-            SELECT json_group_structure(example) FROM (
-                SELECT any_value(document) AS example FROM (SELECT ({expression})::JSON AS document FROM {self._stored})
-                GROUP BY json_structure(document)
+        if not (contents.is_nested or has_fields):
+            any_text = f"coalesce({text}, {binary}::VARCHAR)"
+            values = self._stored_values(f"to_json({any_text})")
+            chooser = TypeChooser(self._topic, part, values, typing)
+            sql_type = chooser.of_texts(declared if any(is_scalar) else [])
+            return TypedColumn(any_text if sql_type == TEXT else _converted(values, sql_type), chooser.warnings)
+        values = self._stored_values(f"(CASE WHEN {is_document} THEN {text} END)")
+        chooser = TypeChooser(self._topic, part, values, typing)
+        expression = _converted(values, chooser.of_documents(declared, self._fields[part]))
+        if misfits := contents.texts + contents.binaries:
+            chooser.warnings.append(
+                f"{part} is NULL for {count_of(misfits, 'record')} of {self._topic} without a JSON object or array. "
+                f"The column {part}_bytes has the bytes."
             )
-        """).fetchall()
-        structure: Structure = column_types.UNKNOWN if text is None else orjson.loads(text)
-        return structure
+        return TypedColumn(expression, chooser.warnings)
+
+    def _stored_values(self, document: str) -> StoredValues:
+        """They keep their answers until more records arrive."""
+        return self._values.setdefault(document, StoredValues(self._database, self._stored, document))
 
     def _count(self, aggregates: str) -> tuple[int, ...]:
         return tuple(self._database.execute(f"SELECT {aggregates} FROM {self._stored}").fetchall()[0])
+
+
+def publish_for(
+    database: duckdb.DuckDBPyConnection,
+    statement: str,
+    tables: Mapping[str, TopicTable],
+    declared: Mapping[str, Mapping[str, Declared]],
+    typing: Typing,
+) -> list[str]:
+    """Give the tables the types with which a statement works; returns warnings for the user. Raises Failure.
+
+    declared  by topic, for keys and for values
+    """
+
+    def publish(typing: Typing) -> list[str]:
+        return [warning for topic, table in tables.items() for warning in table.publish(typing, declared[topic])]
+
+    if not typing.usage.compared and not any(any(parts.values()) for parts in declared.values()):
+        return publish(typing)
+    # A field that is turned into a text in one place may have to be a time in another.
+    without_texts = typing._replace(usage=typing.usage._replace(as_text=frozenset()))
+    for candidate in dict.fromkeys((typing, without_texts, typing._replace(is_plain=True))):
+        warnings = publish(candidate)
+        if _fits_types(database, statement):
+            return warnings
+    # The error of the statement will name the types that DESCRIBE shows.
+    return publish(without_texts)
+
+
+def _fits_types(database: duckdb.DuckDBPyConnection, statement: str) -> bool:
+    """Whether the fields that a statement names exist, with types that its functions accept."""
+    explain = EXPLAIN.match(statement)
+    try:
+        database.execute(f"EXPLAIN {statement[explain.end() if explain else 0 :]}")
+    except duckdb.Error as error:
+        # The statement reports other errors when it runs.
+        return not isinstance(error, duckdb.BinderException)
+    return True
 
 
 def _stored_columns(name: str) -> str:
@@ -134,6 +182,5 @@ def _stored_part(part: str) -> str:
     """
 
 
-def _pointer(field: str) -> str:
-    """Source: RFC 6901."""
-    return literal("/" + field.replace("~", "~0").replace("/", "~1"))
+def _converted(values: StoredValues, sql_type: str) -> str:
+    return f"json_transform({values.document}, {literal(orjson.dumps(sql_type).decode())})"

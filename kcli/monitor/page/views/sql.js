@@ -61,7 +61,8 @@ export function sql(root) {
   const onkeydown = (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && onsubmit(event);
   const bar = el("div", { class: "bar below" }, el("button", { type: "submit", class: "primary" }, "Run"), stop, status);
   root.append(heading("SQL"), el("section", {}, el("form", { onsubmit, onkeydown }, form.root, bar), messages), result);
-  if (parameter("query")) run();
+  // Anybody can send a link, so the query in an address does not run by itself.
+  if (parameter("query")) show(status, "Press Run to start this query.");
   return { close: () => controller?.abort() };
 }
 

@@ -112,6 +112,22 @@ def test_numbers_in_records_with_a_schema_are_numbers(sql, node, calls, tmp_path
     assert out == '{"id":9007199254740993,"total":12.75}\n'
 
 
+def test_records_without_a_schema_are_named_and_large_products_are_doubles(sql, node, calls, tmp_path):
+    (tmp_path / "total.avsc").write_text(SCHEMAS["avsc"])
+    assert kcli(node, "schemas", "register", "mixed-value", "total.avsc") == 0
+    producer = ["console-producer", "--topic", "mixed", "--bootstrap-server", node.bootstrap]
+    assert calls.kcli([*producer, "--schema", "topic"], b'{"id": 1, "total": "5000000"}\n', tmp_path).returncode == 0
+    assert calls.kcli(producer, b'{"id": 2}\n', tmp_path).returncode == 0
+    out, err, _ = sql(
+        "SELECT value_schema.type, value.total * value.total * value.total AS n FROM mixed", "--output", "csv"
+    )
+    assert out == "type,n\nAVRO,1.25e+20\n,\n"
+    assert err.splitlines()[1:] == [
+        "1 of 2 values has no schema: mixed-0, offset 1.",
+        "A result has too many digits for DECIMAL, so decimals are rounded to DOUBLE in this statement.",
+    ]
+
+
 def test_only_a_time_range_is_read(sql):
     query = (
         "SELECT count(*) n FROM orders.created WHERE timestamp >= '2026-01-01 10:00' AND timestamp < '2026-01-01 11:00'"

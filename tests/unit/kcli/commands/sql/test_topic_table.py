@@ -3,6 +3,8 @@
 import pytest
 
 from kcli.commands.sql import database
+from kcli.commands.sql.column_types import Typing
+from kcli.commands.sql.field_usage import FieldUsage
 from kcli.commands.sql.topic_table import TopicTable
 
 
@@ -16,7 +18,7 @@ def query(duck, values, expression, fields=None):
     table = TopicTable(duck, "t", {"value": fields})
     for value in values:
         table.append([[value]])
-    warnings = table.publish()
+    warnings = table.publish(Typing(FieldUsage()), {})
     rows = duck.execute(f"SELECT {expression} FROM t").fetchall()
     table.drop()
     return [row[0] for row in rows], warnings
@@ -31,7 +33,6 @@ def query(duck, values, expression, fields=None):
         ([b'{"a": 1}', b'{"a": -1}'], "typeof(value.a)", ["BIGINT", "BIGINT"]),
         ([b'{"a": 1}', b'{"a": 2.5}'], "value.a", [1.0, 2.5]),
         ([b'{"a": 18446744073709551615}'], "value.a", [2**64 - 1]),
-        ([b'{"a": 1}', b'{"a": "x"}'], "value.a", ["1", '"x"']),
         ([b'{"id": 1, "ID": 2}'], "value->>'ID'", ["2"]),
         ([b'{"it\'s \\"so\\"": "007"}'], 'value."it\'s ""so"""', ["007"]),
         ([b'{"a": null}'], "value.a", [None]),
@@ -51,6 +52,16 @@ def test_a_field_is_found_in_any_case_where_only_it_is_used(duck, field):
     assert query(duck, [b'{"status": "paid", "id": 1}'], f"value.{field}", {field}) == (["paid"], [])
 
 
+def test_a_field_with_numbers_and_texts_is_json(duck):
+    warning = "value.a of t has numbers and other values, so its type is JSON."
+    assert query(duck, [b'{"a": 1}', b'{"a": "x"}'], "value.a") == (["1", '"x"'], [warning])
+
+
+@pytest.mark.parametrize("nested", [b"[" * 2000 + b"]" * 2000, b'{"a":' * 2000 + b"1" + b"}" * 2000])
+def test_a_deeply_nested_field_leaves_the_others_their_types(duck, nested):
+    assert query(duck, [b'{"id": 1, "deep": %b}' % nested, b'{"id": 2}'], "value.id + 1") == ([2, 3], [])
+
+
 def test_records_that_are_not_json_among_others_are_counted(duck):
     warning = "value is NULL for 2 records of t without a JSON object or array. The column value_bytes has the bytes."
     assert query(duck, [b'{"a": 1}', b'{"a": ', b'{"a": 3}', b"\xff"], "value.a") == ([1, None, 3, None], [warning])
@@ -59,6 +70,6 @@ def test_records_that_are_not_json_among_others_are_counted(duck):
 def test_a_timestamp_that_is_none_or_impossible_is_null(duck):
     table = TopicTable(duck, "t", {"timestamp": None})
     table.append([[-1, None, 1500, 1_800_000_000_000_000_000]])
-    table.publish()
+    table.publish(Typing(FieldUsage()), {})
     assert duck.execute("SELECT epoch_ms(timestamp) FROM t").fetchall() == [(None,), (None,), (1500,), (None,)]
     table.drop()

@@ -1,0 +1,130 @@
+"""How a statement uses the fields of keys and values. That decides the type of a field that could have several."""
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import NamedTuple
+
+from sqlglot import exp
+
+PARTS = ("key", "value")
+# Their result depends on the order of values, or they calculate.
+_COMPARING = (
+    *(exp.GT, exp.GTE, exp.LT, exp.LTE, exp.Between, exp.Min, exp.Max, exp.Greatest, exp.Least, exp.Ordered),
+    *(exp.Median, exp.Quantile, exp.PercentileCont, exp.PercentileDisc, exp.ArrayMin, exp.ArrayMax),
+    *(exp.Sum, exp.Avg, exp.Add, exp.Sub, exp.Mul, exp.Div, exp.Round, exp.Abs),
+)
+# Their result has the values of all their arguments, or those of the first.
+_PASSING_ALL = (exp.Distinct, exp.Coalesce, exp.Unnest, exp.Tuple, exp.Array)
+_PASSING_FIRST = (
+    *(exp.Paren, exp.Alias, exp.Nullif, exp.Explode, exp.Window, exp.Filter),
+    *(exp.AnyValue, exp.First, exp.Last, exp.Lag, exp.Lead, exp.ArrayAgg),
+)
+_JOINING_TEXTS = (exp.DPipe, exp.Concat, exp.ConcatWs)
+_PART_OF_A_DATE = re.compile(r"\d{4}(-\d\d?)?-?|\d{4}-\d\d-\d\dT(\d\d)?")
+
+# The names in a reference to a field, such as value.items[1].price; without the indexes.
+Names = tuple[str, ...]
+
+
+class FieldUsage(NamedTuple):
+    """What a statement does with fields.
+
+    words     all its names, in lower case
+    compared  the fields that it sorts, compares or calculates with
+    as_text   those that it turns into texts, or compares with a part of a date
+    """
+
+    words: frozenset[str] = frozenset()
+    compared: frozenset[Names] = frozenset()
+    as_text: frozenset[Names] = frozenset()
+
+
+def refers_to(reference: Names, field: Names) -> bool:
+    """field: begins with key or value. A reference may begin with its table, or with an alias."""
+    typed, actual = ([name.lower() for name in names] for names in (reference, field))
+    if any(name in PARTS for name in typed[:2]) and len(typed) > 1:
+        return typed[-len(actual) :] == actual
+    return typed[-1] == actual[-1]
+
+
+def of_statement(tree: exp.Expr) -> FieldUsage:
+    aliases: dict[str, list[exp.Expr]] = {}
+    for alias in tree.find_all(exp.Alias, exp.Unnest):
+        for name in alias.alias_column_names or [alias.alias]:
+            aliases.setdefault(name.lower(), []).append(alias)
+    nodes = list(tree.walk())
+    as_time = _references((node for parent in nodes for node in _compared_with_text(parent, _is_time)), aliases)
+    return FieldUsage(
+        frozenset(node.name.lower() for node in nodes if isinstance(node, exp.Identifier | exp.Literal)),
+        _references((operand for node in nodes for operand in _compared(node)), aliases),
+        _references((operand for node in nodes for operand in _used_as_text(node)), aliases) - as_time,
+    )
+
+
+def _compared(node: exp.Expr) -> Iterable[exp.Expr]:
+    if isinstance(node, exp.Ordered) and isinstance(node.parent and node.parent.parent, exp.Query):
+        return _sorted_by(node)
+    if isinstance(node, exp.ArgMin | exp.ArgMax):
+        return [node.expression]
+    if isinstance(node, exp.EQ | exp.NEQ | exp.In) and any(child.is_number for child in node.iter_expressions()):
+        return node.iter_expressions()
+    return node.iter_expressions() if isinstance(node, _COMPARING) else ()
+
+
+def _sorted_by(ordered: exp.Ordered) -> list[exp.Expr]:
+    """ORDER BY may name columns of the result by their numbers, or all of them."""
+    query, key = ordered.find_ancestor(exp.Query), ordered.this
+    selects: list[exp.Expr] = list(query.selects) if query else []
+    if key.is_int:
+        return selects[key.to_py() - 1 : key.to_py()]
+    return selects if key.name.lower() == "all" else [key]
+
+
+def _used_as_text(node: exp.Expr) -> Iterable[exp.Expr]:
+    if isinstance(node, exp.Cast) and node.to.is_type(*exp.DataType.TEXT_TYPES):
+        return [node.this]
+    if isinstance(node, exp.JSONExtractScalar):
+        return [exp.column(key.name) for key in node.expression.find_all(exp.JSONPathKey)]
+    if isinstance(node, _JOINING_TEXTS):
+        return node.iter_expressions()
+    return _compared_with_text(node, _PART_OF_A_DATE.fullmatch)
+
+
+def _is_time(text: str) -> bool:
+    """Whether a text is a time that cannot be compared with the text of a field, which has a T before its hour."""
+    return re.match(r"\d{4}-\d\d-\d\d \d", text) is not None
+
+
+def _compared_with_text(node: exp.Expr, matches: Callable[[str], object]) -> Iterable[exp.Expr]:
+    operands = list(node.iter_expressions()) if isinstance(node, exp.Predicate) else []
+    return operands if any(operand.is_string and matches(operand.name) for operand in operands) else ()
+
+
+def _references(expressions: Iterable[exp.Expr], aliases: Mapping[str, list[exp.Expr]]) -> frozenset[Names]:
+    """The fields whose values these expressions have, also through aliases."""
+    references: set[Names] = set()
+    pending = [names for expression in expressions for names in _names(expression)]
+    while pending:
+        names = pending.pop()
+        if names not in references:
+            references.add(names)
+            pending += [inner for alias in aliases.get(names[-1].lower(), ()) for inner in _names(alias)]
+    return frozenset(references)
+
+
+def _names(node: exp.Expr) -> Iterator[Names]:
+    if isinstance(node, exp.Column):
+        yield tuple(part.name for part in node.parts)
+    elif isinstance(node, exp.Dot):
+        yield from ((*names, node.expression.name) for names in _names(node.this))
+    elif isinstance(node, exp.Bracket):
+        keys = [key.name for key in node.expressions if key.is_string]
+        yield from ((*names, *keys) for names in _names(node.this))
+    elif isinstance(node, exp.Case | exp.If):
+        for branch in (*node.args.get("ifs", ()), *map(node.args.get, ("true", "false", "default"))):
+            yield from _names(branch) if branch else ()
+    elif isinstance(node, _PASSING_FIRST):
+        yield from _names(node.this)
+    elif isinstance(node, _PASSING_ALL):
+        for child in node.iter_expressions():
+            yield from _names(child)

@@ -1,0 +1,128 @@
+"""Questions about the keys or values that a statement has read, answered by DuckDB."""
+
+import enum
+import re
+from typing import Any, NamedTuple
+
+import duckdb
+import orjson
+
+from kcli.commands.sql.statements import literal
+
+# What lies deeper in a record stays JSON.
+MAX_DEPTH = 40
+# The type of a field that no record has a value for.
+UNKNOWN = "NULL"
+NUMBER = r"-?(\d+)(?:\.(\d*?)0*)?(?:[eE]([-+]?\d{1,4}))?"
+# From 2 ** 63 on, and a little below.
+HUGE_NUMBER = r"[:,\[]\s*(9[2-9]\d{17}|\d{20})"
+_STRUCTURE_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|.', re.DOTALL)
+
+# A type as DuckDB's json_structure writes it: a name, a list of one type, or the types of an object's fields.
+Structure = str | list["Structure"] | dict[str, "Structure"]
+
+
+class Every(enum.Enum):
+    """A step from an array to its items, or from a map to its values."""
+
+    ITEM = "$[*]"
+    ENTRY = "$.*"
+
+
+Path = tuple[str | Every, ...]
+
+
+class Survey(NamedTuple):
+    """The values of a field that are not null.
+
+    numbers              those that are numbers in JSON
+    finite, not_finite   numbers again, with the texts that are numbers; NaN and the infinities are always texts
+    whole_digits, scale  the most digits before and after the point
+    """
+
+    values: int
+    empty_objects: int
+    numbers: int
+    finite: int
+    not_finite: int
+    whole_digits: int
+    scale: int
+
+
+class StoredValues:
+    """document: an expression for a row of the table, whose value is JSON. The table must not change any more."""
+
+    def __init__(self, database: duckdb.DuckDBPyConnection, table: str, document: str) -> None:
+        self._database, self._table, self.document = database, table, document
+        self._answers: dict[str, tuple[Any, ...]] = {}
+
+    def structure(self, path: Path) -> Structure:
+        """json_group_structure needs memory for each row, so it gets only one example of each structure."""
+        examples = f"SELECT any_value(item) AS example FROM ({self._items(path)}) GROUP BY json_structure(item)"
+        (text,) = self._ask(f"SELECT json_group_structure(example) FROM ({examples})")
+        structure: Structure = UNKNOWN if text is None else orjson.loads(_cut_at_depth(text, MAX_DEPTH - len(path)))
+        return structure
+
+    def survey(self, path: Path) -> Survey:
+        parts = f"regexp_extract(text, '^{NUMBER}$', ['whole', 'fraction', 'exponent'])"
+        exponent = "coalesce(TRY_CAST(parts.exponent AS INTEGER), 0)"
+        return Survey(
+            *self._ask(f"""
+                SELECT count(text), count(*) FILTER (kind = 'OBJECT' AND text = '{{}}'),
+                    count(*) FILTER (kind IN ('BIGINT', 'UBIGINT', 'DOUBLE')), count(*) FILTER (parts.whole <> ''),
+                    count(*) FILTER (text IN ('NaN', 'Infinity', '-Infinity')),
+                    greatest(max(length(ltrim(parts.whole, '0')) + {exponent}), 0),
+                    greatest(max(length(parts.fraction) - {exponent}), 0)
+                FROM (SELECT item->>'$' AS text, json_type(item) AS kind, {parts} AS parts FROM ({self._items(path)}))
+            """)
+        )
+
+    def misfits(self, path: Path, sql_type: str) -> int:
+        """The number of values that cannot be converted to a type."""
+        texts = f"SELECT item->>'$' AS text FROM ({self._items(path)})"
+        return int(self._ask(f"SELECT count(text) - count(TRY_CAST(text AS {sql_type})) FROM ({texts})")[0])
+
+    def has_huge_integers(self) -> bool:
+        """Whether a number anywhere in the records may be too large for BIGINT. It is quicker than `misfits`."""
+        matches = f"regexp_matches({self.document}, {literal(HUGE_NUMBER)})"
+        return bool(self._ask(f"SELECT bool_or({matches}) FROM {self._table}")[0])
+
+    def has_nanoseconds(self, path: Path) -> bool:
+        matches = r"regexp_matches(item->>'$', '\.\d{6}0*[1-9]')"
+        return bool(self._ask(f"SELECT bool_or({matches}) FROM ({self._items(path)})")[0])
+
+    def _items(self, path: Path) -> str:
+        """A query whose column `item` has the values at a path."""
+        expression, rows = self.document, self._table
+        for step in path:
+            if isinstance(step, Every):
+                expression, rows = "item", f"(SELECT unnest({expression}->'{step.value}') AS item FROM {rows})"
+            else:
+                expression = f"({expression}->{_pointer(step)})"
+        return f"SELECT {expression}::JSON AS item FROM {rows}"
+
+    def _ask(self, query: str) -> tuple[Any, ...]:
+        if query not in self._answers:
+            (self._answers[query],) = self._database.execute(query).fetchall()
+        return self._answers[query]
+
+
+def _pointer(field: str) -> str:
+    """Source: RFC 6901."""
+    return literal("/" + field.replace("~", "~0").replace("/", "~1"))
+
+
+def _cut_at_depth(structure: str, max_depth: int) -> str:
+    """The text of a structure, with the type JSON in place of the arrays and objects that lie deeper."""
+    if structure.count("[") + structure.count("{") <= max_depth:
+        return structure
+    pieces, depth = [], 0
+    for token in _STRUCTURE_TOKEN.findall(structure):
+        is_opening = token in ("[", "{")
+        depth += is_opening
+        if depth <= max_depth:
+            pieces.append(token)
+        elif is_opening and depth == max_depth + 1:
+            pieces.append('"JSON"')
+        depth -= token in ("]", "}")
+    return "".join(pieces)

@@ -1,0 +1,35 @@
+"""Starts a program under limits of the operating system: python -m kcli.monitor.limited_process PROGRAM ...
+
+The monitor has threads, so it cannot safely set the limits between fork and exec itself.
+"""
+
+import os
+import resource
+import sys
+
+# DuckDB keeps its tables and results within --memory, but does not count single values, such as a long text.
+MAX_MEMORY_BYTES = 1 << 30
+MAX_FILE_BYTES = 2 << 30
+# These also end a process whose monitor was killed.
+MAX_PROCESSOR_S = 150
+
+
+def run_limited(arguments: list[str]) -> None:
+    """RLIMIT_DATA counts the memory that can be written. RLIMIT_AS would also count reserved addresses."""
+    limits = {
+        resource.RLIMIT_DATA: MAX_MEMORY_BYTES,
+        resource.RLIMIT_FSIZE: MAX_FILE_BYTES,
+        resource.RLIMIT_CPU: MAX_PROCESSOR_S,
+        resource.RLIMIT_CORE: 0,
+    }
+    # macOS refuses such a limit on memory, and would not apply it to mapped memory.
+    if sys.platform == "darwin":
+        del limits[resource.RLIMIT_DATA]
+    for kind, limit in limits.items():
+        lowest = min([limit, *(former for former in resource.getrlimit(kind) if former != resource.RLIM_INFINITY)])
+        resource.setrlimit(kind, (lowest, lowest))
+    os.execv(arguments[0], arguments)
+
+
+if __name__ == "__main__":
+    run_limited(sys.argv[1:])

@@ -1,0 +1,318 @@
+"""The types that keys and values get from their schemas, and from what a statement does with them."""
+
+import datetime
+import decimal
+import json
+import math
+import random
+
+import pytest
+
+from kcli.commands.sql import database, plan
+from kcli.commands.sql.column_types import Typing
+from kcli.commands.sql.topic_schemas import TopicSchemas
+from kcli.commands.sql.topic_table import TopicTable, publish_for
+from kcli.errors import Failure
+from kcli.registry import AVRO, JSON, PROTOBUF, Reference, RegistryUnreachable
+from kcli.serialization import Notation
+from kcli.serialization.decoder import RecordDecoder
+from kcli.serialization.encoder import schema_encoder
+from tests.support.memory_schemas import MemorySchemas
+
+MILLIS = {"type": "long", "logicalType": "timestamp-millis"}
+
+
+@pytest.fixture(scope="module")
+def duck():
+    with database.open_database(None, read_only=False) as opened:
+        yield opened
+
+
+def record(name="Order", /, **fields):
+    return {"type": "record", "name": name, "fields": [{"name": key, "type": kind} for key, kind in fields.items()]}
+
+
+def decimal_type(precision, scale):
+    return {"type": "bytes", "logicalType": "decimal", "precision": precision, "scale": scale}
+
+
+class Topic:
+    """The topic t, whose values are written with the latest version of its subject."""
+
+    def __init__(self, duck):
+        self._duck, self.schemas = duck, MemorySchemas()
+        self._decoder = RecordDecoder(lambda: self.schemas, notation=Notation.NUMERIC)
+        self._values, self._named, self.warnings = [], [], []
+
+    def write(self, schema, *values, schema_type=AVRO, message=None, references=()):
+        self.schemas.add("t-value", schema, schema_type, references)
+        for value in values:
+            decoded = self._decoder.value(schema_encoder(self.schemas, "t-value", message).encode(value))
+            self._values.append(decoded.value.encode() if isinstance(decoded.value, str) else decoded.text)
+            self._named.append(decoded.schema)
+        return self
+
+    def write_json(self, *values):
+        self._values += [json.dumps(value).encode() for value in values]
+        return self
+
+    def query(self, statement):
+        needs = plan.analyse(statement, ["t"], lambda expression, column: None)
+        table, schemas = TopicTable(self._duck, "t", {"value": needs.columns["value"]}), TopicSchemas(self.schemas)
+        table.append([self._values])
+        declared = {"t": {"value": schemas.declared("t", "value", self._named)}}
+        self.warnings = publish_for(self._duck, statement, {"t": table}, declared, Typing(needs.usage))
+        self.warnings += schemas.problems
+        return self._duck.execute(statement).fetchall()
+
+    def types(self):
+        return {name: sql_type for name, sql_type, *_ in self.query("DESCRIBE SELECT value.* FROM t")}
+
+
+@pytest.fixture
+def topic(duck):
+    return Topic(duck)
+
+
+def test_the_types_of_avro_need_no_records(topic):
+    node = record("Node", label="string", next=["null", "Node"])
+    topic.write(
+        record(
+            id="int",
+            total=["null", decimal_type(12, 2)],
+            ratio="float",
+            created=MILLIS,
+            local={"type": "long", "logicalType": "local-timestamp-micros"},
+            day={"type": "int", "logicalType": "date"},
+            prices={"type": "map", "values": {"type": "array", "items": decimal_type(5, 1)}},
+            node=node,
+        )
+    )
+    assert topic.types() == {
+        "id": "BIGINT",
+        "total": "DECIMAL(12,2)",
+        "ratio": "DOUBLE",
+        "created": "TIMESTAMP WITH TIME ZONE",
+        "local": "TIMESTAMP",
+        "day": "DATE",
+        "prices": "MAP(VARCHAR, DECIMAL(5,1)[])",
+        "node": 'STRUCT("label" VARCHAR, "next" JSON)',
+    }
+
+
+PROTO = """syntax = "proto3";
+    import "google/protobuf/timestamp.proto"; import "google/protobuf/duration.proto";
+    import "google/protobuf/wrappers.proto"; import "confluent/type/decimal.proto";
+    message Order {
+        google.protobuf.Timestamp created = 1; google.protobuf.Duration wait = 2; google.protobuf.Int64Value cents = 3;
+        confluent.type.Decimal total = 4; repeated double ratios = 5; map<string, int64> counts = 6; uint64 id = 7;
+        optional string coupon = 8;
+    }
+    message Refund { string reason = 1; }"""
+
+
+def test_the_types_of_protobuf(topic):
+    first = {"created": "2026-01-01T00:00:00.500Z", "wait": "10s", "cents": "100", "total": "9.5", "ratios": ["NaN"]}
+    second = {"created": "2026-01-01T00:00:00Z", "wait": "9s", "cents": "9", "total": "10.125", "id": str(2**64 - 1)}
+    topic.write(PROTO, first, second, schema_type=PROTOBUF)
+    assert topic.types() == {
+        "created": "TIMESTAMP WITH TIME ZONE",
+        "wait": "INTERVAL",
+        "cents": "BIGINT",
+        "total": "DECIMAL(38,3)",
+        "ratios": "DOUBLE[]",
+        "counts": "MAP(VARCHAR, BIGINT)",
+        "id": "HUGEINT",
+        "coupon": "VARCHAR",
+    }
+    assert topic.query("SELECT epoch_ms(max(value.created)) % 1000, max(value.wait), max(value.cents) FROM t") == [
+        (500, datetime.timedelta(seconds=10), 100)
+    ]
+    assert topic.query("SELECT value.reason FROM t") == [(None,), (None,)]
+    assert topic.warnings == []
+
+
+def test_the_types_of_a_json_schema_and_fields_that_it_does_not_name(topic):
+    topic.schemas.add("price", {"type": "number"}, JSON)
+    schema = {
+        "$id": "https://example.com/order.json",
+        "definitions": {"time": {"type": ["string", "null"], "format": "date-time"}},
+        "properties": {"created": {"$ref": "#/definitions/time"}, "price": {"$ref": "price.json"}},
+        "allOf": [{"properties": {"tags": {"type": "array", "items": {"type": "integer"}}, "parent": {"$ref": "#"}}}],
+    }
+    order = {"created": "2026-01-01T01:00:00+01:00", "price": 3, "note": "extra"}
+    topic.write(schema, order, schema_type=JSON, references=[Reference("price.json", "price", 1)])
+    assert topic.types() == {
+        "created": "TIMESTAMP WITH TIME ZONE",
+        "price": "DOUBLE",
+        "tags": "BIGINT[]",
+        "parent": "JSON",
+        "note": "VARCHAR",
+    }
+
+
+def test_nan_is_a_double(topic):
+    topic.write(record(ratio="double"), *({"ratio": ratio} for ratio in (9.5, 10.5, "NaN")))
+    ((smallest, largest, of_numbers),) = topic.query(
+        "SELECT min(value.ratio), max(value.ratio), max(value.ratio) FILTER (isfinite(value.ratio)) FROM t"
+    )
+    assert (smallest, math.isnan(largest), of_numbers) == (9.5, True, 10.5)
+
+
+@pytest.mark.parametrize(
+    ("old_type", "old_value", "new_type", "new_value", "sql_type", "largest"),
+    [
+        ("int", 100, "double", 9.5, "DOUBLE", 100),
+        (decimal_type(5, 1), "1000.5", decimal_type(4, 3), "9.125", "DECIMAL(7,3)", 1000.5),
+        ("long", 10**18, decimal_type(4, 2), "9.25", "DECIMAL(21,2)", 10**18),
+        ("string", "100.25", decimal_type(4, 2), "9.25", "JSON", 100.25),
+        ("long", 100, "string", "9", "JSON", 100),
+    ],
+)
+def test_versions_may_disagree_on_a_type(topic, old_type, old_value, new_type, new_value, sql_type, largest):
+    topic.write(record(amount=old_type, old="long"), {"amount": old_value, "old": 1})
+    topic.write(record(amount=new_type), {"amount": new_value})
+    topic.write(record(amount=new_type, new=MILLIS))
+    assert topic.types() == {"amount": sql_type, "new": "TIMESTAMP WITH TIME ZONE", "old": "BIGINT"}
+    assert (topic.query("SELECT max(value.amount) FROM t"), topic.warnings) == ([(largest,)], [])
+
+
+def test_a_decimal_is_rounded_only_if_its_values_have_too_many_digits(topic):
+    topic.write(record(total=decimal_type(76, 38)), {"total": "100.25"})
+    assert (topic.types(), topic.warnings) == ({"total": "DECIMAL(38,2)"}, [])
+    topic.write(record(total=decimal_type(76, 38)), {"total": f"9.{'3' * 38}"})
+    assert topic.query("SELECT max(value.total) FROM t") == [(100.25,)]
+    assert topic.warnings == ["value.total of t is rounded to a DOUBLE: a DECIMAL has only 38 digits."]
+
+
+@pytest.mark.parametrize(
+    ("expression", "expected"),
+    [
+        ("value.created > now() - INTERVAL 1000 YEARS", True),
+        ("value.created > '2026-01-31 13:00'", False),
+        ("value.created = '2026-01-31T12:30:00.000Z'", True),
+        ("hour(value.created::TIMESTAMPTZ)", 12),
+        ("value.created LIKE '2026-01-31T12%'", True),
+        ("value.created >= '2026-01'", True),
+        ("substr(value.created, 1, 13)", "2026-01-31T12"),
+        ("value.created::VARCHAR", "2026-01-31T12:30:00.000Z"),
+        ("value->>'created'", "2026-01-31T12:30:00.000Z"),
+        ("hour(value.created) || value.created::VARCHAR", "122026-01-31 12:30:00+00"),
+        ("value.tags.color", "red"),
+        ("value.tags['color']", "red"),
+        ("unnest(value.tags)", "red"),
+    ],
+)
+def test_times_also_work_as_texts_and_maps_as_objects(topic, expression, expected):
+    schema = record(created=MILLIS, tags={"type": "map", "values": "string"})
+    topic.write(schema, {"created": "2026-01-31T12:30:00Z", "tags": {"color": "red"}})
+    assert topic.query(f"SELECT {expression} FROM t") == [(expected,)]
+
+
+def test_values_that_do_not_fit_their_type_are_counted(topic):
+    topic.write(record(end=MILLIS), {"end": 0}, {"end": 2**63 - 1})
+    assert topic.query("SELECT epoch_ms(value.end) FROM t") == [(0,), (None,)]
+    assert topic.warnings == ["value.end of t is NULL for 1 value that is no time."]
+    assert topic.query("SELECT value.end::VARCHAR FROM t")[1] == (str(2**63 - 1),)
+
+
+def test_nanoseconds_are_kept(topic):
+    topic.write(record(time={"type": "long", "logicalType": "timestamp-nanos"}), {"time": 1}, {"time": 2})
+    assert topic.query("SELECT count(DISTINCT value.time) FROM t") == [(2,)]
+
+
+def test_the_records_of_a_union_share_their_fields(topic):
+    event = [record("Opened", total=decimal_type(4, 2)), record("Closed", total=decimal_type(4, 2))]
+    topic.write(record(what=event), {"what": {"Closed": {"total": "1.25"}}})
+    assert topic.query('SELECT value.what."@type", value.what.total FROM t') == [("Closed", decimal.Decimal("1.25"))]
+
+
+def test_a_value_without_fields_has_the_type_of_its_schema(topic):
+    topic.write('"long"', 9, 10)
+    assert topic.query("SELECT max(value) FROM t") == [(10,)]
+    assert topic.query("SELECT value FROM t WHERE value LIKE '1%'") == [("10",)]
+
+
+def test_without_the_registry_the_records_give_the_types(topic):
+    topic.write_json({"id": 1}).schemas.failure = RegistryUnreachable("It is down")
+    assert topic.query("SELECT value.id FROM t") == [(1,)]
+    assert topic.warnings == ["A schema of t-value cannot give the types of columns: It is down."]
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "SELECT max(value.amount) FROM t",
+        "SELECT arg_max(value.amount, t.value.amount) FROM t",
+        "SELECT value.amount FROM t ORDER BY 1 DESC LIMIT 1",
+        "SELECT value.amount FROM t ORDER BY ALL DESC LIMIT 1",
+        "SELECT value['amount'] AS price FROM t ORDER BY price DESC LIMIT 1",
+        "WITH prices AS (SELECT value.* FROM t) SELECT max(coalesce(amount, NULL)) FROM prices",
+        "SELECT value.amount FROM t WHERE value.amount > 50",
+    ],
+)
+def test_numbers_among_other_values_are_compared_as_numbers(topic, statement):
+    topic.write_json(*({"amount": amount} for amount in (9.5, "100.25", "n/a", None, 20)))
+    assert topic.query(statement) == [(100.25,)]
+    assert topic.warnings == ["value.amount of t is NULL for 1 value that is no number."]
+
+
+def test_values_that_are_numbers_are_compared_as_numbers(topic):
+    topic.write_json(9, 10)
+    assert (topic.query("SELECT max(value) FROM t"), topic.query("SELECT value FROM t")) == ([(10,)], [("9",), ("10",)])
+
+
+def test_numbers_inside_json_are_not_compared_as_texts(topic):
+    topic.write_json({"extra": {"n": 9}}, {"extra": {"n": 10}}, {"extra": "none"})
+    with pytest.raises(Failure, match=r"value\.extra of t has no single type"):
+        topic.query("SELECT max(value.extra.n) FROM t")
+    assert topic.query("SELECT max(value.extra.n::DOUBLE) FROM t") == [(10,)]
+
+
+def test_a_few_numbers_among_texts_are_not_compared_as_texts(topic):
+    topic.write_json(*({"code": code} for code in ("a", "b", "c", 9)))
+    assert len(topic.query("SELECT DISTINCT value.code FROM t ORDER BY 1")) == 4
+    with pytest.raises(Failure, match=r"value\.code of t has no single type"):
+        topic.write_json({"code": 10}).query("SELECT max(value.code) FROM t")
+
+
+def random_number(rng):
+    """An Avro type, and a function that returns a value of it: as JSON, and as Python has it."""
+    precision = rng.randint(1, 36)
+    scale = rng.randint(0, precision)
+
+    def new_decimal():
+        limit = 10 ** rng.randint(1, precision)
+        number = decimal.Decimal(f"{rng.randrange(1 - limit, limit)}e-{scale}")
+        return f"{number:f}", number
+
+    def new_double():
+        number = rng.choice([math.inf, rng.uniform(-1000, 1000), float(rng.randint(0, 100)), rng.random() * 1e300])
+        return "Infinity" if number == math.inf else number, number
+
+    def new_long():
+        return (rng.choice([rng.randint(-100, 100), rng.randrange(-(2**63), 2**63)]),) * 2
+
+    return rng.choice(
+        [(decimal_type(precision, scale), new_decimal)] * 2 + [("double", new_double), ("long", new_long)]
+    )
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_sql_has_the_numbers_that_were_written_in_their_order(topic, seed):
+    rng = random.Random(seed)
+    avro_type, new_number = random_number(rng)
+    values, numbers = zip(*(new_number() for _ in range(8)), strict=True)
+    path = ""
+    for level in range(rng.randint(0, 3)):
+        avro_type, values, step = rng.choice(
+            [
+                ({"type": "array", "items": avro_type}, [[value] for value in values], "[1]"),
+                ({"type": "map", "values": avro_type}, [{"k": value} for value in values], "['k']"),
+                (record(f"Level{level}", f=["null", avro_type]), [{"f": value} for value in values], ".f"),
+            ]
+        )
+        path = step + path
+    topic.write(record(top=avro_type), *({"top": value} for value in values))
+    assert topic.query(f"SELECT value.top{path} FROM t ORDER BY 1") == [(number,) for number in sorted(numbers)]
+    assert topic.warnings == []

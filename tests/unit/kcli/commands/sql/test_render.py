@@ -1,0 +1,50 @@
+"""Results as tables that fit a terminal, as CSV and as JSON."""
+
+import json
+
+import pytest
+
+from kcli.commands.sql import render
+from kcli.commands.sql.render import Column
+from kcli.report import printable_json
+
+COLUMNS = [Column("offset", True), Column("value", False)]
+ROWS = [("7", '{"id":4711,"status":"paid","note":"by the door"}'), ("8", None)]
+
+
+def test_long_cells_are_wrapped_on_a_terminal():
+    assert render.table_page(COLUMNS, ROWS, with_heading=True, width=40).splitlines() == [
+        "  offset  value",
+        '       7  {"id":4711,"status":"paid",',
+        '          "note":"by the door"}',
+        "       8  NULL",
+    ]
+
+
+def test_cells_are_below_each_other_if_the_columns_do_not_fit():
+    assert render.table_page(COLUMNS, ROWS, with_heading=True, width=30).splitlines() == [
+        "offset  7",
+        'value   {"id":4711,',
+        '        "status":"paid",',
+        '        "note":"by the door"}',
+        "",
+        "offset  8",
+        "value   NULL",
+        "",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("text", "cell"), [("a\t=1+1", '"a\t=1+1"'), ("\n=1+1", '"\'\n=1+1"'), (" @a", "' @a"), ("-5", "-5")]
+)
+def test_no_cell_of_a_spreadsheet_becomes_a_formula(text, cell):
+    assert render.csv_page([Column("note", False)], [(text,)], with_heading=False) == f"{cell}\n"
+
+
+def test_numbers_that_json_does_not_have_are_texts():
+    line = r'{"a":NaN,"b":[-Infinity],"c":"\" NaN"}'
+    assert json.loads(render.json_page([(line,)])) == {"a": "NaN", "b": ["-Infinity"], "c": '" NaN'}
+
+
+def test_json_for_a_terminal_has_escapes_for_what_would_control_it():
+    assert printable_json('{"a":"ä\u009b\u202e\U000e0001"}\n') == '{"a":"ä\\u009b\\u202e\\udb40\\udc01"}\n'

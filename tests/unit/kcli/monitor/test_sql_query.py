@@ -1,0 +1,34 @@
+"""What a query of the page gets of the monitor's machine."""
+
+import subprocess
+import sys
+
+import pytest
+
+from kcli.commands.sql import database
+from kcli.monitor import limited_process
+from kcli.monitor.sql_query import query_environment
+
+ENVIRONMENT = {"DB_PASSWORD": "a", "HTTP_PROXY": "b", "KAFKA_OPTS": "c", "PYTHONPATH": "d"}
+
+
+@pytest.mark.parametrize(
+    ("settings", "names"),
+    [({}, {"PYTHONPATH"}), ({"security.protocol": "SASL_SSL"}, {"PYTHONPATH", "KAFKA_OPTS", "HTTP_PROXY"})],
+)
+def test_a_query_gets_only_the_variables_that_python_and_its_login_need(settings, names):
+    assert query_environment(ENVIRONMENT, settings).keys() & ENVIRONMENT.keys() == names
+
+
+def test_the_settings_of_the_database_tell_nothing_of_the_environment(monkeypatch):
+    monkeypatch.setenv("HTTP_PROXY", "http://ann:private@127.0.0.1:1")
+    monkeypatch.setenv("HOME", "/home/private")
+    with database.open_database(None, read_only=True) as duck:
+        assert duck.execute("SELECT name FROM duckdb_settings() WHERE value LIKE '%private%'").fetchall() == []
+
+
+@pytest.mark.skipif(sys.platform == "darwin", reason="macOS has no such limit")
+def test_the_system_refuses_more_memory():
+    program = [sys.executable, "-c", f"bytes({limited_process.MAX_MEMORY_BYTES})"]
+    result = subprocess.run([sys.executable, "-m", limited_process.__name__, *program], capture_output=True, timeout=60)
+    assert result.stderr.endswith(b"MemoryError\n")
