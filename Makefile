@@ -18,7 +18,7 @@ $(BIN)/.installed: pyproject.toml constraints.txt
 	touch $@
 
 $(CODECS): $(filter-out $(CODECS),$(wildcard server/kcli_protocol/*.py server/kcli_protocol/messages/*.py)) \
-  hatch_build.py kcli/client/api_codecs.py kcli/pipeline/api_versions.py | $(BIN)/.installed
+  hatch_build.py kcli/client/admin/api_codecs.py kcli/client/pipeline/api_versions.py | $(BIN)/.installed
 	$(BIN)/python hatch_build.py
 	$(BIN)/python -m compileall -q $@
 

@@ -11,7 +11,7 @@ from typing import Any
 
 ROOT = Path(__file__).parent
 TARGET = ROOT / "server" / "kcli_protocol" / "precompiled_codecs.py"
-# The requests of commands about topics, settings and groups. Consumers and producers send those of kcli.pipeline.
+# The requests of commands about topics, settings and groups. Consumers and producers send those of the pipeline.
 REQUESTS = (
     "Metadata", "DescribeTopicPartitions", "DescribeConfigs", "ListPartitionReassignments", "DescribeCluster",
     "FindCoordinator", "ListGroups", "DescribeGroups", "ConsumerGroupDescribe", "OffsetFetch", "ListOffsets",
@@ -22,8 +22,8 @@ REQUESTS = (
 def write_codecs() -> None:
     """Write the codecs of each request and its response, in the newest version that kcli speaks."""
     sys.path[:0] = [str(ROOT), str(ROOT / "server")]
-    from kcli.client.api_codecs import codec as api_codec
-    from kcli.pipeline.api_versions import VERSIONS
+    from kcli.client.admin.api_codecs import codec as api_codec
+    from kcli.client.pipeline.api_versions import VERSIONS
     from kcli_protocol import api, codec, decoder_generator, encoder_generator
 
     newest = {(api_codec(name).key, api_codec(name).newest) for name in REQUESTS}

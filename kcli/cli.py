@@ -10,9 +10,9 @@ from typing import Any
 import click
 
 from kcli import KAFKA_VERSION, __version__
+from kcli.client.transport import request_trace
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
-from kcli.names import spelling
-from kcli.transport import request_trace
+from kcli.text import spelling
 
 # What each command does, in a line that fits into a terminal of 80 columns. The most used sections come first.
 SECTIONS = {
@@ -124,7 +124,7 @@ class Commands(click.Group):
             return None, None, []  # a shell completes a word after something that is not a command, such as `help`
         name = ALIASES.get(args[0], args[0])
         if name not in COMMANDS and name not in HIDDEN:
-            from kcli.names import kafka_scripts  # only for a mistake
+            from kcli.command_line import kafka_scripts  # only for a mistake
 
             kafka_scripts.refuse_unsupported_script(typed, name)
             raise Usage(f"kcli has no command '{typed}'.", _suggest_command(name, args[1:]))
@@ -229,11 +229,11 @@ def _normalize(args: Sequence[str]) -> list[str]:
     if args[:1] == ["help"]:
         return [*args[1:], "--help"]
     if args and _command_name(args[0]) == "run-class":
-        from kcli.names import kafka_scripts
+        from kcli.command_line import kafka_scripts
 
         return kafka_scripts.command_of_class(args[1:])
     if args and "-console-" in (name := _command_name(args[0])):
-        from kcli.names import confluent_scripts
+        from kcli.command_line import confluent_scripts
 
         if name in confluent_scripts.COMMANDS:
             return confluent_scripts.command_line(name, args[1:])
@@ -327,9 +327,9 @@ def _report(failure: Failure, debug: bool) -> int:
 
 def _suggest_command(name: str, rest: Sequence[str]) -> str:
     """Suggest a command for one that does not exist, with the topic and the cluster options that followed it."""
-    from kcli.connection import properties  # only for a mistake
-    from kcli.names import old_names
-    from kcli.render import shell_commands
+    from kcli.client.connection import properties  # only for a mistake
+    from kcli.command_line import old_names
+    from kcli.text import shell_commands
 
     command = old_names.COMMON_GUESSES.get(name) or spelling.nearest(name, [*COMMANDS, *ALIASES])
     if command is None:

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.model import LocalNode, Partition, Quorum, Topic
+from kcli.client.model import LocalNode, Partition, Quorum, Topic
 
 
 class ClusterHealth(NamedTuple):

@@ -7,11 +7,11 @@ import contextlib
 import time
 from collections.abc import Callable, Iterator, Sequence
 
-from kcli import client
+from kcli.client import admin as admin_client
+from kcli.client.connection import Connection
+from kcli.client.model import LocalNode, Quorum, Topic
 from kcli.cluster import availability, node_settings
-from kcli.connection import Connection
 from kcli.errors import Failure, Refused, Unreachable
-from kcli.model import LocalNode, Quorum, Topic
 
 POLL_S = 0.05
 # A node that is queried here may be cut off, or have no controller.
@@ -23,10 +23,10 @@ SHORT_TIMEOUTS = {
 
 
 @contextlib.contextmanager
-def connect(nodes: Sequence[LocalNode]) -> Iterator[client.Admin]:
+def connect(nodes: Sequence[LocalNode]) -> Iterator[admin_client.Admin]:
     """An admin client of these nodes, with short time-outs."""
     settings = {**nodes[0].login, **SHORT_TIMEOUTS}
-    with client.connect(Connection(tuple(node_settings.address(node) for node in nodes), settings)) as admin:
+    with admin_client.connect(Connection(tuple(node_settings.address(node) for node in nodes), settings)) as admin:
         yield admin
 
 

@@ -5,10 +5,10 @@ import socket
 from collections.abc import Collection
 from secrets import token_urlsafe
 
+from kcli.client.model import ScramCredential
 from kcli.cluster import certificate_authority
 from kcli.cluster.security_settings import ADMIN, MECHANISM, NODE, USER, Secrets
-from kcli.model import ScramCredential
-from kcli.plan import storage
+from kcli.server_files import plan as storage
 
 LOOPBACK = ("localhost", "127.0.0.1", "::1")
 CERTIFICATE_BEGIN = "-----BEGIN CERTIFICATE-----"

@@ -2,13 +2,13 @@
 
 from collections.abc import Collection
 
+from kcli.client.connection import Address
+from kcli.client.model import LocalNode
 from kcli.cluster import node_settings
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import RUNNING
 from kcli.cluster.nodes import read_node
-from kcli.connection import Address
 from kcli.errors import Failure
-from kcli.model import LocalNode
 
 LOOPBACK = ("localhost", "127.0.0.1", "::1")
 

@@ -11,10 +11,10 @@ import shlex
 import time
 from collections.abc import Iterator, Mapping, Sequence
 
+from kcli.client.connection import properties
+from kcli.client.model import DirectoryMeta
 from kcli.cluster.atomic_files import reading, write_atomically, writing
-from kcli.connection import properties
 from kcli.errors import Failure
-from kcli.model import DirectoryMeta
 
 SETTINGS, META = "server.properties", "meta.properties"
 PLACE_NOTE, OWNER_NOTE = "place", ".kcli-node"  # in a node's folder, and in a directory elsewhere
@@ -138,7 +138,7 @@ def format_new_directories(settings: Mapping[str, str], node: str, node_id: int)
     unformatted = [path for path in paths if not os.path.exists(os.path.join(path, META))]
     if not unformatted or paths[0] in unformatted:
         return  # only the metadata log shows which directories the node had; without it the server reports the problem
-    from kcli.formats import metadata_image, new_id, storage
+    from kcli.server_files import metadata_image, new_id, storage
 
     formatted = [meta for path in paths if path not in unformatted and (meta := storage.read_meta(path)) is not None]
     if not metadata_image.registered_directories(paths[0], node_id) <= {meta.directory_id for meta in formatted}:

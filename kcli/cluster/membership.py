@@ -9,6 +9,8 @@ from collections.abc import Mapping, Sequence
 
 import click
 
+from kcli.client.connection import properties
+from kcli.client.model import DirectoryMeta, LocalNode, ScramCredential
 from kcli.cluster import availability, node_settings
 from kcli.cluster import nodes as local
 from kcli.cluster.atomic_files import writing
@@ -18,10 +20,8 @@ from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.node_settings import NodeAddresses
 from kcli.cluster.nodes import PortTaken, dir_option, read_node
 from kcli.cluster.security_settings import ADMIN, NODE, USER, client_properties, node_security, registry_properties
-from kcli.connection import properties
 from kcli.errors import Failure, Refused, Unreachable
-from kcli.model import DirectoryMeta, LocalNode, ScramCredential
-from kcli.render.units import count_of
+from kcli.text.units import count_of
 from kcli_protocol.properties import format_properties
 
 START_ATTEMPTS = 5  # each with other ports: another process may take one between the check and the start
@@ -35,7 +35,7 @@ def create_cluster(
     config  settings for all nodes
     secure  with TLS, authentication and an authorizer; each user gets a client.properties in the cluster's folder
     """
-    from kcli.formats import new_id
+    from kcli.server_files import new_id
 
     local.check_names(nodes)
     credentials, common_settings = list[ScramCredential](), config
@@ -201,7 +201,7 @@ def _is_change(nodes: Sequence[LocalNode], places: NodeAddresses) -> bool:
 
 def warn_unknown_settings(settings: Mapping[str, str]) -> None:
     """Print the settings that no node has: they have no effect."""
-    from kcli.formats import unknown_node_settings
+    from kcli.server_files import unknown_node_settings
 
     for line in unknown_node_settings(settings):
         click.echo(line, err=True)
@@ -220,7 +220,7 @@ def _create_nodes(
     settings  one mapping for each node
     config    the part of them that the user gave, for messages
     """
-    from kcli.formats import features, new_id, storage
+    from kcli.server_files import features, new_id, storage
 
     warn_unknown_settings(config)
     local.check_ports(nodes, cluster)

@@ -3,9 +3,9 @@
 from collections import Counter
 from collections.abc import Collection, Sequence
 
+from kcli.client.model import LocalNode
 from kcli.cluster.node_settings import connect_host
 from kcli.errors import Failure
-from kcli.model import LocalNode
 
 ADVICE = "Write it like this: kcli cluster partition 0,1 2,3"
 

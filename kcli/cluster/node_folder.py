@@ -12,12 +12,12 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from typing import NamedTuple
 
+from kcli.client.connection import properties
 from kcli.cluster import log_directories, process_record, processes, servers
 from kcli.cluster.atomic_files import write_atomically, writing
 from kcli.cluster.processes import Process
 from kcli.cluster.properties_file import with_changes
 from kcli.cluster.servers import StartingServer
-from kcli.connection import properties
 from kcli.errors import Failure
 from kcli_protocol.properties import format_properties
 

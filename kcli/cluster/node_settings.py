@@ -9,9 +9,9 @@ the settings of every node name them.
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
+from kcli.client.model import LocalNode as Node
 from kcli.cluster import security_settings
 from kcli.errors import Failure
-from kcli.model import LocalNode as Node
 
 HOST = "localhost"
 EVERY_ADDRESS = ("", "0.0.0.0", "::")

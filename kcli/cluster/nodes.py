@@ -8,6 +8,7 @@ import shlex
 import time
 from collections.abc import Callable, Sequence
 
+from kcli.client.model import LocalNode
 from kcli.cluster import network_partition, node_settings, ports, processes, servers
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPING, NodeFolder
@@ -16,7 +17,6 @@ from kcli.cluster.progress_line import ProgressLine
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.cluster.status_text import NodeRow
 from kcli.errors import Failure
-from kcli.model import LocalNode
 
 POLL_S = 0.05
 PORT_RELEASE_S = 2.0  # how long the system may keep a port of a node that has just ended

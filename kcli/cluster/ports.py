@@ -14,9 +14,9 @@ from collections.abc import Set as AbstractSet
 from contextlib import suppress
 from typing import Any, NamedTuple
 
+from kcli.client.transport.deadlines import Deadline, receive, send
 from kcli.cluster.node_settings import FIRST_CONNECTION_PORT
 from kcli.errors import Failure
-from kcli.transport.deadlines import Deadline, receive, send
 
 RESPONSE_S = 1.0
 # ApiVersions version 0, correlation id 0, no client id; the size comes first.
@@ -207,7 +207,7 @@ def _connect(host: str, port: int, login: Mapping[str, str]) -> socket.socket:
     """Raises OSError, Failure."""
     if not login:
         return socket.create_connection((host, port), RESPONSE_S)
-    from kcli.transport import sockets  # only for secured clusters
+    from kcli.client.transport import sockets  # only for secured clusters
 
     return sockets.open_session((host, port), login, RESPONSE_S).socket
 

@@ -4,16 +4,16 @@ import shlex
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kcli.client.model import Broker, LocalNode
 from kcli.cluster import node_settings
 from kcli.errors import few_of
-from kcli.model import Broker, LocalNode
-from kcli.render.units import format_duration, format_size
+from kcli.text.tables import ACTIVE, columns
+from kcli.text.units import format_duration, format_size
 
 HEADINGS = ("NODE", "STATE", "PORT", "CONTROLLER", "LEADERS", "UNDER-REPL", "UPTIME", "RSS", "PID")
 WIDTH = 80
 SHOWN_ADDRESSES = 3  # any of them is enough for a client
 SHOWN_URLS = 2
-ACTIVE = "*"
 
 
 class NodeRow(NamedTuple):
@@ -99,18 +99,6 @@ def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = ""
     urls = [*node_settings.registry_urls([row.node for row in rows]).values()]
     addresses = f"brokers  {brokers}\n" + (f"schemas  {few_of(urls, ',', SHOWN_URLS)}\n" if urls else "")
     return f"{columns(table, HEADINGS)}\n\n{_wrapped(causes + summary)}{addresses}files    {shortened}\n"
-
-
-def columns(table: Sequence[Sequence[str]], headings: Sequence[str]) -> str:
-    """A table without lines, with columns as narrow as possible."""
-    import tabulate  # takes 15 ms
-
-    defaults = tabulate.PRESERVE_WHITESPACE, tabulate.MIN_PADDING
-    tabulate.PRESERVE_WHITESPACE, tabulate.MIN_PADDING = True, 0  # global to the process
-    try:
-        return tabulate.tabulate(table, headings, "plain", disable_numparse=True)
-    finally:
-        tabulate.PRESERVE_WHITESPACE, tabulate.MIN_PADDING = defaults
 
 
 def _wrapped(lines: str) -> str:

@@ -3,13 +3,13 @@
 import hashlib
 import secrets
 
+from kcli.client.model.quotas import NewScram
 from kcli.cluster import security_settings
 from kcli.cluster.cluster_health import connect
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.membership import tell_users_of_registry
 from kcli.cluster.nodes import dir_option, read_node, responding_nodes
 from kcli.errors import Failure, Refused
-from kcli.model.quotas import NewScram
 
 ITERATIONS, SALT_BYTES = 4096, 20
 

@@ -19,12 +19,12 @@ from typing import Any, NamedTuple, Self, overload
 
 import click
 
+from kcli.client.connection import Connection
 from kcli.command_line import jopt_simple, options
 from kcli.command_line.jopt_simple import Given
 from kcli.command_line.options import Body, Decorator
-from kcli.connection import Connection
 from kcli.errors import Failure, Setup, Usage
-from kcli.names import spelling
+from kcli.text import spelling
 
 FILE_PREFIX = "@"
 TYPE_NAMES: dict[object, str] = {jopt_simple.INT: "Integer", jopt_simple.LONG: "Long", None: "Integer"}

@@ -14,13 +14,13 @@ from typing import Any, overload
 
 import click
 
-from kcli import client
+from kcli.client import admin as admin_client
+from kcli.client.connection import Connection, contexts, target
+from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names
 from kcli.command_line.jopt_simple import CONTEXT, LONG
 from kcli.command_line.suggestions import CLUSTER_OPTIONS, cluster_options
-from kcli.connection import Connection, contexts, target
 from kcli.errors import Failure, Setup
-from kcli.transport import request_trace
 
 Body = Callable[..., Any]
 Decorator = Callable[[Body], Body]
@@ -54,14 +54,14 @@ def setting_names(kind: str) -> Callable[[click.Context, click.Parameter, str], 
     return complete
 
 
-def open_admin(connection: Connection) -> client.Admin:
-    """Open an Admin, by `client.connect` or by what a test has passed to `cli.run`."""
+def open_admin(connection: Connection) -> admin_client.Admin:
+    """Open an Admin, by `admin_client.connect` or by what a test has passed to `cli.run`."""
     return admin_factory()(connection)
 
 
-def admin_factory() -> Callable[[Connection], client.Admin]:
+def admin_factory() -> Callable[[Connection], admin_client.Admin]:
     """What opens the Admin of this call: for code that opens more than one, or opens it in another thread."""
-    return click.get_current_context().obj or client.connect
+    return click.get_current_context().obj or admin_client.connect
 
 
 @overload
@@ -198,9 +198,9 @@ def connect_to(
 
 def _wait_for_names(connection: Connection) -> None:
     """Raises Failure: the time-out is invalid, or no name of a bootstrap server is known by then."""
-    from kcli.pipeline.client_settings import LONG as LONG_BITS  # few calls have this setting
-    from kcli.pipeline.client_settings import TypedSettings
-    from kcli.transport import bootstrap_names
+    from kcli.client.pipeline.client_settings import LONG as LONG_BITS  # few calls have this setting
+    from kcli.client.pipeline.client_settings import TypedSettings
+    from kcli.client.transport import bootstrap_names
 
     timeout_ms = TypedSettings(connection.settings).number(RESOLVE_TIMEOUT, 0, bits=LONG_BITS)
     if timeout_ms:
@@ -209,10 +209,10 @@ def _wait_for_names(connection: Connection) -> None:
 
 def check_settings(settings: Iterable[str], *, has_address: bool) -> None:
     """Warn of unknown settings. Raises Setup: one of them would have named the cluster or secured the connection."""
-    from kcli import formats  # most calls have no settings
-    from kcli.pipeline import known_settings
+    from kcli import server_files  # most calls have no settings
+    from kcli.client.pipeline import known_settings
 
-    unknown = known_settings.unknown_settings(settings, formats.broker_settings, addressed=has_address)
+    unknown = known_settings.unknown_settings(settings, server_files.broker_settings, addressed=has_address)
     for setting in unknown:
         if setting.affects_connection:
             raise Setup(

@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
+from kcli.access.plan import rights
+from kcli.client.connection import sasl
+from kcli.client.model import INTERNAL_TOPICS
+from kcli.client.model.acls import EVERY, AccessQuestion
+from kcli.client.transport import request_trace
 from kcli.command_line.missing_rights import MissingRights
-from kcli.connection import sasl
-from kcli.model import INTERNAL_TOPICS
-from kcli.model.acls import EVERY, AccessQuestion
-from kcli.plan import rights
-from kcli.render.shell_commands import line
-from kcli.transport import request_trace
+from kcli.text.shell_commands import line
 from kcli_protocol import api as protocol
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected

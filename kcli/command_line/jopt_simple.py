@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from kcli import KAFKA_VERSION
+from kcli.client.connection import contexts, properties
 from kcli.command_line import suggestions
-from kcli.connection import contexts, properties
 from kcli.errors import Failure, Setup, Usage
-from kcli.names import spelling
+from kcli.text import spelling
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -305,7 +305,7 @@ class KafkaCommand(click.Command):
                 raise Usage(f"ambiguous option: {spelled} could match {names}")
         name = spelled.lstrip("-")
         known = [name for name in by_spelling if name.startswith("--")]
-        from kcli.names import old_names  # only for a mistake
+        from kcli.command_line import old_names  # only for a mistake
 
         current = old_names.current_option(name, known)
         advice = f"--{name} is {current} now." if current else None

@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterable, Mapping
 
 import click
 
-from kcli import formats
-from kcli.model.quotas import CLIENT_QUOTAS
-from kcli.pipeline import known_settings
-from kcli.plan import console
+from kcli import server_files
+from kcli.client.model.quotas import CLIENT_QUOTAS
+from kcli.client.pipeline import known_settings
+from kcli.command_line.console_properties import FORMATTER_PROPERTIES, PROPERTIES
 
 
 def complete_setting(kind: str, ctx: click.Context, incomplete: str) -> list[str]:
@@ -20,18 +20,18 @@ def _entity_settings(ctx: click.Context) -> Iterable[str]:
     """The settings of the kind of entity on the command line (--topic, --entity-type topics); by default a topic's."""
     typed = {name for name, value in ctx.params.items() if value} | {*(ctx.params.get("entity_type") or ())}
     if typed & {"broker", "broker_defaults", "brokers"}:
-        return formats.broker_settings()
+        return server_files.broker_settings()
     if typed & {"group", "groups"}:
-        return formats.group_settings()
+        return server_files.group_settings()
     if typed & {"user", "user_defaults", "users", "client", "client_defaults", "clients"}:
         return CLIENT_QUOTAS
-    return formats.topic_settings()
+    return server_files.topic_settings()
 
 
 KINDS: Mapping[str, Callable[[click.Context], Iterable[str]]] = {
-    "topic": lambda ctx: formats.topic_settings(),
+    "topic": lambda ctx: server_files.topic_settings(),
     "entity": _entity_settings,
     "client": lambda ctx: known_settings.PRODUCERS | known_settings.CONSUMERS,
-    "reader": lambda ctx: console.PROPERTIES,
-    "formatter": lambda ctx: console.FORMATTER_PROPERTIES,
+    "reader": lambda ctx: PROPERTIES,
+    "formatter": lambda ctx: FORMATTER_PROPERTIES,
 }

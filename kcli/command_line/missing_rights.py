@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
 from typing import Any, NamedTuple
 
-from kcli.model import acls
+from kcli.client.model import acls
 from kcli_protocol.errors import ErrorCode
 
 METADATA, FIND_COORDINATOR, INIT_PRODUCER_ID = 3, 10, 22

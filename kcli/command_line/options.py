@@ -1,6 +1,6 @@
 """What all commands share: the options for the connection and the output, and how results are printed.
 
-A command declares its options with click, and `Tool` parses them as Kafka does (kcli/commands/topics.py is the model):
+A command declares its options with click, and `Tool` parses them as Kafka does (kcli/commands/topics is the model):
 
     @click.command(cls=options.Tool, actions={"list": "List the topics."}, check=check_options, examples=EXAMPLES)
     @click.option("--topic", metavar="REGEX", help="...")
@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
 from kcli.command_line.connecting import (
     BOOTSTRAP_HELP,
     Body,
@@ -49,7 +49,7 @@ from kcli.errors import FAILED, SUCCESS, Failure, Setup
 from kcli.report import Report, printable_json
 
 if TYPE_CHECKING:
-    from kcli.model.timestamps import TypedTimestamp
+    from kcli.text.typed_timestamp import TypedTimestamp
 
 __all__ = [
     "BOOTSTRAP_HELP",
@@ -161,8 +161,8 @@ def check_timestamp(
     offset_option  the option of the command that takes an offset instead
     """
     # Few commands have a timestamp.
-    from kcli.plan.timestamps import doubtful_text
-    from kcli.render.timestamps import timestamp_notes
+    from kcli.text.format_timestamps import timestamp_notes
+    from kcli.text.parse_timestamps import doubtful_text
 
     if doubt := doubtful_text(text, offset_option):
         if changes:

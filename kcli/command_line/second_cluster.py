@@ -9,11 +9,11 @@ from typing import NamedTuple
 
 import click
 
+from kcli.client.connection import Connection, contexts, properties, target
+from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, connecting, suggestions
-from kcli.connection import Connection, contexts, properties, target
 from kcli.errors import NO_BROKER, Failure, Setup
-from kcli.render import shell_commands
-from kcli.transport import request_trace
+from kcli.text import shell_commands
 
 
 class NamedCluster(NamedTuple):

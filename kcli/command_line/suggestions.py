@@ -11,10 +11,10 @@ from typing import Any
 
 import click
 
-from kcli.connection import target
-from kcli.connection.properties import SECRET, hide_url_passwords
+from kcli.client.connection import target
+from kcli.client.connection.properties import SECRET, hide_url_passwords
 from kcli.errors import Failure, Setup
-from kcli.render import shell_commands
+from kcli.text import shell_commands
 
 CLUSTER_OPTIONS = "kcli.cluster_options"  # the key in click's context for the options that name this call's cluster
 # A program that runs kcli with private files names the same cluster in this variable, as its user knows it.

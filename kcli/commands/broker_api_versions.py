@@ -7,9 +7,9 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.brokers.api_versions import report_api_versions
+from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.common.api_versions import report_api_versions
 from kcli.errors import Unreachable, Usage
 from kcli.report import Report
 

@@ -2,9 +2,9 @@
 
 import click
 
-from kcli.client import Admin
+from kcli.brokers import overview as brokers
+from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.common import brokers
 from kcli.report import Report
 
 

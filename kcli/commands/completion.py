@@ -2,9 +2,8 @@
 
 import click
 
-from kcli.command_line import options
+from kcli.command_line import kafka_scripts, options
 from kcli.errors import Usage
-from kcli.names import kafka_scripts
 
 SHELLS = ("bash", "zsh", "fish")
 EXAMPLES = """

@@ -10,20 +10,18 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.consumer.group.group_settings import CLASSIC, GroupSettings
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
+from kcli.client.pipeline.known_settings import GROUP_MEMBER_SETTINGS, producer_only_settings
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.command_line.options import INT, Given
-from kcli.common import perf_consumers
-from kcli.connection import Connection
 from kcli.errors import Failure, Setup, Usage
-from kcli.perf import consumer_run, json_results, progress
+from kcli.perf import consumer_run, json_results, perf_consumers, progress, render
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import consumer_metrics
-from kcli.pipeline.client_settings import FetchSettings, TypedSettings
-from kcli.pipeline.group.group_settings import CLASSIC, GroupSettings
-from kcli.pipeline.known_settings import GROUP_MEMBER_SETTINGS, producer_only_settings
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.pipeline.topic_subscription import TopicSelection
-from kcli.render import perf as render
 from kcli.report import Report
 
 CLIENT_ID = "perf-consumer-client"

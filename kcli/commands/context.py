@@ -6,14 +6,14 @@ from itertools import zip_longest
 
 import click
 
+from kcli.client.connection import contexts, registry_settings
+from kcli.client.connection.contexts import Contexts
+from kcli.client.connection.properties import parse_addresses
 from kcli.command_line import options
 from kcli.command_line.printing import print_safely, terminal_columns
-from kcli.connection import contexts, registry_settings
-from kcli.connection.contexts import Contexts
-from kcli.connection.properties import parse_addresses
 from kcli.errors import Usage
-from kcli.render import shell_commands
 from kcli.report import Report
+from kcli.text import shell_commands
 
 EXAMPLES = """
     kcli context set prod --bootstrap-server a:9092,b:9092 --command-config ~/prod.properties

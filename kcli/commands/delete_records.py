@@ -9,20 +9,19 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, TopicPartition
+from kcli.client.model.offsets import EARLIEST, LATEST, LogPosition, RecordDeletion
+from kcli.command_line import confirmation, options
 from kcli.command_line.options import Given
-from kcli.common import confirmation
 from kcli.errors import Failure, Refused, Setup
 from kcli.files import documents
-from kcli.model import ConfigResource
-from kcli.model.moves import TopicPartition
-from kcli.model.offsets import EARLIEST, LATEST, LogPosition, RecordDeletion
-from kcli.names.spelling import did_you_mean
-from kcli.plan import internal_topics, timestamps
-from kcli.plan import offsets as plan
-from kcli.render import offsets as render
 from kcli.report import Report
+from kcli.text import parse_timestamps as timestamps
+from kcli.text.spelling import did_you_mean
+from kcli.topics.plan import internal_topics
+from kcli.topics.plan import offsets as plan
+from kcli.topics.render import offsets as render
 from kcli_protocol.errors import ErrorCode
 
 EXAMPLES = """
@@ -109,7 +108,7 @@ def _offsets_in_topic(
     admin: Admin, name: str, *, before: str, before_offset: int | None, partition: int | None
 ) -> dict[TopicPartition, int]:
     """The offsets that the options name for the partitions of a topic. Raises Failure."""
-    from kcli.common.ranges.options import parse_time
+    from kcli.records.ranges.options import parse_time
 
     if before_offset is not None and before_offset < 0:
         raise Setup(f"--before-offset {before_offset} is not an offset", "To delete all records: --before latest")

@@ -5,17 +5,15 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.model import NewTopic
+from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.command_line.options import INT, Given
-from kcli.common import create_topic
-from kcli.connection import Connection
 from kcli.errors import Failure, Usage
-from kcli.model import NewTopic
-from kcli.perf import json_results, progress
+from kcli.perf import create_topic, json_results, progress, render
 from kcli.perf.latency_run import LatencyResult, LatencyRun, RecordShape
-from kcli.pipeline.client_settings import FetchSettings, ProducerSettings
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.render import perf as render
 from kcli.report import Report
 
 REPORT_INTERVAL = 1000  # records

@@ -4,17 +4,16 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.client.model.offsets import LogPosition
+from kcli.command_line import options, unknown
 from kcli.command_line.options import Given
 from kcli.errors import Failure, Refused, Setup, Usage, few_of
-from kcli.model.offsets import LogPosition
-from kcli.names.spelling import did_you_mean
-from kcli.plan import offsets as plan
-from kcli.plan import timestamps
-from kcli.render import offsets as render
-from kcli.render import unknown
 from kcli.report import Report
+from kcli.text import parse_timestamps as timestamps
+from kcli.text.spelling import did_you_mean
+from kcli.topics.plan import offsets as plan
+from kcli.topics.render import offsets as render
 
 EXAMPLES = """
     kcli get-offsets --topic orders

@@ -4,14 +4,13 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.client.model.groups import FailedItem
+from kcli.command_line import options, unknown
 from kcli.command_line.options import Given
 from kcli.errors import Refused, Setup, Usage
-from kcli.model.groups import FailedItem
-from kcli.plan import groups as plan
-from kcli.render import groups as render
-from kcli.render import unknown
+from kcli.groups.plan import groups as plan
+from kcli.groups.render import groups as render
 from kcli.report import Report
 
 EXAMPLES = """

@@ -15,18 +15,17 @@ from collections.abc import Sequence
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.command_line import options, unknown
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
-from kcli.common.groups import lag as group_lag
-from kcli.common.seconds import Seconds
+from kcli.command_line.seconds import Seconds
 from kcli.errors import Usage
-from kcli.plan import lag as plan
-from kcli.plan.topics import topic_matcher
-from kcli.render import lag as render
-from kcli.render import unknown
+from kcli.groups import lag as group_lag
+from kcli.groups.plan import lag as plan
+from kcli.groups.render import lag as render
 from kcli.report import Report
+from kcli.topics.plan.selection import topic_matcher
 
 EXAMPLES = """
     kcli lag

@@ -10,11 +10,10 @@ import click
 
 from kcli.command_line import options
 from kcli.errors import Failure, Usage
-from kcli.logs import partition_folder, record_lookup, replica_comparison
+from kcli.logs import partition_folder, record_lookup, render, replica_comparison
 from kcli.logs.replica_comparison import Comparison
-from kcli.plan import timestamps
-from kcli.render import logs as render
 from kcli.report import Report
+from kcli.text import parse_timestamps as timestamps
 
 EXAMPLES = """
     kcli log explain orders-0 1234

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kcli.client.connection import Connection, contexts, target
 from kcli.command_line import options, suggestions
 from kcli.command_line.jopt_simple import CONTEXT
 from kcli.command_line.options import Given
-from kcli.common.seconds import Seconds
-from kcli.connection import Connection, contexts, target
+from kcli.command_line.seconds import Seconds
 from kcli.errors import Usage
 from kcli.report import Report
 

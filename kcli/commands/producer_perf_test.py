@@ -13,20 +13,19 @@ from uuid import uuid4
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.known_settings import consumer_only_settings
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT, LONG, Given
-from kcli.connection import Connection
 from kcli.errors import Failure, Setup, Usage
-from kcli.perf import json_results, parallel_producers, payloads, progress
+from kcli.perf import json_results, parallel_producers, payloads, progress, render
 from kcli.perf.java_random import SplittableRandom
 from kcli.perf.kafka_metrics import producer_metrics
 from kcli.perf.payloads import Payloads
+from kcli.perf.plan import split_evenly
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerResult, ProducerRun
-from kcli.pipeline.client_settings import ProducerSettings
-from kcli.pipeline.known_settings import consumer_only_settings
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.plan.perf import split_evenly
-from kcli.render import perf as render
 from kcli.report import Report
 
 CLIENT_ID = "perf-producer-client"
@@ -249,7 +248,7 @@ def command(print_metrics: bool, **given: Any) -> Report:
         text = f"Warmup first {given['warmup_records']} records. Steady state results will print after the complete"
         options.print_notice(f"{text} test summary.")
     if creates_topic:
-        from kcli.common import create_topic  # imports the admin client, which other runs do not need
+        from kcli.perf import create_topic  # imports the admin client, which other runs do not need
 
         create_topic.create_default_topic(connection)
     bar = progress.ProgressBar(given["num_records"], options.print_notice)

@@ -7,14 +7,14 @@ from collections.abc import Sequence
 
 import click
 
+from kcli.client.connection import properties
 from kcli.cluster import processes, servers
 from kcli.cluster.node_folder import node_folder_of
 from kcli.cluster.processes import Process
 from kcli.cluster.progress_line import ProgressLine
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.command_line import options
-from kcli.common.consoles.notices import warn
-from kcli.connection import properties
+from kcli.command_line.notices import warn
 from kcli.errors import Failure, Usage
 
 EXAMPLES = """
@@ -59,7 +59,7 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
 
 def _start_in_background(config: str, overrides: Sequence[str], node: str, roles: str) -> None:
     """Start the server in the background, wait until it answers, and print its state."""
-    from kcli.formats import storage as storage_formats
+    from kcli.server_files import storage as storage_formats
 
     # A server in the background cannot print what is wrong with its file, so this checks it first.
     listener = storage_formats.first_listener(config, properties.parse_pairs(overrides))

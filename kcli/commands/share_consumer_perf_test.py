@@ -8,17 +8,15 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.consumer.shares.share_settings import ShareSettings
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.command_line.options import INT, Given
-from kcli.common import perf_consumers
-from kcli.connection import Connection
 from kcli.errors import Failure, Usage
-from kcli.perf import json_results, share_consumer_run
+from kcli.perf import json_results, perf_consumers, render, share_consumer_run
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import share_metrics
-from kcli.pipeline.shares.share_settings import ShareSettings
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.render import perf as render
 from kcli.report import Report
 
 CLIENT_ID, GROUP = "perf-share-consumer-client", "perf-share-consumer"

@@ -7,16 +7,15 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kcli.client.connection import properties
+from kcli.client.model import DirectoryMeta, FirstVoter, LogDir
 from kcli.command_line import argparse4j, options
-from kcli.connection import properties
 from kcli.errors import Failure
-from kcli.model import DirectoryMeta, FirstVoter, LogDir
-from kcli.plan import storage as plan
-from kcli.render import storage as render
 from kcli.report import Report
+from kcli.server_files import plan, render
 
 if TYPE_CHECKING:
-    from kcli.formats.storage import FirstMetadata, FormattedNode
+    from kcli.server_files.storage import FirstMetadata, FormattedNode
 
 EXAMPLES = """
     kcli storage random-uuid
@@ -40,7 +39,7 @@ def command() -> None:
 @options.output
 def info(config: str) -> Report:
     """Show the state of a server's log directories, and their problems."""
-    from kcli.formats import storage as files
+    from kcli.server_files import storage as files
 
     directories = [_inspect(path) for path in files.read_node(config).directories]
     problems = plan.problems(directories)
@@ -80,8 +79,8 @@ def format_(
     initial_controllers: str | None,
 ) -> Report:
     """Format the log directories of a server for a cluster."""
-    from kcli.formats import features
-    from kcli.formats import storage as files
+    from kcli.server_files import features
+    from kcli.server_files import storage as files
 
     node, cluster_id = files.read_node(config), cluster_id.strip()  # a file from Windows has carriage returns
     requested_levels = plan.parse_feature_levels(feature)
@@ -116,8 +115,8 @@ def _format_directories(
     ignore_formatted: bool,
 ) -> Report:
     """Format the unformatted directories, and report those that are files."""
-    from kcli.formats import new_id
-    from kcli.formats import storage as files
+    from kcli.server_files import new_id
+    from kcli.server_files import storage as files
 
     unreadable = [directory.path for directory in directories if directory.kind == "file"]
     formatted = [directory.path for directory in directories if directory.kind == "formatted"]
@@ -155,7 +154,7 @@ def _format_directories(
 
 def _warn_of_missing(node: "FormattedNode", directories: Sequence[LogDir]) -> None:
     """Warn of a missing directory that the node had before: an unmounted disk looks like a new directory."""
-    from kcli.formats import metadata_image
+    from kcli.server_files import metadata_image
 
     present = {directory.meta.directory_id for directory in directories if directory.meta is not None}
     try:
@@ -175,7 +174,7 @@ def _warn_of_missing(node: "FormattedNode", directories: Sequence[LogDir]) -> No
 @options.output
 def version_mapping(release_version: str | None) -> Report:
     """Show the levels of the features in a new cluster of a release."""
-    from kcli.formats import features
+    from kcli.server_files import features
 
     levels = features.release_levels(release_version)
     return Report(render.feature_levels(levels), {"features": render.levels_data(levels)})
@@ -188,7 +187,7 @@ def version_mapping(release_version: str | None) -> Report:
 @options.output
 def feature_dependencies(feature: Sequence[str]) -> Report:
     """Show which other features a level needs."""
-    from kcli.formats import features
+    from kcli.server_files import features
 
     rows = [features.dependencies(*plan.parse_dependency(text)) for text in feature]
     text = "".join(render.dependencies(level, required) for level, required in rows)
@@ -208,7 +207,7 @@ def feature_dependencies(feature: Sequence[str]) -> Report:
 @options.output
 def random_uuid() -> Report:
     """Generate an id for a new cluster."""
-    from kcli.formats import new_id
+    from kcli.server_files import new_id
 
     uuid = new_id()
     return Report(f"{uuid}\n", {"uuid": uuid})
@@ -219,7 +218,7 @@ def _voters(node: "FormattedNode", standalone: bool, initial: str | None) -> tup
         return plan.parse_first_voters(initial)
     if not standalone:
         return ()
-    from kcli.formats import new_id
+    from kcli.server_files import new_id
 
     if not node.controllers:
         raise Failure("No controller listeners found.")
@@ -228,7 +227,7 @@ def _voters(node: "FormattedNode", standalone: bool, initial: str | None) -> tup
 
 def _inspect(path: str) -> LogDir:
     """The state of a log directory."""
-    from kcli.formats import storage as files
+    from kcli.server_files import storage as files
 
     path = path.rstrip("/") or "/"
     if not os.path.exists(path):

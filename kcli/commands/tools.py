@@ -14,9 +14,8 @@ from typing import NamedTuple
 
 import click
 
-from kcli.command_line import options
+from kcli.command_line import confluent_scripts, kafka_scripts, options
 from kcli.errors import Failure, Usage
-from kcli.names import confluent_scripts, kafka_scripts
 from kcli.report import Report
 
 EXAMPLES = """

@@ -10,19 +10,20 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group.group_reader import GroupListener, GroupReader
+from kcli.client.consumer.group.group_settings import CLASSIC, CONSUMER, PACKAGE, GroupSettings
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
+from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT, Given
-from kcli.common.verifiable import VerifiableRun, now_ms
-from kcli.connection import Connection
 from kcli.errors import Usage, error_message
-from kcli.pipeline.client_settings import FetchSettings, TypedSettings
-from kcli.pipeline.fetcher import Fetcher, Key
-from kcli.pipeline.group.group_reader import GroupListener, GroupReader
-from kcli.pipeline.group.group_settings import CLASSIC, CONSUMER, PACKAGE, GroupSettings
-from kcli.pipeline.network import FOREVER_MS, Network
-from kcli.pipeline.stop_signals import DeferredStop
-from kcli.pipeline.topic_subscription import TopicSelection
-from kcli.render import verifiable as render
+from kcli.perf import render_verifiable as render
+from kcli.perf.verifiable import VerifiableRun, now_ms
 from kcli_protocol.records.batch import Record
 
 COMMIT_MS = 60_000  # default.api.timeout.ms
@@ -116,7 +117,7 @@ class _GroupRun(VerifiableRun, GroupListener):
         self._commits = not given["enable_autocommit"]
         self._close_ms = max(given["close_timeout"], LEAST_CLOSE_MS)
         self._consumed = 0
-        self._read_partitions: set[Key] = set()
+        self._read_partitions: set[TopicPartition] = set()
         self._member: GroupReader | None = None
 
     @property
@@ -148,9 +149,9 @@ class _GroupRun(VerifiableRun, GroupListener):
         if self._member:
             self._member.leave(self._close_ms)
 
-    def _report(self, polled: Sequence[tuple[Key, Record]]) -> dict[Key, int]:
+    def _report(self, polled: Sequence[tuple[TopicPartition, Record]]) -> dict[TopicPartition, int]:
         """Report the records of one poll; return the offsets after them."""
-        lines, ranges = list[bytes](), dict[Key, tuple[int, int, int]]()
+        lines, ranges = list[bytes](), dict[TopicPartition, tuple[int, int, int]]()
         for key, rows in groupby(sorted(polled, key=lambda row: row[0]), key=lambda row: row[0]):
             records = [record for _, record in rows]
             if self._max_records >= 0:
@@ -168,13 +169,13 @@ class _GroupRun(VerifiableRun, GroupListener):
 
     # --- GroupListener
 
-    def assigned(self, keys: Collection[Key]) -> None:
+    def assigned(self, keys: Collection[TopicPartition]) -> None:
         self.add_lines(render.partitions(now_ms(), "partitions_assigned", keys))
 
-    def revoked(self, keys: Collection[Key]) -> None:
+    def revoked(self, keys: Collection[TopicPartition]) -> None:
         self.add_lines(render.partitions(now_ms(), "partitions_revoked", keys))
 
-    def committed(self, offsets: Mapping[Key, int], error: int) -> None:
+    def committed(self, offsets: Mapping[TopicPartition, int], error: int) -> None:
         # The member also commits the start offsets of partitions without records; Kafka's tool does not.
         reported = {key: offset for key, offset in offsets.items() if key in self._read_partitions}
         if self._commits and reported:

@@ -10,22 +10,22 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection, properties
+from kcli.client.pipeline import decoding
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import Batch
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals, write_all
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.sender import FailedRecords
 from kcli.command_line import argparse4j, options, suggestions
+from kcli.command_line.notices import warn
 from kcli.command_line.options import INT, LONG, Given
-from kcli.common.consoles.notices import warn
-from kcli.common.verifiable import now_ms
-from kcli.connection import Connection, properties
 from kcli.errors import FAILED, SUCCESS, Failure, Refused, Usage
-from kcli.pipeline import decoding
-from kcli.pipeline.client_settings import ProducerSettings
-from kcli.pipeline.encoding import Batch
-from kcli.pipeline.network import Network
-from kcli.pipeline.producer import Producer
-from kcli.pipeline.sender import FailedRecords
-from kcli.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals, write_all
-from kcli.plan.perf import Pace
-from kcli.plan.timestamps import doubtful_number
-from kcli.render import verifiable as render
+from kcli.perf import render_verifiable as render
+from kcli.perf.plan import Pace
+from kcli.perf.verifiable import now_ms
+from kcli.text.parse_timestamps import doubtful_number
 
 CLIENT_ID = "producer-1"
 STDOUT = 1

@@ -9,19 +9,18 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT, RELEASE, RENEW, Acknowledgement
+from kcli.client.consumer.shares.share_reader import DeliveredRecords, ShareReader, explain_error
+from kcli.client.consumer.shares.share_settings import ShareSettings
+from kcli.client.model import ConfigResource, SettingChange, TopicPartition
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT
-from kcli.common.verifiable import VerifiableRun, now_ms
-from kcli.connection import Connection
 from kcli.errors import Failure, Refused, Usage
-from kcli.model import ConfigResource, SettingChange
-from kcli.pipeline.fetcher import Key
-from kcli.pipeline.network import Network
-from kcli.pipeline.shares.acquired_records import ACCEPT, REJECT, RELEASE, RENEW, Acknowledgement
-from kcli.pipeline.shares.share_reader import DeliveredRecords, ShareReader, explain_error
-from kcli.pipeline.shares.share_settings import ShareSettings
-from kcli.pipeline.stop_signals import DeferredStop
-from kcli.render import verifiable as render
+from kcli.perf import render_verifiable as render
+from kcli.perf.verifiable import VerifiableRun, now_ms
 
 POLL_MS, ACKNOWLEDGE_MS = 5_000.0, 60_000.0
 AUTO, SYNC, ASYNC = MODES = ("auto", "sync", "async")
@@ -107,8 +106,8 @@ class _ShareRun(VerifiableRun):
         self._offset_reset = given["offset_reset_strategy"].lower()
         self._mode = mode
         self._pattern = pattern
-        self._next_steps: dict[tuple[Key, int], int] = {}  # where in the pattern renewed records go on
-        self._renewing: dict[tuple[Key, int], DeliveredRecords] = {}  # each has one record
+        self._next_steps: dict[tuple[TopicPartition, int], int] = {}  # where in the pattern renewed records go on
+        self._renewing: dict[tuple[TopicPartition, int], DeliveredRecords] = {}  # each has one record
         self._renewed: list[DeliveredRecords] = []  # these are reported again
         self._settings = settings
         self._acknowledged = 0
@@ -155,7 +154,7 @@ class _ShareRun(VerifiableRun):
             self._reader.close()
 
     def _report(self, delivered: Sequence[DeliveredRecords]) -> None:
-        offsets: dict[Key, list[int]] = {}
+        offsets: dict[TopicPartition, list[int]] = {}
         for rows in delivered:
             offsets.setdefault(rows.key, []).extend(record.offset for record in rows.records)
             if self._verbose:
@@ -179,7 +178,7 @@ class _ShareRun(VerifiableRun):
                     self._next_steps[place] = (step + 1) % len(self._pattern)
                     self._renewing[place] = rows._replace(records=(record,))
 
-    def _on_acknowledged(self, key: Key, ranges: Sequence[Acknowledgement], error: int) -> None:
+    def _on_acknowledged(self, key: TopicPartition, ranges: Sequence[Acknowledgement], error: int) -> None:
         offsets = [offset for row in ranges for offset in range(row.first, row.last + 1)]
         message = explain_error(error) if error else None
         counts = _count_by_type(ranges) if self._pattern and not error else None

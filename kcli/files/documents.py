@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Any
 
 from kcli.errors import Setup, few_of
-from kcli.names import spelling
+from kcli.text import spelling
 
 MAX_SHOWN_ERRORS, MAX_ERRORS = 10, 100  # shown; searched for, since there may be millions
 MAX_ERROR_LENGTH = 300  # characters; a message may quote the whole document

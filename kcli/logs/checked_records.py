@@ -6,10 +6,10 @@ Source: KIP-98; the messages are those of Apache Kafka 4.4.0.
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from kcli.client.pipeline import decoding
 from kcli.errors import Failure
 from kcli.logs.batches import SegmentBatch, sequence
 from kcli.logs.damage import UnreadableBatch
-from kcli.pipeline import decoding
 from kcli_protocol.records.batch import SNAPPY, Header
 
 STRUCTURE = "Found invalid record structure"

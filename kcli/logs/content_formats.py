@@ -8,7 +8,7 @@ from kcli.errors import Failure
 from kcli.logs import jackson
 from kcli.logs.checked_records import DumpedRecord
 from kcli.logs.damage import UnreadableBatch
-from kcli.render import utf8
+from kcli.text import utf8
 
 API = "org.apache.kafka.tools.api."
 STRING = f"{API}StringDecoder"
@@ -82,9 +82,9 @@ _DECODERS: dict[str, Decode] = {
 
 
 def coordinator_format(schema: str) -> ContentFormat:
-    """For __consumer_offsets, __transaction_state or __share_group_state; see kcli/formats/coordinator_records.py."""
-    from kcli.formats import consumer_protocol
-    from kcli.formats import coordinator_records as records
+    """For __consumer_offsets, __transaction_state or __share_group_state; see `coordinator_records`."""
+    from kcli.logs.internal_records import consumer_protocol
+    from kcli.logs.internal_records import coordinator_records as records
 
     def decode(record: DumpedRecord, *, status_names: bool = True) -> Decoded:
         if record.key is None:
@@ -110,7 +110,7 @@ def coordinator_format(schema: str) -> ContentFormat:
 
 def cluster_metadata_format() -> ContentFormat:
     """For __cluster_metadata and its snapshots."""
-    from kcli.formats import metadata_records
+    from kcli.logs.internal_records import metadata_records
 
     def decode(record: DumpedRecord) -> Decoded:
         try:
@@ -129,7 +129,7 @@ NO_VALUE = (
 
 def remote_log_format() -> ContentFormat:
     """For __remote_log_metadata."""
-    from kcli.formats import remote_log_records
+    from kcli.logs.internal_records import remote_log_records
 
     def decode(record: DumpedRecord) -> Decoded:
         try:

@@ -1,8 +1,8 @@
 """The text of a control record, as Kafka's tool prints it."""
 
-from kcli.formats import control_records
 from kcli.logs import jackson
 from kcli.logs.checked_records import DumpedRecord
+from kcli.logs.internal_records import control_records
 
 ABORT, COMMIT, LEADER_CHANGE = range(3)
 SEPARATORS = {LEADER_CHANGE: ": "}

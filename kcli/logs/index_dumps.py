@@ -13,7 +13,7 @@ from kcli.logs import checked_records, indexes, old_messages, record_spans
 from kcli.logs.batches import SegmentBatch, read_batches
 from kcli.logs.damage import DamagedFile, UnreadableBatch
 from kcli.logs.open_files import OpenFile, open_file, read_file
-from kcli.render import java
+from kcli.text import java
 from kcli_protocol.records.batch import MAGIC
 
 LOG, INDEX = ".log", ".index"

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple, TypeVar
 
 from kcli.errors import Failure
-from kcli.formats import tolerant_reader
+from kcli.logs.internal_records import tolerant_reader
 from kcli_protocol.records.batch import crc32c
 
 _OFFSET, _TIME, _TXN = struct.Struct(">ii"), struct.Struct(">qi"), struct.Struct(">hqqqq")

@@ -3,7 +3,7 @@
 import re
 from typing import Any
 
-from kcli.render import java
+from kcli.text import java
 
 _ESCAPE = re.compile(r"\\(?:u[0-9a-f]{4}|.)")
 

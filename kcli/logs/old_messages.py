@@ -8,10 +8,10 @@ from collections.abc import Iterator
 from typing import NamedTuple
 from zlib import crc32
 
+from kcli.client.consumer import message_sets
 from kcli.logs.batches import MAGIC_AT
 from kcli.logs.checked_records import DumpedRecord, decompress_in_kafkas_words
 from kcli.logs.damage import UnreadableBatch
-from kcli.pipeline import message_sets
 from kcli_protocol.records.batch import APPEND_TIME, CODEC_MASK, LENGTH_END, LZ4
 
 _FRONT = struct.Struct(">qiIbb")

@@ -13,7 +13,7 @@ from kcli.logs.checked_records import DumpedRecord
 from kcli.logs.damage import DamagedFile, UnreadableBatch
 from kcli.logs.open_files import open_file, read_file
 from kcli.logs.partition_folder import Segment
-from kcli.render.timestamps import format_utc
+from kcli.text.format_timestamps import format_utc
 from kcli_protocol.records.batch import MAGIC
 
 SHOWN_BATCHES = 4  # of a scan: the first ones, and the last

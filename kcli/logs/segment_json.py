@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from typing import Any
 
 from kcli.errors import Failure
-from kcli.formats import control_records
 from kcli.logs import checked_records, old_messages
 from kcli.logs.batches import SegmentBatch, time_type
 from kcli.logs.checked_records import DumpedRecord
 from kcli.logs.content_formats import ContentFormat
 from kcli.logs.damage import DamagedFile, UnreadableBatch
-from kcli.render.logs import bytes_data
+from kcli.logs.internal_records import control_records
+from kcli.logs.render import bytes_data
 from kcli_protocol.records.batch import MAGIC, Header
 
 NONE = -1

@@ -10,7 +10,7 @@ from kcli.logs.batches import NO_SEQUENCE, SegmentBatch, codec_name, last_sequen
 from kcli.logs.checked_records import DumpedRecord
 from kcli.logs.content_formats import ContentFormat, content_text
 from kcli.logs.damage import DamagedFile, UnreadableBatch
-from kcli.render import utf8
+from kcli.text import utf8
 from kcli_protocol.records.batch import CODEC_MASK, CODECS, MAGIC, Header
 
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kcli.monitor.health_summary import has_no_controller, is_out_of_sync
 from kcli.monitor.state import ClusterState
-from kcli.render.units import format_duration
+from kcli.text.units import format_duration
 
 LAG, BEHIND, OUT_OF_SYNC, LEADERLESS = "lag", "behind", "out of sync", "without leader"
 DISK, SILENT = "disk", "silent"

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 import orjson
 
 from kcli.errors import Failure
-from kcli.render.timestamps import format_utc
+from kcli.text.format_timestamps import format_utc
 
 READ_BYTES = 1 << 20  # the page shows the changes in so much of the file's end
 STARTED = "started"

@@ -5,13 +5,13 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
-from kcli.client import Admin, metrics_listener
+from kcli.brokers.plan import jmx
+from kcli.client.admin import Admin, metrics_listener
+from kcli.client.model import Broker, ConfigResource
+from kcli.client.transport import parallel
 from kcli.errors import Failure, Refused
-from kcli.model import Broker, ConfigResource
 from kcli.monitor import traffic
 from kcli.monitor.traffic import TrafficCounters
-from kcli.plan import jmx
-from kcli.transport import parallel
 
 SETTINGS_INTERVAL_MS = 60_000  # between two requests for the settings
 SETTINGS_TIMEOUT_MS, METRICS_TIMEOUT_S = 2_000, 2.0

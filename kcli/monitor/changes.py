@@ -3,9 +3,8 @@
 from collections.abc import Collection
 from typing import NamedTuple
 
+from kcli.client.model import Partition, TopicPartition
 from kcli.errors import few_of
-from kcli.model import Partition
-from kcli.model.moves import TopicPartition
 from kcli.monitor.state import Poll
 
 GOOD, NEUTRAL, BAD = "good", "neutral", "bad"

@@ -4,15 +4,18 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from kcli import formats
-from kcli.client import Admin
-from kcli.common import authorizer
-from kcli.common.groups import unread_records
+from kcli import server_files
+from kcli.access import authorizer
+from kcli.access.plan import rights
+from kcli.brokers.plan.features import METADATA_VERSION
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, Setting
+from kcli.client.model.acls import EVERY, OPERATIONS, ResourcePattern
+from kcli.client.model.features import Feature, Features
+from kcli.client.model.quotas import CLIENT, IP, USER
 from kcli.errors import Failure, Refused, Usage
-from kcli.model import ConfigResource, Setting
-from kcli.model.acls import EVERY, OPERATIONS, ResourcePattern
-from kcli.model.features import Feature, Features
-from kcli.model.quotas import CLIENT, IP, USER
+from kcli.groups import unread_records
+from kcli.groups.render.lag import partitions_data
 from kcli.monitor import poller, rates, security_rows, setting_rows
 from kcli.monitor.dead_letters import letter_events
 from kcli.monitor.event_streams import Events, limited
@@ -25,12 +28,9 @@ from kcli.monitor.records import sending
 from kcli.monitor.records.search import MakeRow, RecordSearch
 from kcli.monitor.records.selection import selection_of
 from kcli.monitor.sql_query import query_events
-from kcli.plan import rights
-from kcli.plan.features import METADATA_VERSION
-from kcli.plan.topics import LEGAL
-from kcli.registry import discovery
-from kcli.render.lag import partitions_data
-from kcli.render.shell_commands import line
+from kcli.records.registry import discovery
+from kcli.text.shell_commands import line
+from kcli.topics.plan.selection import LEGAL
 
 REQUEST_TIMEOUT_MS = 10_000  # for requests to the cluster while a user waits
 MAX_CONNECTIONS, MAX_SEARCHES, MAX_SQL_QUERIES = 4, 10, 2  # at the same time
@@ -62,7 +62,7 @@ class ClusterQueries:
         def read(admin: Admin) -> list[Row]:
             resource = ConfigResource(kind, name)
             settings = _unless_refused(admin.describe_configs([resource], synonyms=True)[resource])
-            return setting_rows.settings(kind, settings, formats.setting_manuals(kind))
+            return setting_rows.settings(kind, settings, server_files.setting_manuals(kind))
 
         return self._table(read, "configs", "--describe", entity_option, name, "--all")
 
@@ -226,7 +226,7 @@ def _feature(feature: Feature) -> Row:
 
 
 def _level_name(feature: str, level: int) -> str:
-    from kcli.formats.features import release_name  # slow to import
+    from kcli.server_files.features import release_name  # slow to import
 
     return (release_name(level) if feature == METADATA_VERSION else None) or str(level)
 

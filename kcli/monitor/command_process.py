@@ -21,8 +21,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from typing import IO
 
+from kcli.client.connection import Connection
 from kcli.command_line.suggestions import SHOWN_OPTIONS
-from kcli.connection import Connection
 from kcli.errors import Failure
 from kcli.files.journal import RECEIPTS
 from kcli.monitor.forms.command import SECRET_FILE, FormCommand

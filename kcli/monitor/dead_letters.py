@@ -12,7 +12,7 @@ from kcli.monitor.event_streams import Events
 from kcli.monitor.forms.command import Fields
 from kcli.monitor.forms.dead_letters import letter_options
 from kcli.monitor.monitored_cluster import MonitoredCluster
-from kcli.render import shell_commands
+from kcli.text import shell_commands
 
 TIME_LIMIT_S, EVENT_INTERVAL_S = 60.0, 0.25
 

@@ -5,13 +5,12 @@ import time
 from collections import deque
 from collections.abc import Callable, Mapping
 
+from kcli.doctor import plan, render
+from kcli.doctor.model import NO_EARLIER_SNAPSHOTS, DiskSpace, EarlierSnapshots, Snapshot
+from kcli.doctor.plan import capacity
 from kcli.errors import Failure
-from kcli.model.health import NO_EARLIER_SNAPSHOTS, DiskSpace, EarlierSnapshots, Snapshot
 from kcli.monitor.resets import Resets
 from kcli.monitor.state import DoctorResult
-from kcli.plan import doctor as plan
-from kcli.plan.doctor import capacity
-from kcli.render import doctor as render
 
 INTERVAL_S, MIN_INTERVAL_S = 60, 10
 COMPARE_AFTER_MS = 300_000  # the age of a snapshot to compare with: an active group has committed since

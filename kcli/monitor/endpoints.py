@@ -17,8 +17,8 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.samples import GROUP, LAG, Sample, Series
 from kcli.monitor.state import ClusterState
-from kcli.names.spelling import did_you_mean
-from kcli.render import shell_commands
+from kcli.text import shell_commands
+from kcli.text.spelling import did_you_mean
 
 TREND_MS = 10 * MINUTE  # a trend compares the lag with that of this long ago
 MAX_DIGITS = 18  # of a number in a query

@@ -7,8 +7,7 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
-from kcli.model import Partition
-from kcli.model.moves import TopicPartition
+from kcli.client.model import Partition, TopicPartition
 from kcli.monitor.state import ClusterState, Poll
 
 Sample = tuple[list[str], float]

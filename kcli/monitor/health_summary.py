@@ -2,12 +2,12 @@
 
 from collections.abc import Sequence
 
+from kcli.client.model import Partition
+from kcli.doctor.model import NOTE, Finding
+from kcli.doctor.render import format_message
 from kcli.errors import few_of
-from kcli.model import Partition
-from kcli.model.health import NOTE, Finding
 from kcli.monitor.state import ClusterState, Poll
-from kcli.render.doctor import format_message
-from kcli.render.units import count_of
+from kcli.text.units import count_of
 
 
 def problems(findings: Sequence[Finding]) -> list[Finding]:

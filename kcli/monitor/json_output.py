@@ -6,11 +6,15 @@ Names are as the cluster has them: whatever shows them escapes them. Unknown val
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from kcli.client.model import Broker, Partition, Quorum, Reassignment, Topic
+from kcli.client.model.groups import GroupLag
+from kcli.client.model.transactions import ActiveProducer, TransactionListing
+from kcli.command_line import unknown
+from kcli.doctor import render as doctor
+from kcli.doctor.model import Finding
+from kcli.doctor.plan.controllers import late_voters
 from kcli.errors import Failure
-from kcli.model import Broker, Partition, Quorum, Reassignment, Topic
-from kcli.model.groups import GroupLag
-from kcli.model.health import Finding
-from kcli.model.transactions import ActiveProducer, TransactionListing
+from kcli.groups.render import lag as lag_render
 from kcli.monitor import health_summary, rates, samples, sentences, traffic
 from kcli.monitor.alert_rules import ActiveAlert, Alert, AlertNews, AlertRule
 from kcli.monitor.changes import ClusterChange
@@ -18,11 +22,8 @@ from kcli.monitor.rates import total
 from kcli.monitor.samples import Sample, Series
 from kcli.monitor.state import ClusterState, DoctorResult, Poll
 from kcli.monitor.traffic import TrafficRates
-from kcli.plan.doctor.controllers import late_voters
-from kcli.plan.internal_topics import is_internal, warning
-from kcli.render import doctor, unknown
-from kcli.render import lag as lag_render
-from kcli.render.shell_commands import line
+from kcli.text.shell_commands import line
+from kcli.topics.plan.internal_topics import is_internal, warning
 
 Row = dict[str, Any]
 PAGE_SIZE = 100  # rows that a page gets at a time

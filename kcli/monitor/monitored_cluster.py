@@ -3,13 +3,13 @@
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.connection import Address, Connection
 from kcli.command_line.cluster_names import cluster_name
-from kcli.common.health.snapshot import take_snapshot
-from kcli.connection import Address, Connection
-from kcli.model.health import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
-from kcli.plan import doctor as plan
-from kcli.render import doctor
+from kcli.doctor import plan
+from kcli.doctor import render as doctor
+from kcli.doctor.model import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
+from kcli.doctor.snapshot import take_snapshot
 
 
 class MonitoredCluster(NamedTuple):

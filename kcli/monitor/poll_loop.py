@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from queue import SimpleQueue
 from typing import NamedTuple
 
-from kcli.client import Admin
-from kcli.connection import Address
+from kcli.client.admin import Admin
+from kcli.client.connection import Address
 from kcli.errors import Failure
 from kcli.monitor import rates, samples
 from kcli.monitor.alerting import Alerting
@@ -18,7 +18,7 @@ from kcli.monitor.history import History, history_path
 from kcli.monitor.poller import Poller
 from kcli.monitor.resets import Resets, with_offsets_of
 from kcli.monitor.state import ClusterState, Poll
-from kcli.render.units import format_duration
+from kcli.text.units import format_duration
 
 # Rates are averages over this window, because consumers commit only every 5 s. A poll takes 10 MB for 10,000
 # partitions, so only some polls of the window are kept.

@@ -7,18 +7,18 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import TypeVar
 
-from kcli.client import Admin
-from kcli.common.groups import unread_records
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, Quorum, Reassignment, Setting, Topic, TopicPartition
+from kcli.client.model.groups import FailedItem, Group
+from kcli.client.model.moves import LogDirectory
+from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.errors import Refused, Unreachable
-from kcli.model import ConfigResource, Quorum, Reassignment, Setting, Topic
-from kcli.model.groups import FailedItem, Group
-from kcli.model.moves import LogDirectory, TopicPartition
-from kcli.model.offsets import EARLIEST, LATEST
+from kcli.groups import unread_records
+from kcli.groups.plan import groups as groups_plan
+from kcli.groups.plan.unread_records import LogPiece
 from kcli.monitor.broker_metrics import BrokerMetricsReader
 from kcli.monitor.state import Disk, Poll
-from kcli.plan import groups as groups_plan
-from kcli.plan.topics import MIN_ISR
-from kcli.plan.unread_records import LogPiece
+from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
 
 SLOW_INTERVAL_MS = 60_000  # between requests for settings and log starts, which rarely change

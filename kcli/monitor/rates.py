@@ -3,14 +3,13 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.model import Topic
-from kcli.model.groups import GroupLag
-from kcli.model.moves import TopicPartition
+from kcli.client.model import Topic, TopicPartition
+from kcli.client.model.groups import GroupLag
+from kcli.groups.plan import lag
+from kcli.groups.plan.unread_records import KnownLog, LogPiece
 from kcli.monitor import traffic
 from kcli.monitor.state import ClusterState, Poll, TopicRates
 from kcli.monitor.traffic import TrafficRates
-from kcli.plan import lag
-from kcli.plan.unread_records import KnownLog, LogPiece
 
 GROWING, SHRINKING, STEADY = "growing", "shrinking", "steady"
 MIN_TREND = 0.1  # the relative change of a lag that counts as a trend

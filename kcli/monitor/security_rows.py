@@ -5,8 +5,7 @@ A sentence is a list of texts, of which the second, fourth and so on are names: 
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.errors import Refused, few_of
-from kcli.model.acls import (
+from kcli.client.model.acls import (
     ALLOW_IF_NO_ACL,
     AUTHORIZER,
     EVERY,
@@ -16,8 +15,9 @@ from kcli.model.acls import (
     Acl,
     ResourcePattern,
 )
-from kcli.model.quotas import CLIENT, IP, USER, Entity, Scram
-from kcli.model.tokens import DelegationToken
+from kcli.client.model.quotas import CLIENT, IP, USER, Entity, Scram
+from kcli.client.model.tokens import DelegationToken
+from kcli.errors import Refused, few_of
 from kcli.monitor.json_output import Row
 from kcli.monitor.sentences import marked, parts
 from kcli_protocol.acls import EVERYBODY

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from kcli.model import Setting, SettingManual
+from kcli.client.model import Setting, SettingManual
 from kcli.monitor.json_output import Row
 
 PER_BROKER_SETTINGS = {  # that every broker needs to have for itself

@@ -12,16 +12,15 @@ from collections.abc import Generator, Iterator, Mapping
 from contextlib import ExitStack
 from typing import IO
 
-from kcli.connection.registry_settings import URL
+from kcli.client.connection.registry_settings import URL
 from kcli.errors import Failure, Usage
-from kcli.model import exact_json
-from kcli.model.json_value import JsonValue
 from kcli.monitor import limited_process
 from kcli.monitor.command_process import kcli_arguments, unnamed_file
 from kcli.monitor.forms.command import Fields, text
 from kcli.monitor.json_output import Row
 from kcli.monitor.monitored_cluster import MonitoredCluster
-from kcli.render import shell_commands
+from kcli.text import exact_json, shell_commands
+from kcli.text.json_value import JsonValue
 
 TIME_LIMIT_S, EVENT_INTERVAL_S = 30.0, 0.25
 MAX_ROWS, MAX_OUTPUT_BYTES, MAX_CELL_CHARACTERS, MAX_MESSAGE_BYTES = 1_000, 16 << 20, 2_000, 10_000

@@ -3,11 +3,10 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kcli.client.model import Cluster, Partition, Quorum, Reassignment, Setting, Topic, TopicPartition
+from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
+from kcli.doctor.model import Finding
 from kcli.errors import Refused
-from kcli.model import Cluster, Partition, Quorum, Reassignment, Setting, Topic
-from kcli.model.groups import CommittedOffset, FailedItem, Group, GroupLag
-from kcli.model.health import Finding
-from kcli.model.moves import TopicPartition
 from kcli.monitor.traffic import TrafficCounters, TrafficRates
 from kcli_protocol.errors import ErrorCode
 

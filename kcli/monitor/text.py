@@ -3,13 +3,14 @@
 from collections.abc import Iterable, Sequence
 from textwrap import wrap
 
-from kcli.model.groups import GroupLag
+from kcli.client.model.groups import GroupLag
+from kcli.doctor import render as doctor
+from kcli.groups.render import lag
+from kcli.groups.render.lag import Window
 from kcli.monitor import health_summary, rates
 from kcli.monitor.rates import total
 from kcli.monitor.state import ClusterState, DoctorResult, Poll
 from kcli.monitor.traffic import TrafficRates
-from kcli.render import doctor, lag
-from kcli.render.lag import Window
 from kcli.report import printable
 
 MAX_GROUPS = 10

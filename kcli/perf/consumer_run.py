@@ -9,20 +9,20 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.consumer.fetched_counts import record_bytes
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group.group_reader import GroupReader
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
+from kcli.client.pipeline.api_versions import EARLIEST, LATEST
+from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings
+from kcli.client.pipeline.encoding import OpenBatch
+from kcli.client.pipeline.meter import CLIENT, Measurements
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.errors import Failure
-from kcli.model.measures import StatsWindow
-from kcli.pipeline.api_versions import EARLIEST, LATEST
-from kcli.pipeline.client_settings import FetchSettings, NetworkSettings
-from kcli.pipeline.encoding import OpenBatch
-from kcli.pipeline.fetched_counts import record_bytes
-from kcli.pipeline.fetcher import Fetcher
-from kcli.pipeline.group.group_reader import GroupReader
-from kcli.pipeline.group.group_settings import GroupSettings
-from kcli.pipeline.meter import CLIENT, Measurements
-from kcli.pipeline.network import Network
-from kcli.pipeline.stop_signals import DeferredStop
-from kcli.pipeline.topic_subscription import Subscription, TopicSelection
+from kcli.perf.model import StatsWindow
 from kcli_protocol.records import fast_reader
 from kcli_protocol.records.batch import NONE, crc32c, header
 

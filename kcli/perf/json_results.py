@@ -9,12 +9,12 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from kcli.connection.properties import HIDDEN, SECRET, hide_url_passwords
-from kcli.model.measures import MB, SHARES, Latencies, StatsWindow, per_second
+from kcli.client.connection.properties import HIDDEN, SECRET, hide_url_passwords
 from kcli.perf import hdr_histogram
 from kcli.perf.consumer_run import ConsumerResult
 from kcli.perf.latency_run import LatencyResult
 from kcli.perf.machine import machine, versions
+from kcli.perf.model import MB, SHARES, Latencies, StatsWindow, per_second
 from kcli.perf.producer_run import ProducerResult
 from kcli.perf.share_consumer_run import ShareConsumersResult
 

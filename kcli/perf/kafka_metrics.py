@@ -16,8 +16,8 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli import __version__
-from kcli.pipeline.group.group_settings import CLASSIC
-from kcli.pipeline.meter import CLIENT, NOTHING, Measurements
+from kcli.client.consumer.group.group_settings import CLASSIC
+from kcli.client.pipeline.meter import CLIENT, NOTHING, Measurements
 
 NS_PER_MS = 1_000_000
 # The last two are for offsets committed in a transaction and for two-phase commits, which no tool uses: zeros.

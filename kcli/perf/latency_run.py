@@ -5,17 +5,17 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.pipeline.api_versions import LATEST
+from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
+from kcli.client.pipeline.encoding import Headers
+from kcli.client.pipeline.network import Network
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.sender import FailedRecords
 from kcli.errors import Failure
-from kcli.model.measures import Latencies
+from kcli.perf.model import Latencies
 from kcli.perf.producer_run import wait_for_topics
-from kcli.pipeline.api_versions import LATEST
-from kcli.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
-from kcli.pipeline.encoding import Headers
-from kcli.pipeline.fetcher import Fetcher
-from kcli.pipeline.network import Network
-from kcli.pipeline.producer import Producer
-from kcli.pipeline.sender import FailedRecords
 from kcli_protocol.records.batch import Record
 
 PATIENCE_MS = 60_000.0  # how long to wait for a record

@@ -8,14 +8,14 @@ from multiprocessing.connection import Connection as Pipe
 from multiprocessing.connection import wait
 from typing import Any
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.meter import Series
+from kcli.client.pipeline.stop_signals import signals_blocked, stop_on_signals, unblock_signals
+from kcli.client.transport import request_trace
 from kcli.errors import Failure
-from kcli.model.measures import RunStats, StatsWindow
+from kcli.perf.model import RunStats, StatsWindow
 from kcli.perf.producer_run import ProducerLoad, ProducerResult, ProducerRun
-from kcli.pipeline.client_settings import ProducerSettings
-from kcli.pipeline.meter import Series
-from kcli.pipeline.stop_signals import signals_blocked, stop_on_signals, unblock_signals
-from kcli.transport import request_trace
 
 OnWindow = Callable[[StatsWindow, bool], None]
 OnProgress = Callable[[int, int, float], None]

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from kcli.errors import Failure, Setup
 from kcli.perf.java_random import SplittableRandom
-from kcli.plan.perf import split_payloads
+from kcli.perf.plan import split_payloads
 
 POOL_BYTES, WIDE_POOL_BYTES = 1 << 16, 1 << 24
 MADE_BYTES, MOST_MADE, FEWEST_MADE = 1 << 20, 4096, 8  # values that are created before a run

@@ -6,9 +6,9 @@ from itertools import accumulate
 from typing import Any
 
 from kcli.errors import Setup
-from kcli.model.measures import MB
-from kcli.names.libraries import missing_libraries
 from kcli.perf import hdr_histogram
+from kcli.perf.model import MB
+from kcli.text.libraries import missing_libraries
 
 SIZE_INCHES, DOTS_PER_INCH = (9, 7), 120
 

@@ -9,20 +9,20 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.pipeline.api_versions import LATEST
+from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch
+from kcli.client.pipeline.network import Network
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.sender import FailedRecords
 from kcli.errors import Failure
-from kcli.model.measures import Latencies, RunStats, SentRecords, StatsWindow
+from kcli.perf.model import Latencies, RunStats, SentRecords, StatsWindow
 from kcli.perf.payloads import random_letters
+from kcli.perf.plan import Pace
 from kcli.perf.producer_run import brokers_failure, wait_for_topics
-from kcli.pipeline.api_versions import LATEST
-from kcli.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
-from kcli.pipeline.decoding import FetchedBatch
-from kcli.pipeline.encoding import RECORD_OVERHEAD, Batch
-from kcli.pipeline.fetcher import Fetcher
-from kcli.pipeline.network import Network
-from kcli.pipeline.producer import Producer
-from kcli.pipeline.sender import FailedRecords
-from kcli.plan.perf import Pace
 from kcli_protocol.records.batch import crc32c
 
 STAMP = struct.Struct(">q")

@@ -8,20 +8,20 @@ import time
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.pipeline.client_settings import NetworkSettings, ProducerSettings
+from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers, MarkedRecords, merge_marks
+from kcli.client.pipeline.meter import CLIENT, Measurements, Meter, timing
+from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.pipeline.stop_signals import DeferredStop
+from kcli.client.producer.partition_queue import ABANDONED
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.sender import FailedRecords
+from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.errors import Failure, error_message
-from kcli.model.measures import Latencies, RunStats, SentRecords, StatsWindow
+from kcli.perf.model import Latencies, RunStats, SentRecords, StatsWindow
 from kcli.perf.payloads import Payloads
-from kcli.pipeline.client_settings import NetworkSettings, ProducerSettings
-from kcli.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers, MarkedRecords, merge_marks
-from kcli.pipeline.meter import CLIENT, Measurements, Meter, timing
-from kcli.pipeline.network import FOREVER_MS, Network
-from kcli.pipeline.partition_queue import ABANDONED
-from kcli.pipeline.producer import Producer
-from kcli.pipeline.sender import FailedRecords
-from kcli.pipeline.stop_signals import DeferredStop
-from kcli.pipeline.txn.periodic_transactions import PeriodicTransactions
-from kcli.plan.perf import Pace
+from kcli.perf.plan import Pace
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE, crc32c
 

@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 import click
 
-from kcli.model.measures import MB, StatsWindow
-from kcli.render import perf as render
+from kcli.perf import render
+from kcli.perf.model import MB, StatsWindow
 
 EVERY_S = 0.2
 WIDTH = 30

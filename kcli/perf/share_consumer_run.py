@@ -8,15 +8,15 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.consumer.shares.acquired_records import ACCEPT
+from kcli.client.consumer.shares.share_reader import ShareReader
+from kcli.client.consumer.shares.share_settings import ShareSettings
+from kcli.client.pipeline.meter import CLIENT, Measurements
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.stop_signals import CHECK_MS
 from kcli.errors import Failure
-from kcli.model.measures import StatsWindow
-from kcli.pipeline.meter import CLIENT, Measurements
-from kcli.pipeline.network import Network
-from kcli.pipeline.shares.acquired_records import ACCEPT
-from kcli.pipeline.shares.share_reader import ShareReader
-from kcli.pipeline.shares.share_settings import ShareSettings
-from kcli.pipeline.stop_signals import CHECK_MS
+from kcli.perf.model import StatsWindow
 
 POLL_MS = 100.0
 JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's time-out is

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser
 
-from kcli.client import Admin, connect
-from kcli.connection import Connection, properties
+from kcli.client.admin import Admin, connect
+from kcli.client.connection import Connection, properties
 from tests.support.broker import Broker
 from tests.support.browser import launch, open_tab
 from tests.support.clients import create_topic

@@ -6,9 +6,9 @@ import pytest
 from playwright.sync_api import expect
 
 from kcli.monitor.cluster_queries import MAX_SEARCHES
-from kcli.registry import AVRO, Schema
-from kcli.registry.client import RegistryClient
-from kcli.serialization.framing import prefix
+from kcli.records.registry import AVRO, Schema
+from kcli.records.registry.client import RegistryClient
+from kcli.records.serialization.framing import prefix
 from tests.support.broker import kcli
 from tests.support.browser import open_tab
 from tests.support.clients import create_topic, produce

@@ -2,7 +2,7 @@ import time
 
 from playwright.sync_api import expect
 
-from kcli.model.groups import CommittedOffset
+from kcli.client.model.groups import CommittedOffset
 from tests.support.clients import consume, create_topic, produce
 
 NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z

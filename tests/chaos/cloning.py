@@ -18,10 +18,10 @@ from pathlib import Path
 from random import Random
 from time import monotonic
 
+from kcli.client.model.offsets import EARLIEST
 from kcli.cluster import guard
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
-from kcli.model.offsets import EARLIEST
 from kcli.testing import Cluster
 from tests.support import clones
 from tests.support.broker import kcli

@@ -16,9 +16,9 @@ from pathlib import Path
 from random import Random
 from time import monotonic
 
-from kcli.client import connect
-from kcli.client.kafka_admin import KafkaAdmin
-from kcli.connection import Connection
+from kcli.client.admin import connect
+from kcli.client.admin.kafka_admin import KafkaAdmin
+from kcli.client.connection import Connection
 from kcli.errors import Failure
 from tests.chaos.campaign import TOPIC, Campaign, Plan, Report
 from tests.chaos.faults import Fault

@@ -5,9 +5,9 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
+from kcli.client.model.offsets import EARLIEST
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.model.offsets import EARLIEST
 from kcli.testing import Cluster
 from tests.conformance.checks import Bench, say
 from tests.support import clones

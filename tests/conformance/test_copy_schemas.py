@@ -8,10 +8,10 @@ import confluent_kafka
 import jsonschema
 import pytest
 
-from kcli.registry import AVRO, Reference, Schema
-from kcli.registry.client import RegistryClient
-from kcli.serialization import VALUE, framing
-from kcli.serialization.decoder import RecordDecoder
+from kcli.records.registry import AVRO, Reference, Schema
+from kcli.records.registry.client import RegistryClient
+from kcli.records.serialization import VALUE, framing
+from kcli.records.serialization.decoder import RecordDecoder
 from tests.conformance.test_copy import SCHEMA
 from tests.support.broker import Broker
 from tests.support.clients import consume, create_topic, produce

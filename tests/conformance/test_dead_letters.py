@@ -7,8 +7,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.common.ranges.source import RangeSource
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.records.ranges.source import RangeSource
 from tests.support.clients import consume, create_topic, produce
 from tests.support.nodes import HOST, OPEN_WITH_ACLS
 

@@ -6,12 +6,12 @@ from contextlib import contextmanager
 import confluent_kafka
 import pytest
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.network import Network
+from kcli.client.producer.sender import FailedRecords
+from kcli.client.producer.txn.transactional_producer import TransactionalProducer
 from kcli.errors import Refused
-from kcli.pipeline.client_settings import ProducerSettings
-from kcli.pipeline.network import Network
-from kcli.pipeline.sender import FailedRecords
-from kcli.pipeline.txn.transactional_producer import TransactionalProducer
 from tests.conformance.test_transactions import CALL_S, PROPERTIES, consumer
 from tests.support.broker import kcli
 from tests.support.clients import create_topic

@@ -22,9 +22,9 @@ import confluent_kafka
 import pytest
 from playwright.sync_api import Browser, expect
 
-from kcli.client import Admin, connect
-from kcli.connection import Connection, properties
-from kcli.model.groups import CommittedOffset
+from kcli.client.admin import Admin, connect
+from kcli.client.connection import Connection, properties
+from kcli.client.model.groups import CommittedOffset
 from kcli.monitor.poller import Poller
 from kcli.monitor.rates import compute_state
 from kcli.monitor.state import Poll

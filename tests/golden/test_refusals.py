@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from kcli.client import Admin, connect
-from kcli.connection import Connection
+from kcli.client.admin import Admin, connect
+from kcli.client.connection import Connection
+from kcli.client.model import NewTopic
+from kcli.client.model.acls import CLUSTER, EVERY, Acl, AclEntry, AclRemoval, ResourcePattern
 from kcli.errors import Refused
-from kcli.model import NewTopic
-from kcli.model.acls import CLUSTER, EVERY, Acl, AclEntry, AclRemoval, ResourcePattern
 from tests.support import datadriven
 from tests.support.calls import Calls
 from tests.support.clients import WAIT_S

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from kcli.commands.hosts.ssh import program_archive
+from kcli.commands.hosts.ssh.remote.host_state import program_for
 from kcli.errors import Failure
-from kcli.ssh import program_archive
-from kcli.ssh.remote.host_state import program_for
 
 ARM = "cpython-313-linux-aarch64-glibc-2.36"
 

@@ -14,13 +14,13 @@ from pathlib import Path
 from random import Random
 from time import perf_counter
 
+from kcli.client.model import Broker as Known
+from kcli.client.model.moves import TargetReplicas
 from kcli.commands.reassign_partitions.plan.balancing import balance, balance_leaders
-from kcli.common.reassignments.plan.next_batch import ClusterState, Pace, RunState, decide
-from kcli.common.reassignments.plan.preview import preview
-from kcli.model import Broker as Known
-from kcli.model.moves import TargetReplicas
-from kcli.model.replica_placement import ReplicaLayout
-from kcli.plan.replica_placement import Moves, drain, set_replication_factor
+from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.plan.next_batch import ClusterState, Pace, RunState, decide
+from kcli.reassignments.plan.preview import preview
+from kcli.reassignments.plan.replica_placement import Moves, drain, set_replication_factor
 from tests.perf.bench import Bench, Row, in_turn, processes
 from tests.perf.measures import process
 from tests.perf.trio import NODES, Trio

@@ -19,9 +19,9 @@ from statistics import median
 from urllib.error import HTTPError
 from urllib.request import urlopen
 
-from kcli.client import connect
-from kcli.connection import Connection, properties
-from kcli.model.groups import CommittedOffset
+from kcli.client.admin import connect
+from kcli.client.connection import Connection, properties
+from kcli.client.model.groups import CommittedOffset
 from kcli.monitor import samples
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.history import History

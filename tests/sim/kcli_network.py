@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from random import Random
 from typing import Any
 
-from kcli.connection import Address, Connection
+from kcli.client.connection import Address, Connection
+from kcli.client.pipeline.broker_connection import BrokerConnection, read_versions, versions_request
+from kcli.client.pipeline.network import SEED, Network
 from kcli.errors import Unreachable
-from kcli.pipeline.broker_connection import BrokerConnection, read_versions, versions_request
-from kcli.pipeline.network import SEED, Network
 from kcli_protocol.buffers import Buffer
 from tests.sim.network import Host
 from tests.sim.turns import Turns

@@ -1,6 +1,6 @@
 """Bugs in kcli's group consumers, for the list in planted.py."""
 
-READING, MEMBERSHIP = "kcli/pipeline/group/read_positions.py", "kcli/pipeline/group/group_reader.py"
+READING, MEMBERSHIP = "kcli/client/consumer/group/read_positions.py", "kcli/client/consumer/group/group_reader.py"
 READER_BUGS = (
     (
         "fetched-is-taken-for-printed",
@@ -42,7 +42,7 @@ READER_BUGS = (
     (
         "who-leaves-does-not-wait-for-a-rebalance",
         "reader",
-        "kcli/pipeline/group/cooperative_member.py",
+        "kcli/client/consumer/group/cooperative_member.py",
         "if not self.assigned or self.phase not in REBALANCING:",
         "if True:",
         "its last commit is refused, and the next member prints the same records",
@@ -51,7 +51,7 @@ READER_BUGS = (
     (
         "a-coordinator-that-was-down-stays-unknown",
         "reader",
-        "kcli/pipeline/group/effect_runner.py",
+        "kcli/client/consumer/group/effect_runner.py",
         "if node not in self._network.topology.nodes:",
         "if False:",
         "the member cannot commit and is expelled, and the same records come again",

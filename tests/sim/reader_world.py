@@ -17,17 +17,17 @@ from functools import partial
 from random import Random
 from typing import Any
 
+from kcli.client.connection import Connection
+from kcli.client.consumer.group.group_settings import PACKAGE, GroupSettings
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.nonblocking_output import pipe_portion
+from kcli.client.pipeline.stop_signals import Stopped
 from kcli.commands.console_consumer import group_reader, reader
 from kcli.commands.console_consumer.read_range import ReadRange
-from kcli.connection import Connection
-from kcli.pipeline.client_settings import FetchSettings
-from kcli.pipeline.group.group_settings import PACKAGE, GroupSettings
-from kcli.pipeline.nonblocking_output import pipe_portion
-from kcli.pipeline.stop_signals import Stopped
-from kcli.pipeline.topic_subscription import TopicSelection
-from kcli.plan.console import StartOffset
-from kcli.plan.record_filter import RecordFilter
-from kcli.render.console import Text
+from kcli.records.plan.console import StartOffset
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.render.console import Text
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import produce
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest

@@ -75,7 +75,13 @@ class Calls:
 
 def serve() -> None:
     """Read one call per line as JSON; answer with its exit code, or null if it took too long."""
-    for package in ("kcli.commands", "kcli.render", "kcli.plan", "kcli.pipeline"):
+    for package in (
+        "kcli.commands",
+        "kcli.text",
+        "kcli.client.pipeline",
+        "kcli.client.producer",
+        "kcli.client.consumer",
+    ):
         for module in pkgutil.iter_modules(importlib.import_module(package).__path__):
             importlib.import_module(f"{package}.{module.name}")
     for line in sys.stdin:

@@ -7,12 +7,12 @@ from typing import NamedTuple
 
 import confluent_kafka
 
-from kcli import client
-from kcli.client import Admin
-from kcli.connection import Connection, properties
-from kcli.model import NewTopic
-from kcli.model.groups import CommittedOffset
-from kcli.model.offsets import EARLIEST, LATEST
+from kcli.client import admin as admin_client
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection, properties
+from kcli.client.model import NewTopic
+from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli_protocol.records import batch, body
 from tests.support.waiting import until
 
@@ -31,7 +31,7 @@ Key = tuple[str, int]
 
 
 def admin_of(bootstrap: str, settings: Mapping[str, str] = {}) -> Admin:
-    return client.connect(Connection(properties.parse_addresses(bootstrap), settings))
+    return admin_client.connect(Connection(properties.parse_addresses(bootstrap), settings))
 
 
 class RandomTopics:

@@ -12,10 +12,10 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from kcli.client import connect
-from kcli.connection import Connection
+from kcli.client.admin import connect
+from kcli.client.connection import Connection
+from kcli.client.model import Topic
 from kcli.errors import Failure
-from kcli.model import Topic
 from tests.support.broker import Broker
 from tests.support.nodes import HOST, Node
 

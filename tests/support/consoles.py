@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from kcli.pipeline.encoding import OpenBatch
+from kcli.client.pipeline.encoding import OpenBatch
 from tests.support.broker import ROOT
 from tests.support.calls import Calls
 from tests.support.log_broker import LogCluster

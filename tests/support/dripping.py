@@ -6,7 +6,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kcli.transport.deadlines import Deadline, receive
+from kcli.client.transport.deadlines import Deadline, receive
 
 PAUSE_S = 0.01
 

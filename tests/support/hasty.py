@@ -2,7 +2,7 @@
 
 import time
 
-from kcli.client.blocking_connection import Ports
+from kcli.client.admin.blocking_connection import Ports
 
 
 class Hasty:

@@ -3,7 +3,7 @@
 import json
 import uuid
 
-from kcli.registry import AVRO, LATEST, RegistryRefused, Schema, SchemaVersion
+from kcli.records.registry import AVRO, LATEST, RegistryRefused, Schema, SchemaVersion
 
 
 class MemorySchemas:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID
 
-from kcli.formats.kafka_json import camel_case
+from kcli.logs.internal_records.kafka_json import camel_case
 from kcli_protocol import api
 from kcli_protocol.ids import uuid_text
 from kcli_protocol.messages.index import APIS

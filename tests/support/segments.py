@@ -110,7 +110,7 @@ def of_hex(rows: Iterable[tuple[str | None, str | None]]) -> bytes:
 
 def messages() -> bytes:
     """Messages of the formats 0 and 1, one of them damaged."""
-    from tests.unit.kcli.pipeline.test_message_sets import messages as made
+    from tests.unit.kcli.client.consumer.test_message_sets import messages as made
 
     broken = bytearray(made(1, 0, 8))
     broken[-1] ^= 1

@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from kcli.connection import Connection
-from kcli.pipeline.network import FOREVER_MS, Network
+from kcli.client.connection import Connection
+from kcli.client.pipeline.network import FOREVER_MS, Network
 
 TICK_S = 1e-6  # sums of fractions may fall short of a moment that is waited for
 

@@ -37,10 +37,9 @@ from typing import Any, Self
 from unittest import mock
 
 from kcli import cli
-from kcli.client import PAGE
-from kcli.connection import Connection
-from kcli.errors import Refused
-from kcli.model import (
+from kcli.client.admin import PAGE
+from kcli.client.connection import Connection
+from kcli.client.model import (
     INTERNAL_TOPICS,
     ZERO_ID,
     Broker,
@@ -57,8 +56,9 @@ from kcli.model import (
     Topic,
     TopicListing,
 )
-from kcli.model.acls import ALLOW_IF_NO_ACL, SUPER_USERS
-from kcli.model.features import Features
+from kcli.client.model.acls import ALLOW_IF_NO_ACL, SUPER_USERS
+from kcli.client.model.features import Features
+from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 from kcli_server.model.settings.topic import TOPIC
 from tests.support.world_acls import AclsScript, AclsWorld
@@ -93,7 +93,7 @@ class World(
     FeaturesWorld,
     TelemetryWorld,
 ):
-    """kcli.client.Admin, in memory."""
+    """kcli.client.admin.Admin, in memory."""
 
     def __init__(self) -> None:
         Moving.__init__(self)

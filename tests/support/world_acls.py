@@ -6,8 +6,8 @@ supports metadata.version 30             the highest level of the nodes: these d
 
 from collections.abc import Collection, Mapping
 
+from kcli.client.model.acls import EVERY, Acl, AclEntry, AclRemoval, ResourcePattern
 from kcli.errors import Refused
-from kcli.model.acls import EVERY, Acl, AclEntry, AclRemoval, ResourcePattern
 
 
 class AclsWorld:

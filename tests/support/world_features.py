@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
+from kcli.client.model.features import Feature, Features
 from kcli.errors import Refused
-from kcli.model.features import Feature, Features
 
 INVALID_UPDATE = 95
 

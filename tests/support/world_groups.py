@@ -13,9 +13,8 @@ import struct
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
-from kcli.errors import Refused
-from kcli.model import Broker, Topic
-from kcli.model.groups import (
+from kcli.client.model import Broker, Topic, TopicPartition
+from kcli.client.model.groups import (
     CONSUMER_TYPE,
     EMPTY,
     STREAMS_TYPE,
@@ -25,11 +24,11 @@ from kcli.model.groups import (
     GroupListing,
     GroupMember,
 )
-from kcli.model.moves import TopicPartition
-from kcli.model.offsets import EARLIEST, EARLIEST_LOCAL, LATEST, MAX_TIMESTAMP, LogPosition, Place
-from kcli.model.replicas import ReplicaData
-from kcli.model.transactions import ActiveProducer
-from kcli.pipeline.encoding import OpenBatch
+from kcli.client.model.offsets import EARLIEST, EARLIEST_LOCAL, LATEST, MAX_TIMESTAMP, LogPosition, Place
+from kcli.client.model.replicas import ReplicaData
+from kcli.client.model.transactions import ActiveProducer
+from kcli.client.pipeline.encoding import OpenBatch
+from kcli.errors import Refused
 
 OUT_OF_RANGE, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NO_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED = 1, 3, 5, 15, 25, 35
 NON_EMPTY, NOT_FOUND, SUBSCRIBED = 68, 69, 86

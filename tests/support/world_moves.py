@@ -10,9 +10,9 @@ import signal
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 
+from kcli.client.model import Broker, Reassignment, Topic, TopicPartition
+from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.errors import Refused, Unreachable
-from kcli.model import Broker, Reassignment, Topic
-from kcli.model.moves import LogDirectory, StoredReplica, TopicPartition
 
 PREFERRED_NOT_AVAILABLE, ELIGIBLE_NOT_AVAILABLE, NOT_NEEDED = 80, 83, 84
 UNKNOWN_TOPIC, REPLICA_NOT_AVAILABLE, BAD_ASSIGNMENT, BAD_FACTOR, DIR_NOT_FOUND, NO_MOVE = 3, 9, 39, 38, 57, 85

@@ -2,8 +2,8 @@
 
 from collections.abc import Collection, Mapping, Sequence
 
+from kcli.client.model.quotas import Entity, NewScram, Scram
 from kcli.errors import Refused
-from kcli.model.quotas import Entity, NewScram, Scram
 
 RESOURCE_NOT_FOUND = 91
 

@@ -7,10 +7,9 @@ begin g orders 0 12 3       where the group is in a partition, and its lag (- fo
 
 from collections.abc import Collection, Mapping
 
+from kcli.client.model import Broker, Topic, TopicPartition
+from kcli.client.model.groups import EMPTY, SHARE_TYPE, Group, GroupListing, GroupMember, ShareStart
 from kcli.errors import Refused
-from kcli.model import Broker, Topic
-from kcli.model.groups import EMPTY, SHARE_TYPE, Group, GroupListing, GroupMember, ShareStart
-from kcli.model.moves import TopicPartition
 
 UNKNOWN_TOPIC, NON_EMPTY, NOT_FOUND = 3, 68, 69
 EPOCH = 3

@@ -10,10 +10,9 @@ without topologies                          the brokers keep no descriptions of 
 
 from collections.abc import Collection, Mapping
 
-from kcli.errors import Refused, too_old_for_topologies
-from kcli.model import Broker
-from kcli.model.groups import STREAMS_TYPE, GroupListing, GroupMember
-from kcli.model.streams import (
+from kcli.client.model import Broker
+from kcli.client.model.groups import STREAMS_TYPE, GroupListing, GroupMember
+from kcli.client.model.streams import (
     AVAILABLE,
     NOT_STORED,
     StreamsGroup,
@@ -23,6 +22,7 @@ from kcli.model.streams import (
     TopologyDescription,
     TopologyNode,
 )
+from kcli.errors import Refused, too_old_for_topologies
 
 NOT_FOUND = 69
 EPOCH = 4

@@ -9,7 +9,7 @@ tells 3                                                     broker 3 keeps such 
 import re
 import struct
 
-from kcli.model.telemetry import ClientTelemetry
+from kcli.client.model.telemetry import ClientTelemetry
 
 METRIC = re.compile(r"(?P<name>[^={]+)(?:\{(?P<key>\w+)=(?P<tag>\w+)\})?=(?P<value>.+)")
 

@@ -3,8 +3,8 @@
 import base64
 from collections.abc import Collection
 
+from kcli.client.model.tokens import DelegationToken
 from kcli.errors import Refused
-from kcli.model.tokens import DelegationToken
 
 NOT_FOUND = 62
 ME, BEGAN_MS, DAY_MS = "User:me", 1_700_000_000_000, 86_400_000

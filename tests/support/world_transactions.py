@@ -8,10 +8,10 @@ producer orders 0 7 1 2 5000 12             a producer of a partition: id, epoch
 import re
 from collections.abc import Collection, Mapping
 
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import FailedItem
+from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
 from kcli.errors import Refused
-from kcli.model.groups import FailedItem
-from kcli.model.moves import TopicPartition
-from kcli.model.transactions import ActiveProducer, Transaction, TransactionListing
 
 NOT_FOUND, BAD_REGEX = 105, 128
 TIMEOUT_MS = 60_000

@@ -5,8 +5,8 @@ speaks 1 1:4:18 3:0:13       a broker takes these requests only, as key:oldest:n
 
 from collections.abc import Mapping
 
+from kcli.client.model import Broker
 from kcli.errors import Unreachable
-from kcli.model import Broker
 
 SPOKEN = {1: (4, 18), 3: (0, 13), 18: (0, 4)}
 

@@ -16,13 +16,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.offline import metadata_changes, pending_snapshot
 from kcli.cluster.offline.background_syncs import BackgroundSyncs
 from kcli.cluster.offline.stopped_node import StoppedNode
 from kcli.errors import Failure
-from kcli.model.groups import CommittedOffset
-from kcli.model.moves import TopicPartition
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
 from kcli_protocol.hashing import partition_for

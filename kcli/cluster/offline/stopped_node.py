@@ -3,10 +3,10 @@
 import json
 import os
 
+from kcli.client.connection import properties
 from kcli.cluster.node_folder import NodeFolder
-from kcli.connection import properties
 from kcli.errors import Failure
-from kcli.formats import metadata_image, storage
+from kcli.server_files import metadata_image, storage
 from kcli_protocol.ids import DirectoryId
 from kcli_server.log.log_manager import LogManager
 from kcli_server.log.meta_properties import UnusableDirectory

@@ -8,12 +8,12 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.access.plan.principals import parse_principal
+from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.acls import change, check_access, plan, render
 from kcli.errors import Usage
-from kcli.plan.principals import parse_principal
 from kcli.report import Report
 
 EXAMPLES = """

@@ -4,15 +4,15 @@ from collections.abc import Sequence
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.access import authorizer
+from kcli.client.admin import Admin
+from kcli.client.model.acls import Acl, AclRemoval, ResourcePattern
+from kcli.command_line import change_history, confirmation, options
 from kcli.command_line.printing import print_safely
 from kcli.commands.acls import plan, render
-from kcli.common import authorizer, change_history, confirmation
 from kcli.errors import Refused
 from kcli.files import journal
 from kcli.files.journal import UNDO, Change
-from kcli.model.acls import Acl, AclRemoval, ResourcePattern
 from kcli.report import Report
 
 JOURNAL = journal.journal_of_changes("acls")

@@ -4,19 +4,15 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.access import authorizer
+from kcli.access.plan import rights
+from kcli.access.plan.principals import address
+from kcli.access.plan.principals import parse_principal as parse_principal
+from kcli.client.admin import Admin
+from kcli.client.model.acls import EVERY, OPERATIONS, AccessQuestion
 from kcli.command_line import options, suggestions
 from kcli.commands.acls import plan, render
-from kcli.common import authorizer
 from kcli.errors import Failure, Usage
-from kcli.model.acls import (
-    EVERY,
-    OPERATIONS,
-    AccessQuestion,
-)
-from kcli.plan import rights
-from kcli.plan.principals import address
-from kcli.plan.principals import parse_principal as parse_principal
 from kcli.report import Report
 
 NOT_ALLOWED = 2  # the exit code if an operation is denied, or if that is unknown

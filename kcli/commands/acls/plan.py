@@ -6,8 +6,8 @@ Source: AclCommand of Apache Kafka.
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from kcli.errors import Failure, Usage
-from kcli.model.acls import (
+from kcli.access.plan.principals import address, parse_principal
+from kcli.client.model.acls import (
     CLUSTER,
     CONSUMER_OPERATIONS,
     EVERY,
@@ -18,7 +18,7 @@ from kcli.model.acls import (
     AclRemoval,
     ResourcePattern,
 )
-from kcli.plan.principals import address, parse_principal
+from kcli.errors import Failure, Usage
 from kcli_protocol.address_ranges import is_range
 
 # The options that name resources, in the order of Kafka's tool.

@@ -2,8 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.errors import few_of
-from kcli.model.acls import (
+from kcli.client.model.acls import (
     ALLOW_IF_NO_ACL,
     AUTHORIZER,
     CLUSTER,
@@ -15,6 +14,7 @@ from kcli.model.acls import (
     AclEntry,
     ResourcePattern,
 )
+from kcli.errors import few_of
 
 Entries = Mapping[ResourcePattern, Sequence[AclEntry]]
 

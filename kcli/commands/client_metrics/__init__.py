@@ -10,14 +10,13 @@ from collections.abc import Mapping
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, Setting
+from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.command_line import options
 from kcli.command_line.options import Given
-from kcli.commands.client_metrics import plan, render
+from kcli.commands.client_metrics import otlp_metrics, plan, render
 from kcli.errors import Failure, Refused, Setup, Usage
-from kcli.formats import otlp_metrics
-from kcli.model import ConfigResource, Setting
-from kcli.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.report import Report
 
 EXAMPLES = """

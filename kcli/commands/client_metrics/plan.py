@@ -3,9 +3,9 @@
 import re
 from collections.abc import Iterable, Mapping
 
+from kcli.client.model import SettingChange
+from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.errors import Setup
-from kcli.model import SettingChange
-from kcli.model.telemetry import ClientMetric, ClientTelemetry
 
 
 def check(name: str | None, *, alter: bool, delete: bool, generated: bool, interval: str | None) -> None:

@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from kcli.model import Setting
-from kcli.model.telemetry import ClientMetric, ClientTelemetry
+from kcli.client.model import Setting
+from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 
 
 def listing(names: Sequence[str]) -> str:

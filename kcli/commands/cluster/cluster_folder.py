@@ -5,11 +5,11 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import contexts
 from kcli.cluster import node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import NodeFolder
-from kcli.connection import contexts
 from kcli.errors import Failure, Setup
 from kcli.report import Report
 

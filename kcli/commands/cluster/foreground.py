@@ -8,12 +8,12 @@ from typing import Any
 
 import click
 
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import CRASHED
 from kcli.commands.cluster.cluster_folder import cluster_at
 from kcli.errors import SUCCESS, Failure
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
 
 CHECK_INTERVAL_S = 1.0
 CHECKS = 3  # in a row without a running node: one that is killed and started again is down for a moment

@@ -4,10 +4,10 @@ from typing import Any
 
 import click
 
-from kcli import client
+from kcli.brokers.api_versions import report_api_versions
+from kcli.client import admin as admin_client
 from kcli.cluster import status_text
 from kcli.command_line import argparse4j, options
-from kcli.common.api_versions import report_api_versions
 from kcli.errors import Failure, Refused
 from kcli.report import Report
 
@@ -20,7 +20,7 @@ class _Tool(argparse4j.Tool):
 @click.command("cluster-id", cls=_Tool, examples="kcli cluster cluster-id --bootstrap-server localhost:9092")
 @argparse4j.connection(old_config="config")
 @options.output
-def cluster_id(admin: client.Admin, controllers: bool) -> Report:
+def cluster_id(admin: admin_client.Admin, controllers: bool) -> Report:
     """Print the id of a cluster."""
     cluster = admin.describe_cluster(controllers=controllers)
     if cluster.id is None:
@@ -32,7 +32,7 @@ def cluster_id(admin: client.Admin, controllers: bool) -> Report:
 @click.option("--include-fenced-brokers", is_flag=True, help="And the brokers that are not alive.")
 @argparse4j.connection(old_config="config")
 @options.output
-def list_endpoints(admin: client.Admin, controllers: bool, include_fenced_brokers: bool) -> Report:
+def list_endpoints(admin: admin_client.Admin, controllers: bool, include_fenced_brokers: bool) -> Report:
     """List where the brokers of a cluster listen, or its controllers."""
     if controllers and include_fenced_brokers:
         raise Failure("The option --include-fenced-brokers is only supported with --bootstrap-server option")
@@ -50,7 +50,7 @@ def list_endpoints(admin: client.Admin, controllers: bool, include_fenced_broker
 )
 @argparse4j.connection(old_config="config")
 @options.output
-def api_versions(admin: client.Admin, controllers: bool) -> Report:
+def api_versions(admin: admin_client.Admin, controllers: bool) -> Report:
     """Show which requests each broker supports, or each controller."""
     nodes = admin.describe_cluster(controllers=controllers).brokers
     return report_api_versions(admin, sorted(nodes, key=lambda node: node.id))
@@ -60,7 +60,7 @@ def api_versions(admin: client.Admin, controllers: bool) -> Report:
 @click.option("--id", "-i", "broker", type=options.INT, metavar="ID", required=True, help="The broker's node id.")
 @argparse4j.connection(old_config="config")
 @options.output
-def unregister(admin: client.Admin, controllers: bool, broker: int) -> Report:
+def unregister(admin: admin_client.Admin, controllers: bool, broker: int) -> Report:
     """Unregister a broker that will not come back."""
     admin.unregister_broker(broker)
     return Report(f"Broker {broker} is no longer registered.\n", {"unregistered": broker})
@@ -70,7 +70,7 @@ def unregister(admin: client.Admin, controllers: bool, broker: int) -> Report:
 @click.option("--id", "-i", "node", type=options.INT, metavar="ID", required=True, help="The controller's node id.")
 @argparse4j.connection(old_config="config")
 @options.output
-def unregister_controller(admin: client.Admin, controllers: bool, node: int) -> Report:
+def unregister_controller(admin: admin_client.Admin, controllers: bool, node: int) -> Report:
     """Unregister a controller that will not come back, so that it no longer holds back upgrades of features.
 
     A controller that is still running registers again. To remove a voter: kcli metadata-quorum remove-controller.

@@ -4,14 +4,14 @@ import os
 
 import click
 
-from kcli import client
+from kcli.brokers import overview as brokers
+from kcli.client import admin as admin_client
 from kcli.cluster import availability, node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.cluster_health import describe_quorum, describe_topics
 from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPED
 from kcli.command_line import argparse4j, options
 from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, other_target
-from kcli.common import brokers
 from kcli.report import Report
 
 STARTING = "starting"
@@ -21,7 +21,7 @@ STARTING = "starting"
 @dir_option
 @argparse4j.connection(optional=True)
 @options.output
-def status(admin: client.Admin | None, controllers: bool, path: str | None) -> Report:
+def status(admin: admin_client.Admin | None, controllers: bool, path: str | None) -> Report:
     """Show the state of the nodes, the active controller (*), and how many partitions each node leads.
 
     This is about the local cluster in --dir. With --bootstrap-server it lists the brokers there, as kcli brokers does.

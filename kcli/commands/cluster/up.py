@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kcli.client.connection import contexts
 from kcli.cluster import membership, node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
@@ -13,19 +14,18 @@ from kcli.cluster.node_folder import PAUSED
 from kcli.cluster.node_settings import CONTROLLER_OFFSET, HOST, NodeAddresses
 from kcli.cluster.security_settings import ADMIN
 from kcli.command_line import argparse4j, options
+from kcli.command_line.confirmation import ask
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
-from kcli.common.confirmation import ask
-from kcli.common.manifest_option import manifest_option
-from kcli.connection import contexts
 from kcli.errors import Failure
-from kcli.render.units import count_of
+from kcli.manifests.option import manifest_option
 from kcli.report import Report
+from kcli.text.units import count_of
 from kcli_protocol.properties import format_properties
 
 if TYPE_CHECKING:
-    from kcli.common.manifests.filling import Filling
+    from kcli.manifests.filling import Filling
 
 EXAMPLES = """
     kcli cluster up --brokers 4
@@ -191,7 +191,7 @@ def _change(
 
 def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
     """Change settings of all nodes. Raises Failure: a value is invalid, or a node runs with other settings."""
-    from kcli.formats import storage
+    from kcli.server_files import storage
 
     membership.warn_unknown_settings(settings)
     for folder in cluster.folders():

@@ -9,13 +9,13 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.connection import properties
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.configs import alter, describe, plan
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.subcommands import SUBCOMMANDS
-from kcli.connection import properties
 from kcli.errors import Failure, Setup, Usage
 from kcli.report import Report
 

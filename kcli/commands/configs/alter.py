@@ -5,24 +5,24 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import NamedTuple
 
-from kcli.client import Admin
+from kcli.access.scram_credentials import new_credential
+from kcli.brokers import releases
+from kcli.client.admin import Admin, new_settings
+from kcli.client.connection import properties
+from kcli.client.model import ConfigResource, Setting, TopicListing
+from kcli.client.model.quotas import NewScram
+from kcli.command_line import confirmation
 from kcli.command_line.printing import print_safely
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
 from kcli.commands.configs.journal import Change, Values, keeping
-from kcli.common import confirmation, releases
-from kcli.common.record_counts import count_records_before
-from kcli.common.scram_credentials import new_credential
-from kcli.connection import properties
 from kcli.errors import Failure, Refused
-from kcli.model import ConfigResource, Setting, TopicListing
-from kcli.model.quotas import NewScram
-from kcli.names import new_settings
-from kcli.names.spelling import did_you_mean
-from kcli.plan import internal_topics
-from kcli.plan.retention import RETENTION
 from kcli.report import Report
+from kcli.text.spelling import did_you_mean
+from kcli.topics.plan import internal_topics
+from kcli.topics.plan.retention import RETENTION
+from kcli.topics.record_counts import count_records_before
 
 
 def new_values(texts: str | None, file: str | None) -> dict[str, str]:
@@ -173,10 +173,10 @@ def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str])
 
 def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
     """Report settings that have no effect: brokers accept unknown ones, since plugins may use them."""
-    from kcli import formats  # the table of settings is needed only for changes
+    from kcli import server_files  # the table of settings is needed only for changes
 
     for name in names:
-        advice = formats.name_for_brokers(name)
+        advice = server_files.name_for_brokers(name)
         if not advice and name in new_settings.OF_BROKERS and releases.is_before_4_4(admin):
             advice = new_settings.NEEDED_RELEASE
         if advice:
@@ -185,7 +185,7 @@ def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
 
 def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) -> str | None:
     """A suggestion for a mistyped topic or setting."""
-    from kcli import formats
+    from kcli import server_files
 
     settings = admin.describe_configs([resource])[resource]
     if isinstance(settings, Refused):
@@ -197,7 +197,9 @@ def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) 
     unknown = next((name for name in names if name not in existing), None)
     if unknown is None:
         return None
-    return (formats.name_for_topics(unknown) if resource.kind == "topic" else None) or did_you_mean(unknown, existing)
+    return (server_files.name_for_topics(unknown) if resource.kind == "topic" else None) or did_you_mean(
+        unknown, existing
+    )
 
 
 def _alter_passwords(

@@ -2,15 +2,15 @@
 
 from collections.abc import Iterable
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, Setting
+from kcli.client.model.quotas import USER
 from kcli.command_line import options
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
 from kcli.errors import Refused, exception_class
-from kcli.model import ConfigResource, Setting
-from kcli.model.quotas import USER
-from kcli.names.spelling import did_you_mean
 from kcli.report import Report
+from kcli.text.spelling import did_you_mean
 
 KINDS = {kind: option for kind, option in plan.TYPES.items() if kind not in QUOTA_TYPES}
 SUGGESTED = ("topics", "groups", "client-metrics")  # entities whose names may be mistyped

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kcli.model.quotas import CLIENT, IP, USER
+from kcli.client.model.quotas import CLIENT, IP, USER
 
 QUOTA_TYPES = {"users": USER, "clients": CLIENT, "ips": IP}
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from contextlib import AbstractContextManager
 from typing import NamedTuple
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
 from kcli.commands.configs.entities import SettingsEdit
 from kcli.files.journal import UNDO, Document, Journal
 

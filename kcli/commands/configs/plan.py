@@ -9,12 +9,12 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from kcli.client.model import Setting, SettingChange, Synonym
+from kcli.client.model.quotas import CLIENT, CLIENT_QUOTAS, IP, IP_QUOTAS, USER, Entity
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities, SettingDifference, SettingsEdit
 from kcli.errors import Setup
-from kcli.model import Setting, SettingChange, Synonym
-from kcli.model.quotas import CLIENT, CLIENT_QUOTAS, IP, IP_QUOTAS, USER, Entity
-from kcli.plan import retention
-from kcli.plan.retention import RetentionLimits
+from kcli.topics.plan import retention
+from kcli.topics.plan.retention import RetentionLimits
 
 # In the order of Kafka's tool, with the options that name one of each.
 TYPES = {

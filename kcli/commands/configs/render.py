@@ -2,12 +2,12 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.client.model import Setting
+from kcli.client.model.quotas import CLIENT, IP, USER, Entity, Scram
 from kcli.commands.configs.entities import ConfigEntities, SettingDifference, SettingsEdit
-from kcli.model import Setting
-from kcli.model.quotas import CLIENT, IP, USER, Entity, Scram
-from kcli.plan.retention import RetentionLimits
-from kcli.render import java
-from kcli.render.units import format_duration
+from kcli.text import java
+from kcli.text.units import format_duration
+from kcli.topics.plan.retention import RetentionLimits
 
 KINDS = {USER: "user-principal", CLIENT: "client-id", IP: "ip"}
 

@@ -4,19 +4,18 @@ from contextlib import ExitStack
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.client.connection import contexts, target
+from kcli.client.model import ConfigResource, Setting
+from kcli.command_line import change_history, options
 from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.journal import JOURNAL, Change
-from kcli.common import change_history
-from kcli.connection import contexts, target
 from kcli.errors import Failure, Refused, Usage
-from kcli.model import ConfigResource, Setting
-from kcli.names.spelling import did_you_mean
-from kcli.plan import throttles
+from kcli.reassignments.plan import throttles
 from kcli.report import Report
+from kcli.text.spelling import did_you_mean
 
 SECRET = "secrets, which cannot be undone"
 

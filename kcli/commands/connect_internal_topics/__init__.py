@@ -8,12 +8,12 @@ from contextlib import contextmanager
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection, properties, target
+from kcli.client.model import NewTopic
 from kcli.command_line import argparse4j, options
 from kcli.commands.connect_internal_topics import plan
-from kcli.connection import Connection, properties, target
 from kcli.errors import Failure, Refused, Unreachable, Usage
-from kcli.model import NewTopic
 from kcli.report import Report
 
 EXAMPLES = "kcli connect-internal-topics create --worker-config connect-distributed.properties"

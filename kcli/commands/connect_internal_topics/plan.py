@@ -6,9 +6,9 @@ Source: KIP-1209, KIP-605 (further settings of these topics).
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kcli.client.model import NewTopic
+from kcli.client.pipeline.client_settings import INT, SHORT, TypedSettings
 from kcli.errors import Failure
-from kcli.model import NewTopic
-from kcli.pipeline.client_settings import INT, SHORT, TypedSettings
 
 # The default number of partitions, by the prefix of the topic's settings. None: the topic always has one.
 PARTITIONS = {"offset.storage.": 25, "config.storage.": None, "status.storage.": 5}

@@ -10,30 +10,30 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
 from kcli.command_line import options
+from kcli.command_line.confluent_scripts import FORMATTERS
+from kcli.command_line.notices import PendingNotices, warn
 from kcli.command_line.options import INT, LONG, Given
 from kcli.commands.console_consumer.direct_reader import DirectReader
 from kcli.commands.console_consumer.printer import STDOUT
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.commands.console_consumer.reader import ReadTask
-from kcli.common.consoles import formatter_options
-from kcli.common.consoles import options as shared
-from kcli.common.consoles.notices import PendingNotices, warn
-from kcli.common.ranges import options as range_options
-from kcli.connection import Connection
 from kcli.errors import Setup, Usage
-from kcli.names.confluent_scripts import FORMATTERS
-from kcli.pipeline.client_settings import FetchSettings, TypedSettings
-from kcli.pipeline.group.group_settings import GroupSettings
-from kcli.pipeline.network import Network
-from kcli.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
-from kcli.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
-from kcli.pipeline.topic_subscription import TopicSelection
-from kcli.plan import console as plan
-from kcli.plan import timestamps
-from kcli.plan.record_filter import record_filter
-from kcli.serialization import InvalidValue
-from kcli.serialization.formats import Format
+from kcli.records.consoles import formatter_options
+from kcli.records.consoles import options as shared
+from kcli.records.plan import console as plan
+from kcli.records.plan.record_filter import record_filter
+from kcli.records.ranges import options as range_options
+from kcli.records.serialization import InvalidValue
+from kcli.records.serialization.formats import Format
+from kcli.text import parse_timestamps as timestamps
 
 CLIENT_ID = "console-consumer"
 EXAMPLES = """
@@ -229,7 +229,7 @@ def _key_bytes(given: Mapping[str, Any]) -> bytes | None:
         return None
     if given["key_format"] not in NUMBER_FORMATS:
         return typed.encode() if given["key_format"] in TEXT_FORMATS else None
-    from kcli.serialization.encoder import format_encoder
+    from kcli.records.serialization.encoder import format_encoder
 
     encoder = format_encoder(Format(given["key_format"]))
     try:

@@ -2,13 +2,13 @@
 
 import select
 
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.topic_subscription import Subscription
+from kcli.client.pipeline.network import Network
 from kcli.commands.console_consumer.printer import STDOUT, Printer
 from kcli.commands.console_consumer.reader import START_TIMEOUT_MS, ReadTask, TaskReader
 from kcli.commands.console_consumer.searched_records import Coverage
-from kcli.common.ranges.leaderless import LeaderlessPartitions
-from kcli.pipeline.fetcher import Fetcher
-from kcli.pipeline.network import Network
-from kcli.pipeline.topic_subscription import Subscription
+from kcli.records.ranges.leaderless import LeaderlessPartitions
 
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when only its end is missing
 

@@ -7,14 +7,15 @@ another member are not printed any more, except for one that is partly written.
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 
-from kcli.commands.console_consumer.output_queue import Key, OutputQueue, PrintedRecords
+from kcli.client.consumer.group.group_reader import GroupListener, GroupReader
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
+from kcli.commands.console_consumer.output_queue import OutputQueue, PrintedRecords
 from kcli.commands.console_consumer.printer import FLUSH_BYTES, Printer
 from kcli.errors import Failure
-from kcli.pipeline.decoding import FetchedBatch
-from kcli.pipeline.group.group_reader import GroupListener, GroupReader
-from kcli.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
-from kcli.plan.record_filter import RecordFilter
-from kcli.render.console import Formatter, Record
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.render.console import Formatter, Record
 
 
 class GroupPrinter(Printer, GroupListener):
@@ -105,11 +106,11 @@ class GroupPrinter(Printer, GroupListener):
     # --- GroupListener
 
     @property
-    def busy(self) -> frozenset[Key]:  # type: ignore[override]
+    def busy(self) -> frozenset[TopicPartition]:  # type: ignore[override]
         return self._queue.partial_keys
 
-    def stop(self, keys: Collection[Key]) -> None:
+    def stop(self, keys: Collection[TopicPartition]) -> None:
         self._uncount(self._queue.drop(keys))
 
-    def revoked(self, keys: Collection[Key]) -> None:
+    def revoked(self, keys: Collection[TopicPartition]) -> None:
         self._uncount(self._queue.drop(keys))

@@ -3,15 +3,15 @@
 import os
 from collections.abc import Callable
 
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group.group_reader import GroupReader
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.nonblocking_output import Output
 from kcli.commands.console_consumer.group_printer import GroupPrinter
 from kcli.commands.console_consumer.reader import START_TIMEOUT_MS, ReadTask, TaskReader
-from kcli.common.ranges.leaderless import LeaderlessPartitions
 from kcli.errors import FAILED, Failure
-from kcli.pipeline.fetcher import Fetcher
-from kcli.pipeline.group.group_reader import GroupReader
-from kcli.pipeline.group.group_settings import GroupSettings
-from kcli.pipeline.network import Network
-from kcli.pipeline.nonblocking_output import Output
+from kcli.records.ranges.leaderless import LeaderlessPartitions
 
 EXPLAIN_AFTER_MS = 2_000.0  # without a record
 

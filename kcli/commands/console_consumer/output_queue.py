@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
-Key = tuple[str, int]
+from kcli.client.model import TopicPartition
 
 
 class PrintedRecords(NamedTuple):
@@ -14,7 +14,7 @@ class PrintedRecords(NamedTuple):
     split        returns them one by one, if there are several
     """
 
-    key: Key
+    key: TopicPartition
     text: bytes
     next_offset: int
     count: int  # type: ignore[assignment]  # a field, where tuples have a method
@@ -47,13 +47,13 @@ class OutputQueue:
         return self._rows[0].text[self._written :] if self._written else b""
 
     @property
-    def partial_keys(self) -> frozenset[Key]:
+    def partial_keys(self) -> frozenset[TopicPartition]:
         """The partition of that record."""
         return frozenset({self._rows[0].key} if self._written else ())
 
-    def mark_written(self, size: int) -> dict[Key, int]:
+    def mark_written(self, size: int) -> dict[TopicPartition, int]:
         """Count `size` more bytes as written. Returns the next offsets of partitions with newly printed records."""
-        next_offsets: dict[Key, int] = {}
+        next_offsets: dict[TopicPartition, int] = {}
         self._written += size
         self.size -= size
         while self._rows:
@@ -69,7 +69,7 @@ class OutputQueue:
                 break
         return next_offsets
 
-    def drop(self, keys: Collection[Key] | None = None) -> int:
+    def drop(self, keys: Collection[TopicPartition] | None = None) -> int:
         """Drop records of these partitions, or all, except for a partly written one. Returns their number."""
         partial = [self._rows.popleft()] if self._written else []
         dropped = [row for row in self._rows if keys is None or row.key in keys]

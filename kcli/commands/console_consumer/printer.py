@@ -3,14 +3,14 @@
 import os
 from collections.abc import Sequence
 
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.pipeline.stop_signals import write_all
+from kcli.command_line.notices import warn
 from kcli.commands.console_consumer.searched_records import SearchedRecords
-from kcli.common.consoles.notices import warn
-from kcli.common.consoles.runs import UnprintableRecord
 from kcli.errors import Failure
-from kcli.pipeline.decoding import FetchedBatch
-from kcli.pipeline.stop_signals import write_all
-from kcli.plan.record_filter import RecordFilter, header_fields
-from kcli.render.console import Formatter, Record, original
+from kcli.records.consoles.runs import UnprintableRecord
+from kcli.records.plan.record_filter import RecordFilter, header_fields
+from kcli.records.render.console import Formatter, Record, original
 
 STDOUT = 1
 FLUSH_BYTES = 1 << 18

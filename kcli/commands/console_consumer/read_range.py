@@ -8,17 +8,18 @@ default partitioner chooses. The others follow, because other producers choose d
 from collections import Counter
 from collections.abc import Sequence
 
-from kcli.common.ranges.last_records import LastRecords
-from kcli.common.ranges.options import parse_time
-from kcli.common.ranges.source import describe_open_transactions
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.offset_lookup import OffsetLookup
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.api_versions import EARLIEST, LATEST, RESETS
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.pipeline.network import FOREVER_MS
+from kcli.client.producer.partitioner import partition_for_key
 from kcli.errors import Setup
-from kcli.pipeline.api_versions import EARLIEST, LATEST, RESETS
-from kcli.pipeline.decoding import FetchedBatch
-from kcli.pipeline.fetcher import Fetcher, Key
-from kcli.pipeline.network import FOREVER_MS
-from kcli.pipeline.offset_lookup import OffsetLookup
-from kcli.pipeline.partitioner import partition_for_key
-from kcli.plan import console as plan
+from kcli.records.plan import console as plan
+from kcli.records.ranges.last_records import LastRecords
+from kcli.records.ranges.options import parse_time
+from kcli.records.ranges.source import describe_open_transactions
 
 END_WITH_OPEN_TRANSACTIONS = -100  # a key among the lookups; the others are timestamps, as in Kafka's protocol
 KEY_PARTITION_WAIT_MS = 1_000.0  # for the offsets of a key's partition, before the others are read without it
@@ -52,16 +53,16 @@ class ReadRange:
         if self._end_ms is not None and self._time_ms > self._end_ms:
             raise Setup(f"The start {start.when} is after --until {until_time}", "No record can be between them.")
         self._key = key if until_end else None
-        self.key_partitions: set[Key] = set()  # those that are read first
+        self.key_partitions: set[TopicPartition] = set()  # those that are read first
         self._others_wait = False
         self._key_deadline_ms: float | None = None
         self._lookups: dict[int, OffsetLookup] = {}
-        self._requested: set[Key] = set()  # partitions whose lookups are not complete
+        self._requested: set[TopicPartition] = set()  # partitions whose lookups are not complete
         self._last = LastRecords(start.last or 0)
-        self._ends: dict[Key, int] = {}  # of partitions that are not read to their ends yet
+        self._ends: dict[TopicPartition, int] = {}  # of partitions that are not read to their ends yet
 
     @property
-    def pending(self) -> set[Key]:
+    def pending(self) -> set[TopicPartition]:
         """Partitions whose start offsets are still unknown."""
         return self._requested | self._last.counting
 
@@ -70,7 +71,7 @@ class ReadRange:
         """The start of partitions that are added later."""
         return EARLIEST if self._start.offset is None else self._start.offset
 
-    def starts(self, fetcher: Fetcher, keys: Sequence[Key]) -> dict[Key, int]:
+    def starts(self, fetcher: Fetcher, keys: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
         """The start offsets, if they need no lookup; otherwise start the lookups, which `look_up` completes."""
         start = self._start
         needs_both_ends = start.last is not None or start.at_least is not None
@@ -120,16 +121,16 @@ class ReadRange:
             self.key_partitions -= self._requested | self._ends.keys()
         return self._others_wait
 
-    def _offset(self, time: int, key: Key) -> int:
+    def _offset(self, time: int, key: TopicPartition) -> int:
         return self._lookups[time].found[key].offset
 
-    def _end_offset(self, key: Key) -> int:
+    def _end_offset(self, key: TopicPartition) -> int:
         end = self._offset(LATEST, key)
         offset = end if self._end_ms is None else self._offset(self._end_ms, key)
         end = offset if offset >= 0 else end
         return end if self._until_offset is None else min(end, self._until_offset)
 
-    def _start_offset(self, key: Key) -> int:
+    def _start_offset(self, key: TopicPartition) -> int:
         start = self._start
         if start.offset is not None:
             return start.offset
@@ -147,7 +148,7 @@ class ReadRange:
         self._drop_finished(fetcher)
         return self._until_end and not self._ends and not (self._others_wait and self._requested)
 
-    def unfinished(self, fetcher: Fetcher) -> set[Key]:
+    def unfinished(self, fetcher: Fetcher) -> set[TopicPartition]:
         """The partitions that are not read to their ends; none without `until_end`."""
         self._drop_finished(fetcher)
         return {*self._ends, *self.pending} if self._until_end else set()

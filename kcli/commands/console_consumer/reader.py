@@ -2,17 +2,17 @@
 
 from typing import NamedTuple
 
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.network import Network
 from kcli.commands.console_consumer.printer import Printer
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.commands.console_consumer.searched_records import Coverage
-from kcli.common.consoles.runs import ConsoleReader
 from kcli.errors import SUCCESS, Failure
-from kcli.pipeline.client_settings import FetchSettings
-from kcli.pipeline.group.group_settings import GroupSettings
-from kcli.pipeline.network import Network
-from kcli.pipeline.topic_subscription import TopicSelection
-from kcli.plan.record_filter import RecordFilter
-from kcli.render import console as render
+from kcli.records.consoles.runs import ConsoleReader
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.render import console as render
 
 # Joining a group or finding the start offsets may take so long, whatever --timeout-ms says: the topic is not idle then.
 START_TIMEOUT_MS = 5_000.0

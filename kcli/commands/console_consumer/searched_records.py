@@ -5,11 +5,11 @@ from collections.abc import Collection, Mapping
 from math import inf
 from typing import NamedTuple
 
-from kcli.common.ranges.leaderless import partition_names
-from kcli.pipeline.decoding import FetchedBatch
-from kcli.pipeline.fetcher import Key
-from kcli.render.timestamps import format_utc
-from kcli.render.units import count_of
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.records.ranges.leaderless import partition_names
+from kcli.text.format_timestamps import format_utc
+from kcli.text.units import count_of
 
 
 class Coverage(NamedTuple):
@@ -22,11 +22,11 @@ class Coverage(NamedTuple):
     first       those that were read before the others, because of --key
     """
 
-    partitions: Collection[Key] = ()
-    unfinished: Collection[Key] = ()
-    leaderless: Collection[Key] = ()
-    deleted: Mapping[Key, int] = {}
-    first: Collection[Key] = ()
+    partitions: Collection[TopicPartition] = ()
+    unfinished: Collection[TopicPartition] = ()
+    leaderless: Collection[TopicPartition] = ()
+    deleted: Mapping[TopicPartition, int] = {}
+    first: Collection[TopicPartition] = ()
 
 
 class SearchedRecords:
@@ -35,7 +35,7 @@ class SearchedRecords:
     def __init__(self) -> None:
         self.hidden_matches = Counter[str]()
         self._count = 0
-        self._partitions = set[Key]()
+        self._partitions = set[TopicPartition]()
         self._first_ms, self._last_ms = inf, -inf
 
     def add(self, batch: FetchedBatch) -> None:

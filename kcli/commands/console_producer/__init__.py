@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kcli.command_line import options
+from kcli.client.connection import Connection, properties
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.command_line import confluent_scripts, options
+from kcli.command_line.console_properties import PROPERTIES
 from kcli.command_line.options import INT, LONG, Given
 from kcli.commands.console_producer.sender import LineSender
-from kcli.common.consoles import format_options
-from kcli.connection import Connection, properties
 from kcli.errors import Setup, Usage
-from kcli.names import confluent_scripts
-from kcli.pipeline.client_settings import ProducerSettings
-from kcli.plan import console as plan
+from kcli.records.consoles import format_options
+from kcli.records.plan import console as plan
 from kcli.report import Report
 
 if TYPE_CHECKING:
-    from kcli.serialization.encoder import Encoder
+    from kcli.records.serialization.encoder import Encoder
 
 CLIENT_ID = "console-producer"
 LINE_READERS = ("org.apache.kafka.tools.LineMessageReader", "LineMessageReader")
@@ -185,12 +185,12 @@ def _encoders(
     """The encoders of keys and values; warns of properties without effect. Raises Failure."""
     if line_reader in confluent_scripts.READERS:
         from kcli.commands.console_producer import confluent_reader
-        from kcli.registry import discovery
+        from kcli.records.registry import discovery
 
-        _warn_of_properties(texts, (*plan.PROPERTIES, *confluent_reader.PROPERTIES, *confluent_reader.UNSUPPORTED))
+        _warn_of_properties(texts, (*PROPERTIES, *confluent_reader.PROPERTIES, *confluent_reader.UNSUPPORTED))
         registry = discovery.require_registry(format_options.with_confluents_default(connection))
         return confluent_reader.ConfluentReader(confluent_scripts.READERS[line_reader], texts, registry).encoders()
-    _warn_of_properties(texts, plan.PROPERTIES)
+    _warn_of_properties(texts, PROPERTIES)
     if all(given[option] is None for option in ENCODING_OPTIONS):
         return {}
     from kcli.commands.console_producer import encoding  # most runs send bytes
@@ -206,7 +206,7 @@ def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> Non
 def _parser(given: Mapping[str, Any], texts: Mapping[str, str], encoders: "Mapping[str, Encoder]") -> plan.LineParser:
     parser: plan.LineParser = plan.RecordParser({"parse.key": str("key" in encoders), **texts})
     if given["input"] == "json":
-        from kcli.plan.json_records import JsonRecordParser
+        from kcli.records.plan.json_records import JsonRecordParser
 
         as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
         parser = JsonRecordParser(keeps_partitions=not given["ignore_partitions"], encoded=as_json)

@@ -8,14 +8,14 @@ from collections.abc import Mapping
 from functools import partial
 
 from kcli.errors import Setup
-from kcli.plan.console import is_true
-from kcli.registry import AVRO, JSON, PROTOBUF, Schema
-from kcli.registry.client import RegistryClient
-from kcli.registry.references import referenced_schemas
-from kcli.serialization import KEY, VALUE, Notation, json_values
-from kcli.serialization.encoder import Encoder, format_encoder, schema_encoder
-from kcli.serialization.formats import Format
-from kcli.serialization.plain_codecs import NumberCodec
+from kcli.records.plan.console import is_true
+from kcli.records.registry import AVRO, JSON, PROTOBUF, Schema
+from kcli.records.registry.client import RegistryClient
+from kcli.records.registry.references import referenced_schemas
+from kcli.records.serialization import KEY, VALUE, Notation, json_values
+from kcli.records.serialization.encoder import Encoder, format_encoder, schema_encoder
+from kcli.records.serialization.formats import Format
+from kcli.records.serialization.plain_codecs import NumberCodec
 from kcli_schemas import InvalidSchema, read_schema_file
 
 _OF_EACH_PART = ("schema", "schema.id", "schema.file", "schema.full.name", "schema.id.serializer", "refs")
@@ -124,12 +124,12 @@ def _name_of(schema: Schema, registry: RegistryClient, message_type: str | None)
         fields = json.loads(schema.text)
         return fields.get("title") if isinstance(fields, dict) else None
     if schema.type == PROTOBUF:
-        from kcli.serialization.formats import protobuf_schema
+        from kcli.records.serialization.formats import protobuf_schema
 
         messages = protobuf_schema(registry, schema, Notation.CONFLUENT)
         return messages.codec_at(messages.indexes_of(message_type)).name
     assert schema.type == AVRO
-    from kcli.serialization.avro_schema import AvroSchema
+    from kcli.records.serialization.avro_schema import AvroSchema
 
     references = (referenced.text for referenced in referenced_schemas(registry, schema).values())
     return AvroSchema(schema.text, references, Notation.CONFLUENT).root.name

@@ -5,15 +5,15 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from kcli.common.consoles import format_options
-from kcli.common.consoles.format_options import OWN_SUBJECT
-from kcli.connection import Connection
+from kcli.client.connection import Connection
 from kcli.errors import Failure, Setup, Usage
-from kcli.plan.console import LineParser, ParsedRecord, PrintedPart
-from kcli.plan.json_records import SKIP_ADVICE
-from kcli.registry import discovery
-from kcli.serialization import KEY, VALUE, Headers, InvalidValue, Undecodable, formats, framing
-from kcli.serialization.encoder import Encoder, UnknownSchema, format_encoder, schema_encoder
+from kcli.records.consoles import format_options
+from kcli.records.consoles.format_options import OWN_SUBJECT
+from kcli.records.plan.console import LineParser, ParsedRecord, PrintedPart
+from kcli.records.plan.json_records import SKIP_ADVICE
+from kcli.records.registry import discovery
+from kcli.records.serialization import KEY, VALUE, Headers, InvalidValue, Undecodable, formats, framing
+from kcli.records.serialization.encoder import Encoder, UnknownSchema, format_encoder, schema_encoder
 
 NULL = b"null"
 _NOT_PRINTED = PrintedPart(None, has_frame=False, message=None)

@@ -7,19 +7,19 @@ the reason is printed. A second signal gives up the rest.
 import os
 import threading
 
+from kcli.client.connection import Connection
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import Batch
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.sender import FailedRecords
+from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
+from kcli.command_line.notices import warn
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
-from kcli.common.consoles.notices import warn
-from kcli.connection import Connection
 from kcli.errors import FAILED, Failure, Refused
-from kcli.pipeline.client_settings import ProducerSettings
-from kcli.pipeline.encoding import Batch
-from kcli.pipeline.network import Network
-from kcli.pipeline.producer import Producer
-from kcli.pipeline.sender import FailedRecords
-from kcli.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
-from kcli.pipeline.txn.periodic_transactions import PeriodicTransactions
-from kcli.plan import console as plan
+from kcli.records.plan import console as plan
 from kcli.report import Report
 
 MAX_REPORTED = 10  # failures, one by one

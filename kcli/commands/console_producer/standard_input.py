@@ -4,10 +4,10 @@ import os
 from collections.abc import Callable, Iterator
 from errno import EIO
 
+from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.producer.producer import Producer
 from kcli.commands.console_producer.line_editor import STDIN, STDOUT, Editor
-from kcli.pipeline.network import FOREVER_MS, Network
-from kcli.pipeline.producer import Producer
-from kcli.plan.line_splitter import LineSplitter
+from kcli.records.plan.line_splitter import LineSplitter
 
 CHUNK_BYTES = 1 << 18
 TERMINAL_LINE_BYTES = 4095  # Linux cuts longer lines that are typed without an editor

@@ -8,15 +8,15 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT, RELEASE
+from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.console_share_consumer import reader
-from kcli.common.consoles import formatter_options
-from kcli.common.consoles import options as shared
-from kcli.connection import Connection
 from kcli.errors import Usage
-from kcli.pipeline.shares.acquired_records import ACCEPT, REJECT, RELEASE
-from kcli.pipeline.shares.share_settings import ShareSettings
+from kcli.records.consoles import formatter_options
+from kcli.records.consoles import options as shared
 
 CLIENT_ID = GROUP = "console-share-consumer"
 EXAMPLES = """

@@ -4,20 +4,22 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from kcli.common.consoles.runs import UnprintableRecord
+from kcli.client.consumer.shares.acquired_records import REJECT
+from kcli.client.consumer.shares.share_reader import DeliveredRecords
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
 from kcli.errors import Failure
-from kcli.pipeline.fetcher import Key
-from kcli.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
-from kcli.pipeline.shares.acquired_records import REJECT
-from kcli.pipeline.shares.share_reader import DeliveredRecords
-from kcli.render.console import Formatter
+from kcli.records.consoles.runs import UnprintableRecord
+from kcli.records.render.console import Formatter
 
-Acknowledge = Callable[[Key, int, int, int], None]  # partition, first and last offset, kind of acknowledgement
+Acknowledge = Callable[
+    [TopicPartition, int, int, int], None
+]  # partition, first and last offset, kind of acknowledgement
 
 
 class _PrintedRecord(NamedTuple):
     text: bytes
-    key: Key
+    key: TopicPartition
     offset: int
 
 

@@ -3,19 +3,19 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kcli.client.connection import Connection
+from kcli.client.consumer.shares.acquired_records import Acknowledgement
+from kcli.client.consumer.shares.share_reader import ShareReader, explain_error
+from kcli.client.consumer.shares.share_settings import ShareSettings
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
+from kcli.command_line.notices import PendingNotices
 from kcli.commands.console_share_consumer.printer import SharePrinter
-from kcli.common.consoles.notices import PendingNotices
-from kcli.common.consoles.runs import ConsoleReader
-from kcli.connection import Connection
 from kcli.errors import FAILED, SUCCESS, Failure
-from kcli.pipeline.fetcher import Key
-from kcli.pipeline.network import Network
-from kcli.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
-from kcli.pipeline.shares.acquired_records import Acknowledgement
-from kcli.pipeline.shares.share_reader import ShareReader, explain_error
-from kcli.pipeline.shares.share_settings import ShareSettings
-from kcli.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
-from kcli.render import console as render
+from kcli.records.consoles.runs import ConsoleReader
+from kcli.records.render import console as render
 
 STDOUT = 1
 START_TIMEOUT_MS = 5_000.0  # joining the group may take so long, whatever --timeout-ms says: the topic is not idle then
@@ -112,7 +112,7 @@ class ShareGroupReader(ConsoleReader):
             self._network.notice(line)
         return code
 
-    def _on_acknowledged(self, key: Key, ranges: Sequence[Acknowledgement], error: int) -> None:
+    def _on_acknowledged(self, key: TopicPartition, ranges: Sequence[Acknowledgement], error: int) -> None:
         """Report printed records whose acknowledgement has failed."""
         if error:
             count = sum(row.last - row.first + 1 for row in ranges)

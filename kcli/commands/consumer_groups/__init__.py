@@ -9,18 +9,18 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
 from kcli.commands.consumer_groups import delete, list_and_describe
 from kcli.commands.consumer_groups.reset import reset_offsets
 from kcli.commands.consumer_groups.subcommands import SUBCOMMANDS
-from kcli.common.groups import options as shared
-from kcli.common.groups.connected import group_connection
 from kcli.errors import Failure, Usage
-from kcli.plan import groups as groups_plan
-from kcli.plan.resets import SCENARIOS
+from kcli.groups import options as shared
+from kcli.groups.connected import group_connection
+from kcli.groups.plan import groups as groups_plan
+from kcli.groups.plan.resets import SCENARIOS
 from kcli.report import Report
 
 EXAMPLES = """

@@ -3,13 +3,12 @@
 from collections.abc import Sequence
 from typing import Any
 
-from kcli.client import Admin
-from kcli.common import confirmation
-from kcli.common.groups import delete_committed, lookup
-from kcli.common.groups.journal import JOURNAL, record_change
+from kcli.client.admin import Admin
+from kcli.command_line import confirmation, unknown
 from kcli.errors import Refused
-from kcli.render import consumer_groups as render
-from kcli.render import unknown
+from kcli.groups import delete_committed, lookup
+from kcli.groups.journal import JOURNAL, record_change
+from kcli.groups.render import consumer_groups as render
 from kcli.report import Report
 
 

@@ -3,15 +3,15 @@
 from collections.abc import Sequence
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model.groups import EMPTY, Group
+from kcli.client.model.offsets import LATEST
+from kcli.command_line import unknown
 from kcli.command_line.printing import print_safely
-from kcli.common.groups import lookup
 from kcli.errors import Failure
-from kcli.model.groups import EMPTY, Group
-from kcli.model.offsets import LATEST
-from kcli.plan import groups as plan
-from kcli.render import consumer_groups as render
-from kcli.render import unknown
+from kcli.groups import lookup
+from kcli.groups.plan import groups as plan
+from kcli.groups.render import consumer_groups as render
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 

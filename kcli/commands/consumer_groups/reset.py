@@ -7,20 +7,19 @@ the journal, from which `kcli consumer-groups undo` restores them.
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import EMPTY, OffsetReset
+from kcli.client.model.offsets import EARLIEST
+from kcli.command_line import confirmation, unknown
 from kcli.command_line.printing import print_safely
-from kcli.common import confirmation
-from kcli.common.groups import lookup, reset_scope
-from kcli.common.groups.commit_offsets import commit_resets
-from kcli.common.groups.reset_scenario import Offsets, ResetScenario
 from kcli.errors import Failure, Refused
-from kcli.model.groups import EMPTY, OffsetReset
-from kcli.model.moves import TopicPartition
-from kcli.model.offsets import EARLIEST
-from kcli.plan import offset_files
-from kcli.plan import resets as plan
-from kcli.render import resets as render
-from kcli.render import unknown
+from kcli.groups import lookup, reset_scope
+from kcli.groups.commit_offsets import commit_resets
+from kcli.groups.plan import offset_files
+from kcli.groups.plan import resets as plan
+from kcli.groups.render import resets as render
+from kcli.groups.reset_scenario import Offsets, ResetScenario
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 

@@ -4,20 +4,18 @@ from collections.abc import Mapping
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
-from kcli.common import change_history, confirmation
-from kcli.common.groups import lookup
-from kcli.common.groups.commit_offsets import alter_offsets, commit_resets
-from kcli.common.groups.connected import own_connection
-from kcli.common.groups.journal import JOURNAL, record_change
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
+from kcli.command_line import change_history, confirmation, options, unknown
 from kcli.errors import Failure, Refused, Usage
 from kcli.files.journal import UNDO
-from kcli.model.groups import EMPTY, CommittedOffset, OffsetReset
-from kcli.model.moves import TopicPartition
-from kcli.plan import groups as plan
-from kcli.render import resets as render
-from kcli.render import unknown
+from kcli.groups import lookup
+from kcli.groups.commit_offsets import alter_offsets, commit_resets
+from kcli.groups.connected import own_connection
+from kcli.groups.journal import JOURNAL, record_change
+from kcli.groups.plan import groups as plan
+from kcli.groups.render import resets as render
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 

@@ -9,17 +9,17 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
 from kcli.command_line import options, second_cluster, suggestions
 from kcli.command_line.options import INT, Given
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import plan
 from kcli.commands.copy.run import CopyRequest, CopyRun
-from kcli.common.ranges import options as range_options
-from kcli.connection import Connection
 from kcli.errors import Usage
-from kcli.plan.record_filter import RecordFilter, record_filter
+from kcli.records.plan.record_filter import RecordFilter, record_filter
+from kcli.records.ranges import options as range_options
+from kcli.records.serialization.decoder import RecordDecoder, record_decoder
 from kcli.report import Report
-from kcli.serialization.decoder import RecordDecoder, record_decoder
 
 EXAMPLES = """
     kcli copy orders --to-context staging --since -1h --create --schemas

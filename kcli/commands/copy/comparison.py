@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import accumulate
 
+from kcli.client.pipeline.decoding import FetchedBatch, own_records
+from kcli.client.pipeline.encoding import Batch
 from kcli.commands.copy.plan import Comparison
-from kcli.pipeline.decoding import FetchedBatch, own_records
-from kcli.pipeline.encoding import Batch
 from kcli_protocol.records import body
 from kcli_protocol.records.batch import HEADER_SIZE, Record, crc32c
 

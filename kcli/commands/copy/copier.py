@@ -9,30 +9,31 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from kcli.client.consumer.truncation import LogTruncated
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
+from kcli.client.pipeline.encoding import Batch
+from kcli.client.producer.batch_producer import RefusedRecords
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import packing, plan, render, topics
 from kcli.commands.copy.comparison import compare
 from kcli.commands.copy.journal import CopyState, Round, TargetWrite, to_document
 from kcli.commands.copy.packing import Packed
 from kcli.commands.copy.plan import Comparison, LeftRecords, Route
-from kcli.common.ranges.offset_range import Key, OffsetRange
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.reader import RangeReader
-from kcli.common.ranges.source import RangeSource, UnknownTopic
-from kcli.common.resumable.run_journal import RunJournal
-from kcli.common.resumable.target_writer import Arrived, TargetWriter
 from kcli.errors import Failure, Refused
-from kcli.pipeline.batch_producer import RefusedRecords
-from kcli.pipeline.decoding import Corrupt, FetchedBatch
-from kcli.pipeline.encoding import Batch
-from kcli.pipeline.truncation import LogTruncated
-from kcli.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.reader import RangeReader
+from kcli.records.ranges.source import RangeSource, UnknownTopic
+from kcli.records.resumable.run_journal import RunJournal
+from kcli.records.resumable.target_writer import Arrived, TargetWriter
 from kcli_protocol.errors import ErrorCode
 
 ROUND_BYTES, ROUND_MS = 32 << 20, 500.0  # a round ends with the response that exceeds one of them
 # If a target refuses more records in one run, its settings are the problem.
 MAX_REFUSED = 1_000
-Outgoing = Mapping[Key, Sequence[Batch]]
+Outgoing = Mapping[TopicPartition, Sequence[Batch]]
 
 
 class CopiesDiffer(Failure):
@@ -166,7 +167,7 @@ class Copier:
         with topics.at_target(self._target_cluster):
             arrived = self._read_interrupted(interrupted)
             new_starts = self._writer.starts(packed.batches)
-        writes, written, maybe_twice = dict[Key, TargetWrite](), dict[Key, int](), 0
+        writes, written, maybe_twice = dict[TopicPartition, TargetWrite](), dict[TopicPartition, int](), 0
         for key, batches in packed.batches.items():
             write, available = interrupted.writes.get(key), packing.record_count(batches)
             if write and write.records == available and arrived[key].is_known:
@@ -182,7 +183,7 @@ class Copier:
         self.state = self.state._replace(totals=totals)
         self._write(interrupted._replace(writes=writes), packed, written)
 
-    def _read_interrupted(self, interrupted: Round) -> dict[Key, Arrived]:
+    def _read_interrupted(self, interrupted: Round) -> dict[TopicPartition, Arrived]:
         try:
             arrived = self._writer.read_back({key: write.start for key, write in interrupted.writes.items()})
         except Failure as failure:
@@ -193,7 +194,7 @@ class Copier:
                 self._warn(render.end_was_deleted(key[0]))
         return arrived
 
-    def _write(self, current: Round, packed: Packed, written: Mapping[Key, int]) -> None:
+    def _write(self, current: Round, packed: Packed, written: Mapping[TopicPartition, int]) -> None:
         """Write what the target lacks of a round, and move on behind it. Raises Failure.
 
         written  how many of its records each partition has already
@@ -229,7 +230,11 @@ class Copier:
             raise CopiesDiffer(render.differences(comparison.different, current.ranges))
 
     def _without_refused(
-        self, current: Round, packed: Packed, written: Mapping[Key, int], refusals: Mapping[Key, RefusedRecords]
+        self,
+        current: Round,
+        packed: Packed,
+        written: Mapping[TopicPartition, int],
+        refusals: Mapping[TopicPartition, RefusedRecords],
     ) -> Round:
         """Take refused records out of the round and its batches. Raises Refused: there are too many."""
         writes, left = dict(current.writes), list[LeftRecords]()

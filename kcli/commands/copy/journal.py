@@ -3,11 +3,12 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kcli.client.consumer.truncation import LogPosition
+from kcli.client.model import TopicPartition
 from kcli.commands.copy.plan import Comparison, LeftRecords, Route, Totals
-from kcli.common.ranges.offset_range import Key, OffsetRange
-from kcli.common.resumable.target_writer import WriteStart
 from kcli.files.journal import Document
-from kcli.pipeline.truncation import LogPosition
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.resumable.target_writer import WriteStart
 
 
 class TargetWrite(NamedTuple):
@@ -23,7 +24,7 @@ class Round(NamedTuple):
 
     ranges: Sequence[OffsetRange]
     routes: Mapping[str, Route]
-    writes: Mapping[Key, TargetWrite]
+    writes: Mapping[TopicPartition, TargetWrite]
     refused: Sequence[LeftRecords] = ()
 
 
@@ -36,13 +37,13 @@ class CopyState(NamedTuple):
     left          the records that completed rounds could not copy
     """
 
-    remaining: Mapping[Key, OffsetRange]
+    remaining: Mapping[TopicPartition, OffsetRange]
     totals: Totals = Totals()
     round: Round | None = None
     is_complete: bool = False
-    read: Mapping[Key, LogPosition] = {}
-    written: Mapping[Key, LogPosition] = {}
-    first_copies: Mapping[Key, int] = {}
+    read: Mapping[TopicPartition, LogPosition] = {}
+    written: Mapping[TopicPartition, LogPosition] = {}
+    first_copies: Mapping[TopicPartition, int] = {}
     left: Sequence[LeftRecords] = ()
 
 
@@ -87,7 +88,7 @@ def from_document(document: Document) -> CopyState:
     )
 
 
-def _positions(rows: Iterable[Sequence[Any]]) -> dict[Key, LogPosition]:
+def _positions(rows: Iterable[Sequence[Any]]) -> dict[TopicPartition, LogPosition]:
     return {(row[0], row[1]): LogPosition(*row[2:]) for row in rows}
 
 

@@ -11,12 +11,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import accumulate, chain
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, own_records
+from kcli.client.pipeline.encoding import Batch, BatchList
+from kcli.client.producer.partitioner import partition_for_key
 from kcli.commands.copy.plan import LeftRecords, Route
-from kcli.common.ranges.offset_range import Key, OffsetRange
-from kcli.pipeline.decoding import Corrupt, FetchedBatch, own_records
-from kcli.pipeline.encoding import Batch, BatchList
-from kcli.pipeline.partitioner import partition_for_key
-from kcli.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.ranges.offset_range import OffsetRange
 from kcli_protocol.records.batch import APPEND_TIME, DELETE_HORIZON, HEADER_SIZE, Record
 
 # A request carries one batch of a partition. Uncompressed ones below both limits are joined, which costs less.
@@ -32,7 +33,7 @@ Translate = Callable[[FetchedBatch, list[Record] | None], list[Record] | None]
 class _Origin(NamedTuple):
     """The offsets of records of one source batch, in rising order."""
 
-    source: Key
+    source: TopicPartition
     offsets: Sequence[int]
 
 
@@ -43,11 +44,14 @@ class Packed:
     """
 
     def __init__(
-        self, batches: dict[Key, list[Batch]], origins: Mapping[Key, list[_Origin]], unreadable: list[LeftRecords]
+        self,
+        batches: dict[TopicPartition, list[Batch]],
+        origins: Mapping[TopicPartition, list[_Origin]],
+        unreadable: list[LeftRecords],
     ) -> None:
         self.batches, self._origins, self.unreadable = batches, origins, unreadable
 
-    def origins_of(self, key: Key, reasons: Mapping[int, str]) -> list[LeftRecords]:
+    def origins_of(self, key: TopicPartition, reasons: Mapping[int, str]) -> list[LeftRecords]:
         """The source records that have these indexes among the records for a target partition."""
         origins, left = self._origins[key], []
         first_indexes = list(accumulate((len(origin.offsets) for origin in origins), initial=0))
@@ -60,7 +64,7 @@ class Packed:
 
     def leave_out(self, left: Iterable[LeftRecords]) -> None:
         """Remove source records. Only the batches that had them are encoded anew."""
-        left_offsets = defaultdict[Key, list[int]](list)
+        left_offsets = defaultdict[TopicPartition, list[int]](list)
         for part, _ in sorted(left):
             left_offsets[part.key] += range(part.start, part.end)
         for key, origins in self._origins.items():
@@ -81,7 +85,10 @@ def pack(
     translate: Translate | None = None,
 ) -> Packed:
     """The batches of each source partition must come in order."""
-    targets, origins = defaultdict[Key, BatchList](BatchList), defaultdict[Key, list[_Origin]](list)
+    targets, origins = (
+        defaultdict[TopicPartition, BatchList](BatchList),
+        defaultdict[TopicPartition, list[_Origin]](list),
+    )
     unreadable = []
     for batch in sorted(batches, key=lambda batch: (batch.topic, batch.partition)):
         route, head, source = routes[batch.topic], batch.head, (batch.topic, batch.partition)
@@ -95,7 +102,7 @@ def pack(
             targets[key].add_batch(Batch(body, head.codec, head.count, head.base_timestamp, head.max_timestamp))
             origins[key].append(_Origin(source, range(head.base_offset, head.next_offset)))
             continue
-        offsets = defaultdict[Key, list[int]](list)
+        offsets = defaultdict[TopicPartition, list[int]](list)
         for record in records:
             key = route.target, _partition(route, batch.partition, record.key)
             targets[key].add_record(record, head.codec)

@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
+from kcli.client.model import INTERNAL_TOPICS, NewTopic, Setting, Topic, TopicPartition
 from kcli.errors import Setup
-from kcli.model import INTERNAL_TOPICS, NewTopic, Setting, Topic
+from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
 TIMESTAMP_TYPE, APPEND_TIME = "message.timestamp.type", "LogAppendTime"
 MIN_ISR = "min.insync.replicas"
@@ -137,7 +137,7 @@ def retention_ms(settings: Mapping[str, str | None]) -> int | None:
 
 
 def remaining_ranges(
-    chosen: Sequence[OffsetRange], bounds: Bounds, earlier: Mapping[Key, OffsetRange], *, is_complete: bool
+    chosen: Sequence[OffsetRange], bounds: Bounds, earlier: Mapping[TopicPartition, OffsetRange], *, is_complete: bool
 ) -> list[OffsetRange]:
     """What is left to copy. No offset is copied twice, and an interrupted copy gets no gap.
 

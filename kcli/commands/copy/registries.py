@@ -6,18 +6,18 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import NamedTuple
 
+from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.commands.copy import render, schema_ids
 from kcli.commands.copy.schema_ids import Registered, SchemaUse
-from kcli.common.record_schemas import records_with_schemas, versions_of
 from kcli.errors import Failure, Setup
-from kcli.pipeline.decoding import FetchedBatch
-from kcli.registry import NOT_FOUND, Reference, RegistryRefused, Schema, SchemaSource, subjects
-from kcli.registry.client import RegistryClient
-from kcli.registry.references import referenced_schemas
-from kcli.serialization import KEY, VALUE
-from kcli.serialization.decoder import RecordDecoder
-from kcli.serialization.framing import Frame
-from kcli.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
+from kcli.records.record_schemas import records_with_schemas, versions_of
+from kcli.records.registry import NOT_FOUND, Reference, RegistryRefused, Schema, SchemaSource, subjects
+from kcli.records.registry.client import RegistryClient
+from kcli.records.registry.references import referenced_schemas
+from kcli.records.serialization import KEY, VALUE
+from kcli.records.serialization.decoder import RecordDecoder
+from kcli.records.serialization.framing import Frame
+from kcli.records.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
 from kcli_protocol.records.batch import Record
 
 

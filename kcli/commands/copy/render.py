@@ -3,12 +3,12 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from kcli.client.model import NewTopic, TopicPartition
 from kcli.commands.copy.plan import LeftRecords, Route, Totals
 from kcli.commands.copy.schema_ids import SchemaUse
-from kcli.common.ranges.offset_range import Estimate, Key, OffsetRange, describe_size
 from kcli.errors import few_lines, few_of
-from kcli.model import NewTopic
-from kcli.render.units import count_of, format_duration, format_size
+from kcli.records.ranges.offset_range import Estimate, OffsetRange, describe_size
+from kcli.text.units import count_of, format_duration, format_size
 
 CANNOT_CONTINUE = "Only the target can tell how far the interrupted copy has come. --restart copies everything again."
 NOT_READABLE = "The target may not be read: the copy is not compared, and cannot be continued after an interruption."
@@ -59,7 +59,7 @@ class CopyResult(NamedTuple):
     totals: Totals
     earlier_records: int
     unconfirmed: int
-    remaining: Mapping[Key, OffsetRange]
+    remaining: Mapping[TopicPartition, OffsetRange]
     is_complete: bool
     seconds: float
     deleted: Sequence[OffsetRange]
@@ -82,7 +82,7 @@ def how_to_continue(*, is_restart: bool) -> str:
     return f"{command} continues the copy, without a gap or a duplicate."
 
 
-def after_truncation(key: Key, offset: int | None) -> str:
+def after_truncation(key: TopicPartition, offset: int | None) -> str:
     start = "OFFSET" if offset is None else offset
     return (
         "The target may have copies of the lost records. To append those that have their offsets now, add "
@@ -90,11 +90,11 @@ def after_truncation(key: Key, offset: int | None) -> str:
     )
 
 
-def refused_by(key: Key, reason: str) -> str:
+def refused_by(key: TopicPartition, reason: str) -> str:
     return f"{key[0]}-{key[1]} refuses it: {reason}"
 
 
-def too_many_refused(key: Key, example: LeftRecords, limit: int) -> tuple[str, str]:
+def too_many_refused(key: TopicPartition, example: LeftRecords, limit: int) -> tuple[str, str]:
     return (
         f"Cannot write to {key[0]}-{key[1]}: more than {limit} records are refused. {_left_line(example)}",
         f"Change the settings of {key[0]}, so that it accepts them.",

@@ -5,27 +5,27 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, NamedTuple
 
-from kcli.command_line import options, suggestions
+from kcli.client.consumer.truncation import LogPosition, LogTruncated
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.command_line import confirmation, options, suggestions
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import journal, plan, render, topics
 from kcli.commands.copy.copier import Copier, CopiesDiffer, CopyTask, Sides
 from kcli.commands.copy.journal import CopyState
 from kcli.commands.copy.plan import Route
 from kcli.commands.copy.render import CopyPlan, CopyResult
-from kcli.common import confirmation
-from kcli.common.ranges.identity import Replaced
-from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange, total
-from kcli.common.ranges.options import confirm_size
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.source import RangeSource, UnknownTopic
-from kcli.common.resumable.run_journal import RunJournal
-from kcli.common.resumable.target_writer import TargetWriter, producer_settings
 from kcli.errors import Failure, Setup, Unreachable
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.pipeline.truncation import LogPosition, LogTruncated
-from kcli.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.ranges.identity import Replaced
+from kcli.records.ranges.offset_range import Bounds, OffsetRange, total
+from kcli.records.ranges.options import confirm_size
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.source import RangeSource, UnknownTopic
+from kcli.records.resumable.run_journal import RunJournal
+from kcli.records.resumable.target_writer import TargetWriter, producer_settings
+from kcli.records.serialization.decoder import RecordDecoder
 from kcli.report import Report
-from kcli.serialization.decoder import RecordDecoder
 
 if TYPE_CHECKING:
     from kcli.commands.copy.schema_plan import SchemaPlan
@@ -117,7 +117,7 @@ class CopyRun:
 
     def _continued(self, earlier: CopyState | None) -> CopyState:
         """The state with which this run begins. Raises Failure: one side has lost records since the earlier run."""
-        request, source, read = self._request, self._source, dict[Key, LogPosition]()
+        request, source, read = self._request, self._source, dict[TopicPartition, LogPosition]()
         ranges = source.resolve(self._keys, request.bounds)
         if request.follow and any(part.start < (request.bounds.from_offset or 0) for part in ranges):
             message = f"--follow cannot start at offset {request.bounds.from_offset}: a partition ends before it."
@@ -136,7 +136,9 @@ class CopyRun:
         read |= source.log_positions(starts)
         return state._replace(remaining={part.key: part for part in ranges}, read=read)
 
-    def _check_unchanged(self, read: Mapping[Key, LogPosition], written: Mapping[Key, LogPosition]) -> None:
+    def _check_unchanged(
+        self, read: Mapping[TopicPartition, LogPosition], written: Mapping[TopicPartition, LogPosition]
+    ) -> None:
         """Raises Failure: a cluster or a topic was replaced, or a log has lost records before these positions."""
         try:
             self._source.check_unchanged(read)

@@ -2,8 +2,8 @@
 
 from typing import NamedTuple
 
-from kcli.serialization import KEY, framing
-from kcli.serialization.framing import Frame
+from kcli.records.serialization import KEY, framing
+from kcli.records.serialization.framing import Frame
 from kcli_protocol.records.batch import Record
 
 

@@ -4,20 +4,20 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from kcli.client.pipeline.decoding import Corrupt
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import packing, render, schema_ids
 from kcli.commands.copy.registries import SchemaCheck, SchemasDiffer, SchemaTransfer, SourceSchemas
 from kcli.commands.copy.schema_ids import SchemaUse
-from kcli.common.ranges.offset_range import OffsetRange
-from kcli.common.ranges.source import RangeSource
-from kcli.common.record_schemas import records_with_schemas
 from kcli.errors import Failure, Setup
-from kcli.pipeline.decoding import Corrupt
-from kcli.plan.record_filter import RecordFilter
-from kcli.registry import SchemaSource, discovery
-from kcli.registry.client import RegistryClient
-from kcli.serialization import KEY, VALUE
-from kcli.serialization.decoder import RecordDecoder
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.source import RangeSource
+from kcli.records.record_schemas import records_with_schemas
+from kcli.records.registry import SchemaSource, discovery
+from kcli.records.registry.client import RegistryClient
+from kcli.records.serialization import KEY, VALUE
+from kcli.records.serialization.decoder import RecordDecoder
 from kcli_protocol.records.batch import Record
 
 # How much is searched for schemas before the copy: if every round is checked anyway, and if only a warning follows.

@@ -5,19 +5,19 @@ from contextlib import contextmanager, suppress
 from itertools import islice
 from typing import NamedTuple
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.consumer.truncation import LogTruncated
+from kcli.client.model import ConfigResource, CreatedTopic, NewTopic, Setting, Topic, TopicPartition
+from kcli.client.pipeline.api_versions import EARLIEST
+from kcli.client.pipeline.decoding import Corrupt
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import plan, render
 from kcli.commands.copy.journal import CopyState
 from kcli.commands.copy.plan import Route
-from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
-from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.errors import Failure, Refused
-from kcli.model import ConfigResource, CreatedTopic, NewTopic, Setting, Topic
-from kcli.names import spelling
-from kcli.pipeline.api_versions import EARLIEST
-from kcli.pipeline.decoding import Corrupt
-from kcli.pipeline.truncation import LogTruncated
+from kcli.records.ranges.offset_range import Bounds, OffsetRange
+from kcli.records.ranges.source import RangeSource, UnknownTopic
+from kcli.text import spelling
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
@@ -137,7 +137,7 @@ def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int
     return count
 
 
-def _first_offsets_since(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> dict[Key, int]:
+def _first_offsets_since(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> dict[TopicPartition, int]:
     """Empty if a broker cannot read a batch that it has to search: the copy passes that on, or names it."""
     try:
         return source.offsets({part.key: time_ms for part in ranges})

@@ -9,20 +9,20 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.letters import LetterTopic, Selection
 from kcli.commands.dead_letters.replay import Replay, ReplayRules
-from kcli.common.dead_letter_headers import HeaderReader
-from kcli.common.ranges import options as range_options
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.source import RangeSource
-from kcli.connection import Connection
 from kcli.errors import Usage
-from kcli.plan.record_filter import record_filter
+from kcli.records.plan.dead_letter_headers import HeaderReader
+from kcli.records.plan.record_filter import record_filter
+from kcli.records.ranges import options as range_options
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.source import RangeSource
+from kcli.records.serialization.decoder import Decoded, RecordDecoder, record_decoder
 from kcli.report import Report
-from kcli.serialization.decoder import Decoded, RecordDecoder, record_decoder
 from kcli_protocol.records.batch import Record
 
 EXAMPLES = """

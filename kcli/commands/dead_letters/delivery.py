@@ -6,20 +6,20 @@ from contextlib import ExitStack
 from functools import partial
 from typing import NamedTuple
 
+from kcli.client.connection import Connection
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.encoding import Batch, BatchList
+from kcli.client.producer.batch_producer import RefusedRecords
+from kcli.client.producer.partition_queue import TOO_LARGE
 from kcli.command_line import options
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.journal import PendingWrite, ReplayJournal
 from kcli.commands.dead_letters.plan import Position
 from kcli.commands.dead_letters.render import ReplayResult
-from kcli.common.ranges.identity import ClusterIdentity
-from kcli.common.ranges.offset_range import Key
-from kcli.common.ranges.source import RangeSource
-from kcli.common.resumable.target_writer import Arrived, TargetWriter, WriteStart, producer_settings
-from kcli.connection import Connection
 from kcli.errors import Refused, error_message
-from kcli.pipeline.batch_producer import RefusedRecords
-from kcli.pipeline.encoding import Batch, BatchList
-from kcli.pipeline.partition_queue import TOO_LARGE
+from kcli.records.ranges.identity import ClusterIdentity
+from kcli.records.ranges.source import RangeSource
+from kcli.records.resumable.target_writer import Arrived, TargetWriter, WriteStart, producer_settings
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
@@ -31,7 +31,7 @@ class Outgoing(NamedTuple):
     """The record of a letter, with the partition and the compression that it is sent with."""
 
     letter: Position
-    target: Key
+    target: TopicPartition
     record: Record
     codec: int
 
@@ -59,7 +59,7 @@ class Delivery:
             self._open_writer = TargetWriter(self._stack.enter_context(self._open_cluster()), self._settings)
         return self._open_writer
 
-    def read_back(self, starts: Mapping[Key, WriteStart]) -> dict[Key, Arrived]:
+    def read_back(self, starts: Mapping[TopicPartition, WriteStart]) -> dict[TopicPartition, Arrived]:
         """What has arrived of an interrupted write."""
         return self._writer.read_back(starts)
 
@@ -76,7 +76,7 @@ class Delivery:
 
     def _write(self, origin: str, records: list[Outgoing], result: ReplayResult) -> list[Outgoing]:
         """Write each partition up to its first refused record. Returns the records that are still to be sent."""
-        queues = defaultdict[Key, list[Outgoing]](list)
+        queues = defaultdict[TopicPartition, list[Outgoing]](list)
         for outgoing in records:
             queues[outgoing.target].append(outgoing)
         starts = self._writer.starts(queues)

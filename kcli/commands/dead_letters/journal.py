@@ -4,10 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
 from kcli.commands.dead_letters.plan import OffsetSet, Position
-from kcli.common.ranges.offset_range import Key
-from kcli.common.resumable.run_journal import RunJournal
-from kcli.common.resumable.target_writer import WriteStart
+from kcli.records.resumable.run_journal import RunJournal
+from kcli.records.resumable.target_writer import WriteStart
 
 
 class PendingWrite(NamedTuple):
@@ -23,7 +23,7 @@ class ReplayJournal:
     def __init__(self, cluster_id: str | None, topic: str, topic_id: str) -> None:
         self.file = RunJournal("dead-letters", {"cluster": cluster_id, "topic": topic, "topicId": topic_id})
         self._replayed = defaultdict[int, OffsetSet](OffsetSet)
-        self.pending: Mapping[Key, PendingWrite] = {}
+        self.pending: Mapping[TopicPartition, PendingWrite] = {}
 
     def load(self) -> None:
         document = self.file.load()

@@ -4,17 +4,17 @@ from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.commands.dead_letters.journal import ReplayJournal
 from kcli.commands.dead_letters.plan import Letter, LetterFilter, Position
-from kcli.common.dead_letter_headers import HeaderReader
-from kcli.common.ranges.offset_range import Bounds, OffsetRange, ReadProgress, total
-from kcli.common.ranges.options import confirm_size
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.source import RangeSource
 from kcli.errors import Failure, few_of
-from kcli.pipeline.decoding import Corrupt, FetchedBatch
-from kcli.plan.record_filter import RecordFilter
+from kcli.records.plan.dead_letter_headers import HeaderReader
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.ranges.offset_range import Bounds, OffsetRange, ReadProgress, total
+from kcli.records.ranges.options import confirm_size
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.source import RangeSource
 from kcli_protocol.records.batch import Record
 
 

@@ -3,14 +3,14 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import Corrupt
 from kcli.commands.dead_letters.key_history import KeyHistory
 from kcli.commands.dead_letters.origins import Origins
 from kcli.commands.dead_letters.plan import Letter
-from kcli.common.ranges.offset_range import Key
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.source import RangeSource
 from kcli.errors import Refused
-from kcli.pipeline.decoding import Corrupt
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.source import RangeSource
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
@@ -30,9 +30,9 @@ class NewerValues:
         all_records: Callable[[], Iterable[tuple[Letter, Record]]],
     ) -> None:
         self._cluster, self._origins, self._bar, self._all_records = cluster, origins, bar, all_records
-        self._histories: dict[Key, KeyHistory] | None = None
-        self._up_to_date: set[Key] = set()
-        self._unreadable: set[Key] = set()
+        self._histories: dict[TopicPartition, KeyHistory] | None = None
+        self._up_to_date: set[TopicPartition] = set()
+        self._unreadable: set[TopicPartition] = set()
 
     def look_again(self) -> None:
         """Let the next answers include the records that have arrived meanwhile."""
@@ -55,7 +55,7 @@ class NewerValues:
                 return True
         return False
 
-    def _partitions_of(self, letter: Letter) -> list[Key]:
+    def _partitions_of(self, letter: Letter) -> list[TopicPartition]:
         """If the headers name no partition, any may have the key: producers differ in how they choose one."""
         topic, partition = str(letter.cause.origin), letter.cause.partition
         indexes = range(self._origins.partitions(topic))
@@ -63,8 +63,8 @@ class NewerValues:
             (topic, index) for index in ([partition] if partition is not None and partition in indexes else indexes)
         ]
 
-    def _empty_histories(self) -> dict[Key, KeyHistory]:
-        keys, offsets = defaultdict[str, set[bytes]](set), defaultdict[Key, set[int]](set)
+    def _empty_histories(self) -> dict[TopicPartition, KeyHistory]:
+        keys, offsets = defaultdict[str, set[bytes]](set), defaultdict[TopicPartition, set[int]](set)
         for letter, record in self._all_records():
             _, topic, partition, offset, *_ = letter.cause
             if topic is not None and record.key is not None:
@@ -77,7 +77,7 @@ class NewerValues:
             for index in range(self._origins.partitions(topic))
         }
 
-    def _read_on(self, key: Key, history: KeyHistory) -> None:
+    def _read_on(self, key: TopicPartition, history: KeyHistory) -> None:
         (log,) = self._cluster.resolve([key])
         try:
             reader = self._cluster.read([log._replace(start=max(log.start, history.end))])

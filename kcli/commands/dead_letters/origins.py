@@ -6,16 +6,16 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, TopicPartition
+from kcli.client.pipeline.decoding import Corrupt
+from kcli.client.transport import request_trace
 from kcli.commands.dead_letters import plan
 from kcli.commands.dead_letters.plan import Letter
-from kcli.common.ranges.offset_range import Key, OffsetRange
-from kcli.common.ranges.source import RangeSource, UnknownTopic
 from kcli.errors import Refused
-from kcli.model import ConfigResource
-from kcli.pipeline.decoding import Corrupt
-from kcli.plan.internal_topics import POLICY, is_internal
-from kcli.transport import request_trace
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.source import RangeSource, UnknownTopic
+from kcli.topics.plan.internal_topics import POLICY, is_internal
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
@@ -86,7 +86,7 @@ class Origins:
 
     def _originals(self, letters: Sequence[Letter]) -> dict[Place, Record] | None:
         """None: they are too large together."""
-        offsets = defaultdict[str, defaultdict[Key, set[int]]](lambda: defaultdict(set))
+        offsets = defaultdict[str, defaultdict[TopicPartition, set[int]]](lambda: defaultdict(set))
         for letter in letters:
             _, topic, partition, offset, *_ = letter.cause
             if topic and partition is not None and offset is not None and partition < self.partitions(topic):
@@ -105,7 +105,7 @@ class Origins:
                 self.unreadable.add(topic)
         return records
 
-    def _read(self, offsets: Mapping[Key, set[int]]) -> Iterable[tuple[Key, Record]]:
+    def _read(self, offsets: Mapping[TopicPartition, set[int]]) -> Iterable[tuple[TopicPartition, Record]]:
         for log in self._cluster.resolve(list(offsets)):
             present = sorted(offset for offset in offsets[log.key] if log.start <= offset < log.end)
             for start, end in plan.offset_runs(present, MAX_GAP):

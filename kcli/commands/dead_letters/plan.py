@@ -5,10 +5,10 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple, TypeVar
 
-from kcli.common.dead_letter_headers import Cause
+from kcli.client.pipeline.encoding import OpenBatch, max_encoded_size
+from kcli.client.producer.partitioner import partition_for_key
 from kcli.errors import Failure, Usage
-from kcli.pipeline.encoding import OpenBatch, max_encoded_size
-from kcli.pipeline.partitioner import partition_for_key
+from kcli.records.plan.dead_letter_headers import Cause
 from kcli_protocol.records.batch import GZIP, NONE, ZSTD, Record
 
 Item = TypeVar("Item")

@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 from kcli.commands.dead_letters.plan import LetterGroup
 from kcli.errors import few_of
-from kcli.render.timestamps import format_utc
-from kcli.render.units import count_of
 from kcli.report import Report, printable
+from kcli.text.format_timestamps import format_utc
+from kcli.text.units import count_of
 
 MAX_SHOWN_GROUPS, MAX_SHOWN_CHARACTERS = 20, 200  # in the text
 MAX_LISTED = 1_000  # letters that are left for one reason

@@ -4,7 +4,9 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from typing import NamedTuple
 
-from kcli.command_line import options, suggestions
+from kcli.client.connection import Connection
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.command_line import confirmation, options, suggestions
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.delivery import Delivery, Outgoing
 from kcli.commands.dead_letters.letters import LetterTopic, Selection
@@ -12,13 +14,10 @@ from kcli.commands.dead_letters.newer_values import NewerValues
 from kcli.commands.dead_letters.origins import Origins
 from kcli.commands.dead_letters.plan import Letter
 from kcli.commands.dead_letters.render import Reason, ReplayResult
-from kcli.common import confirmation
-from kcli.common.dead_letter_headers import attempts
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.source import RangeSource
-from kcli.connection import Connection
 from kcli.errors import Failure
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.records.plan.dead_letter_headers import attempts
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.source import RangeSource
 from kcli.report import Report
 from kcli_protocol.records.batch import NONE, Record
 

@@ -12,13 +12,13 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.access.plan.principals import parse_principal
+from kcli.client.admin import Admin
+from kcli.client.model.tokens import DelegationToken
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.delegation_tokens import render
 from kcli.errors import Failure
-from kcli.model.tokens import DelegationToken
-from kcli.plan.principals import parse_principal
 from kcli.report import Report
 
 EXAMPLES = """

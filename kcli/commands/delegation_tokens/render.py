@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Sequence
 
-from kcli.model.tokens import DelegationToken
+from kcli.client.model.tokens import DelegationToken
 
 FormatTime = Callable[[int], str]  # of a time in ms
 HEADINGS = ("TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE")

@@ -75,7 +75,7 @@ def setup(default_configs_dir: str, mounted_configs_dir: str, final_configs_dir:
 def health() -> None:
     """Check whether the container's node answers; the exit code is 1 if it does not."""
     from kcli.cluster import ports, servers  # slow to import, and not needed to start a container
-    from kcli.formats import storage as files
+    from kcli.server_files import storage as files
 
     running = servers.recorded_servers()
     if not running:

@@ -1,6 +1,6 @@
 """kcli doctor: find problems in a cluster, with their severity and the commands that fix them.
 
-Kafka has no such tool. One snapshot of the cluster has all that the checks in `kcli/plan/doctor` need. The exit code is
+Kafka has no such tool. One snapshot of the cluster has all that the checks in `kcli/doctor/plan` need. The exit code is
 2 if there are problems, and 1 if none were found but parts of the snapshot are missing.
 """
 
@@ -9,19 +9,18 @@ from collections.abc import Sequence
 
 import click
 
+from kcli.client.connection import Connection
 from kcli.command_line import options, suggestions
 from kcli.command_line.options import Given
 from kcli.command_line.printing import terminal_columns
 from kcli.commands.doctor import fixes
-from kcli.common.health.snapshot import take_snapshot
-from kcli.connection import Connection
+from kcli.doctor import plan, render
+from kcli.doctor.model import NOTE, EarlierSnapshots, Snapshot
+from kcli.doctor.plan import capacity
+from kcli.doctor.snapshot import take_snapshot
 from kcli.errors import Usage
-from kcli.model.health import NOTE, EarlierSnapshots, Snapshot
-from kcli.names import spelling
-from kcli.plan import doctor as plan
-from kcli.plan.doctor import capacity
-from kcli.render import doctor as render
 from kcli.report import Report
+from kcli.text import spelling
 
 EXAMPLES = """
     kcli doctor

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 import click
 
 from kcli.command_line import suggestions
+from kcli.command_line.confirmation import ask
 from kcli.command_line.printing import print_safely, terminal_columns
-from kcli.common.confirmation import ask
+from kcli.doctor.model import Finding
+from kcli.doctor.render import finding_lines
 from kcli.errors import SUCCESS, Failure, Usage
-from kcli.model.health import Finding
-from kcli.render.doctor import finding_lines
 
 
 def require_terminal() -> None:

@@ -9,17 +9,16 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import argparse4j, options
+from kcli.brokers.plan import features as plan
+from kcli.client.admin import Admin
+from kcli.client.model.features import Feature
+from kcli.command_line import argparse4j, change_history, confirmation, options
 from kcli.commands.features import render
-from kcli.common import change_history, confirmation
 from kcli.errors import Failure, Refused, Usage
 from kcli.files import journal
 from kcli.files.journal import UNDO, Change
-from kcli.model.features import Feature
-from kcli.plan import features as plan
-from kcli.render import storage as levels_render
 from kcli.report import Report
+from kcli.server_files import render as levels_render
 
 EXAMPLES = """
     kcli features describe
@@ -75,7 +74,7 @@ def _level_name(feature: Feature, level: int) -> str:
     """Levels of metadata.version have names."""
     if feature.name != plan.METADATA_VERSION:
         return str(level)
-    from kcli.formats import features
+    from kcli.server_files import features
 
     return features.release_name(level) or f"UNKNOWN {level}"
 
@@ -127,7 +126,7 @@ def _requested_levels(
     action: str, release_version: str | None, metadata: str | None, feature: Sequence[str]
 ) -> dict[str, int]:
     """Raises Failure."""
-    from kcli.formats import features
+    from kcli.server_files import features
 
     if release_version is not None:
         if metadata is not None or feature:
@@ -168,7 +167,7 @@ def _change(
 
 def _needed_release(levels: Mapping[str, int], features: Sequence[Feature]) -> str | None:
     """The advice for a level that the nodes are too old to support."""
-    from kcli.formats.features import first_release
+    from kcli.server_files.features import first_release
 
     highest = {feature.name: feature.highest for feature in features}
     releases = [first_release(name, level) for name, level in levels.items() if level > highest.get(name, 0)]
@@ -218,7 +217,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool, **_: Any) ->
 @options.output
 def version_mapping(release_version: str | None) -> Report:
     """Show the levels of the features in a new cluster of a release. This needs no broker."""
-    from kcli.formats import features
+    from kcli.server_files import features
 
     levels = features.release_levels(release_version)
     return Report(levels_render.feature_levels(levels), {"features": levels_render.levels_data(levels)})
@@ -229,7 +228,7 @@ def version_mapping(release_version: str | None) -> Report:
 @options.output
 def feature_dependencies(feature: Sequence[str]) -> Report:
     """Show which other features a level needs. This needs no broker."""
-    from kcli.formats import features
+    from kcli.server_files import features
 
     text, data, failures = "", list[object](), tuple[str, ...]()
     for typed in feature:

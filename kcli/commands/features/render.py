@@ -2,8 +2,8 @@
 
 from collections.abc import Callable, Mapping
 
+from kcli.client.model.features import Feature, Features
 from kcli.errors import Refused
-from kcli.model.features import Feature, Features
 
 DEPRECATED = " `metadata` flag is deprecated and may be removed in a future release."
 LevelName = Callable[[Feature, int], str]

@@ -13,8 +13,8 @@ from kcli.commands.hosts.plan.description import parse_description
 from kcli.commands.hosts.plan.membership import add_hosts
 from kcli.commands.hosts.sessions import connect
 from kcli.errors import Failure, few_of
-from kcli.render import shell_commands
 from kcli.report import Report
+from kcli.text import shell_commands
 
 EXAMPLES = """
     kcli hosts add h4

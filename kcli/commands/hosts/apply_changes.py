@@ -10,20 +10,13 @@ from importlib import resources
 from typing import TYPE_CHECKING, NamedTuple
 
 import kcli
-from kcli import client
+from kcli.brokers.plan.features import METADATA_VERSION
+from kcli.client import admin as admin_client
 from kcli.cluster.cluster_health import describe_quorum
 from kcli.command_line import options
 from kcli.commands.hosts import render, voter_changes
 from kcli.commands.hosts.cluster_client import connection, query_unknown_brokers
-from kcli.commands.hosts.plan import changes as plan
-from kcli.commands.hosts.plan import checks, host_files, voters
-from kcli.commands.hosts.plan.description import VOTERS, is_archive
-from kcli.commands.hosts.results import failure_lines
-from kcli.commands.hosts.rolling_restart import restart_hosts, serve, wait_for_cluster
-from kcli.commands.hosts.sessions import Sessions
-from kcli.commands.hosts.survey import survey
-from kcli.errors import Failure, few_of
-from kcli.model.hosts import (
+from kcli.commands.hosts.model import (
     KAFKA,
     RESTART,
     START,
@@ -34,11 +27,18 @@ from kcli.model.hosts import (
     UnknownBroker,
     VoterChanges,
 )
-from kcli.plan.features import METADATA_VERSION
-from kcli.ssh import parallel
+from kcli.commands.hosts.plan import changes as plan
+from kcli.commands.hosts.plan import checks, host_files, voters
+from kcli.commands.hosts.plan.description import VOTERS, is_archive
+from kcli.commands.hosts.results import failure_lines
+from kcli.commands.hosts.rolling_restart import restart_hosts, serve, wait_for_cluster
+from kcli.commands.hosts.sessions import Sessions
+from kcli.commands.hosts.ssh import parallel
+from kcli.commands.hosts.survey import survey
+from kcli.errors import Failure, few_of
 
 if TYPE_CHECKING:
-    from kcli.ssh.program_archive import Archive, Program
+    from kcli.commands.hosts.ssh.program_archive import Archive, Program
 
 TRANSFER_S = 900.0
 WAITING = "Waiting until the cluster is healthy "
@@ -103,7 +103,7 @@ def plan_changes(
     quorum = describe_quorum(nodes) if any(state.servers for state in states.values()) else None
     if cluster.dynamic and quorum is None:
         checks.check_dynamic(cluster, states)
-    keeper = (resources.files("kcli.ssh") / "keeper.py").read_text()
+    keeper = (resources.files("kcli.commands.hosts.ssh") / "keeper.py").read_text()
     names, programs = _choose_programs(cluster, states)
     by_host = {
         host.name: plan.plan_change(cluster, host, states[host.name], names[host.name], keeper)
@@ -135,7 +135,7 @@ def _check_features(
 
     copied  the programs that can be copied to hosts. The features of Apache Kafka are only known once it is there
     """
-    from kcli.formats import features
+    from kcli.server_files import features
 
     cluster = sessions.cluster
     host = next((host for host in cluster.hosts if host.name in changes and changes[host.name].serve), None)
@@ -149,7 +149,7 @@ def _check_features(
         output = sessions.on(host).request("call", timeout_s=TRANSFER_S, home=cluster.directory, words=command)[
             "output"
         ]
-    with client.connect(connection(cluster)) as admin:
+    with admin_client.connect(connection(cluster)) as admin:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
     plan.check_metadata_version(output, levels.get(METADATA_VERSION, 0), program)
 
@@ -158,7 +158,7 @@ def _choose_programs(
     cluster: HostsCluster, states: Mapping[str, HostState]
 ) -> tuple[dict[str, str], Sequence["Program | Archive"]]:
     """The program of each host, and those that can be copied there. Raises Failure: a host does not have it."""
-    from kcli.ssh import program_archive
+    from kcli.commands.hosts.ssh import program_archive
 
     if cluster.server == KAFKA and cluster.program:
         if not is_archive(cluster.program):

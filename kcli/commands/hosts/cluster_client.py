@@ -2,11 +2,11 @@
 
 from collections.abc import Collection
 
+from kcli.client.connection import Connection
 from kcli.cluster import cluster_health, node_settings
+from kcli.commands.hosts.model import HostsCluster, UnknownBroker
 from kcli.commands.hosts.plan.unknown_brokers import find_unknown_brokers
-from kcli.connection import Connection
 from kcli.errors import Unreachable
-from kcli.model.hosts import HostsCluster, UnknownBroker
 
 
 def connection(cluster: HostsCluster, without: Collection[int] = ()) -> Connection:

@@ -6,10 +6,10 @@ from typing import Any
 
 import click
 
+from kcli.cluster.rolling_restarts import timeout_option
 from kcli.command_line import options
+from kcli.command_line.confirmation import require_confirmation
 from kcli.commands.hosts.description_file import file_option
-from kcli.common.confirmation import require_confirmation
-from kcli.common.rolling_restarts import timeout_option
 from kcli.errors import INTERRUPTED, Failure
 
 OPTIONS = (

@@ -10,11 +10,11 @@ import click
 from kcli.cluster.atomic_files import write_atomically
 from kcli.command_line import cluster_names
 from kcli.command_line.suggestions import CLUSTER_OPTIONS
+from kcli.commands.hosts.model import HostsCluster
 from kcli.commands.hosts.plan.description import parse_description
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.files.yaml_edits import apply_values
-from kcli.model.hosts import HostsCluster
 
 DEFAULT_FILE = "cluster.yaml"
 Function = Callable[..., Any]

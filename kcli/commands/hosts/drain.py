@@ -4,15 +4,15 @@ import os
 
 import click
 
-from kcli import client
+from kcli.client import admin as admin_client
 from kcli.cluster import node_settings
 from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.description_file import file_option, read_cluster
+from kcli.commands.hosts.other_commands import run_kcli
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.plan.lost_partitions import partitions_on
-from kcli.common.other_commands import run_kcli
 from kcli.errors import SUCCESS, Failure
 from kcli.files import user_folders
 
@@ -50,7 +50,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
     common_options = ["--watch", *(["--throttle", throttle] if throttle is not None else []), *bootstrap]
     plan_file = os.path.join(user_folders.state_folder(), "hosts", f"{cluster.id}-drain-{name}.json")
     os.makedirs(os.path.dirname(plan_file), exist_ok=True)
-    with client.connect(connection(cluster, without=host.brokers)) as admin:
+    with admin_client.connect(connection(cluster, without=host.brokers)) as admin:
         moves = admin.list_partition_reassignments()
     if moves and os.path.exists(plan_file):
         options.print_notice("It was started before, and is resumed.")

@@ -5,10 +5,10 @@ from collections.abc import Sequence
 
 import click
 
+from kcli.client.connection import properties
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts.plan import import_properties
 from kcli.commands.hosts.plan.description import new_description
-from kcli.connection import properties
 from kcli.errors import Failure
 from kcli.files import documents, yaml_edits
 
@@ -34,7 +34,7 @@ def init(names: Sequence[str], cores: int) -> None:
     """
     import yaml  # slow to import
 
-    from kcli.formats import new_id
+    from kcli.server_files import new_id
 
     text = new_description(names, new_id(), cores)
     documents.check(yaml.safe_load(text), "hosts", "The description")
@@ -51,7 +51,7 @@ def import_(files: Sequence[str], cluster_id: str | None) -> None:
 
     Standard error shows what has to be done before `kcli hosts up`, and what would change.
     """
-    from kcli.formats import new_id, unknown_node_settings
+    from kcli.server_files import new_id, unknown_node_settings
 
     document, notes = import_properties.describe_nodes(
         list(map(_read_file, files)),

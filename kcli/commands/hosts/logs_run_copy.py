@@ -11,13 +11,13 @@ import click
 
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts.description_file import file_option, hosts_argument, read_cluster
+from kcli.commands.hosts.model import Host
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.results import report_results
 from kcli.commands.hosts.sessions import connect
+from kcli.commands.hosts.ssh import openssh, parallel
 from kcli.errors import FAILED, SUCCESS, Failure
-from kcli.model.hosts import Host
 from kcli.report import Report
-from kcli.ssh import openssh, parallel
 
 COPY_S = 3600.0
 DEFAULT_LINES = 100

@@ -5,21 +5,21 @@ from collections.abc import Sequence
 
 import click
 
-from kcli import client
+from kcli.client import admin as admin_client
+from kcli.client.model import Topic
 from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts import apply_changes, render
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
+from kcli.commands.hosts.model import Host, HostsCluster, HostState
 from kcli.commands.hosts.plan import host_files, lost_partitions
 from kcli.commands.hosts.plan.data_directories import FORMATTED
 from kcli.commands.hosts.plan.description import choose_hosts, parse_description
 from kcli.commands.hosts.plan.membership import remove_host
 from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import Failure, Refused, few_of
-from kcli.model import Topic
-from kcli.model.hosts import Host, HostsCluster, HostState
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -113,7 +113,7 @@ def _recreate_partitions(cluster: HostsCluster, topics: Sequence[Topic]) -> None
     """
     deadline = time.monotonic() + LEADER_S
     names = [topic.name for topic in topics]
-    with client.connect(connection(cluster)) as admin:
+    with admin_client.connect(connection(cluster)) as admin:
         replicas = lost_partitions.new_replicas(topics, [broker.id for broker in admin.describe_cluster().brokers])
         admin.alter_partition_reassignments(replicas)
         while leaderless := lost_partitions.leaderless(admin.describe_topics(names), replicas):
@@ -124,7 +124,7 @@ def _recreate_partitions(cluster: HostsCluster, topics: Sequence[Topic]) -> None
 
 
 def _unregister(cluster: HostsCluster, host: Host) -> None:
-    with client.connect(connection(cluster)) as admin:
+    with admin_client.connect(connection(cluster)) as admin:
         for broker in host.brokers:
             try:
                 admin.unregister_broker(broker)
@@ -135,7 +135,7 @@ def _unregister(cluster: HostsCluster, host: Host) -> None:
             _unregister_controller(admin, host.members[0].node.id)
 
 
-def _unregister_controller(admin: client.Admin, node: int) -> None:
+def _unregister_controller(admin: admin_client.Admin, node: int) -> None:
     """A controller that stays registered holds back upgrades of features. Before Kafka 4.4, all do stay."""
     try:
         admin.unregister_controller(node)

@@ -3,9 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kcli.cluster.status_text import ACTIVE, columns
-from kcli.errors import few_of
-from kcli.model.hosts import (
+from kcli.commands.hosts.model import (
     Host,
     HostChange,
     HostFindings,
@@ -15,7 +13,9 @@ from kcli.model.hosts import (
     UnknownBroker,
     VoterChanges,
 )
-from kcli.render.units import format_duration, format_size
+from kcli.errors import few_of
+from kcli.text.tables import ACTIVE, columns
+from kcli.text.units import format_duration, format_size
 
 HEADINGS = ("HOST", "NODE", "ROLES", "STATE", "LEADERS", "UNDER-REPL", "UPTIME", "FREE", "PID")
 RUNNING, STOPPED, UNKNOWN = "running", "stopped", "unknown"

@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from kcli.commands.hosts import render
+from kcli.commands.hosts.ssh import parallel
 from kcli.errors import Failure
 from kcli.report import Report
-from kcli.ssh import parallel
 
 
 def report_results(results: Mapping[str, Any], success: str) -> Report:

@@ -4,14 +4,14 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kcli.client.model import LocalNode
 from kcli.cluster.cluster_health import describe_quorum, wait_until_healthy
 from kcli.cluster.progress_line import ProgressLine
+from kcli.cluster.rolling_restarts import restart_in_turn
+from kcli.commands.hosts.model import Host, HostState
 from kcli.commands.hosts.plan import host_files
 from kcli.commands.hosts.sessions import Sessions
-from kcli.common.rolling_restarts import restart_in_turn
 from kcli.errors import Failure
-from kcli.model import LocalNode
-from kcli.model.hosts import Host, HostState
 
 SERVE_S = 330.0  # for nodes to stop, and to start again
 CHECK_INTERVAL_S = 2.0  # between two checks whether started nodes have ended

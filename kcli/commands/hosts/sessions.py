@@ -9,13 +9,13 @@ from typing import Any
 
 import click
 
+from kcli.commands.hosts.model import Host, HostsCluster, HostState
 from kcli.commands.hosts.plan.changes import relevant_files
 from kcli.commands.hosts.plan.checks import parse_host_state
 from kcli.commands.hosts.plan.data_directories import FORMATTED
+from kcli.commands.hosts.ssh import parallel
+from kcli.commands.hosts.ssh.session import Session
 from kcli.errors import Failure
-from kcli.model.hosts import Host, HostsCluster, HostState
-from kcli.ssh import parallel
-from kcli.ssh.session import Session
 
 
 class Sessions:

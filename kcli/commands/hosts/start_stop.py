@@ -5,22 +5,22 @@ from collections.abc import Mapping, Sequence
 import click
 
 from kcli.cluster import cluster_health
+from kcli.cluster.rolling_restarts import timeout_option
 from kcli.command_line import argparse4j, options
+from kcli.command_line.confirmation import require_confirmation
 from kcli.commands.hosts import render
 from kcli.commands.hosts.confirmation import resumable
 from kcli.commands.hosts.description_file import file_option, hosts_argument, read_cluster
+from kcli.commands.hosts.model import Host, HostsCluster, HostState
 from kcli.commands.hosts.plan import checks, host_files
 from kcli.commands.hosts.plan.description import check_rolling_restart, check_stop, choose_hosts
 from kcli.commands.hosts.results import failure_lines, report_results
 from kcli.commands.hosts.rolling_restart import restart_hosts, serve
 from kcli.commands.hosts.sessions import Sessions, connect
+from kcli.commands.hosts.ssh import parallel
 from kcli.commands.hosts.survey import connection_problems
-from kcli.common.confirmation import require_confirmation
-from kcli.common.rolling_restarts import timeout_option
 from kcli.errors import Failure
-from kcli.model.hosts import Host, HostsCluster, HostState
 from kcli.report import Report
-from kcli.ssh import parallel
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts start")

@@ -8,9 +8,9 @@ from kcli.command_line import argparse4j, options
 from kcli.commands.hosts import render
 from kcli.commands.hosts.cluster_client import query_unknown_brokers
 from kcli.commands.hosts.description_file import file_option, read_cluster
+from kcli.commands.hosts.model import Host, HostNode, HostState
 from kcli.commands.hosts.sessions import connect
 from kcli.errors import Failure
-from kcli.model.hosts import Host, HostNode, HostState
 from kcli.report import Report
 
 

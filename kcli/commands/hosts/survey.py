@@ -5,11 +5,11 @@ from typing import Any, NamedTuple
 
 import click
 
+from kcli.commands.hosts.model import KAFKA, Host, HostFindings, HostsCluster, HostState
 from kcli.commands.hosts.plan import checks
 from kcli.commands.hosts.sessions import Sessions
+from kcli.commands.hosts.ssh import parallel
 from kcli.errors import Failure
-from kcli.model.hosts import KAFKA, Host, HostFindings, HostsCluster, HostState
-from kcli.ssh import parallel
 from kcli_protocol.properties import format_properties
 
 
@@ -91,7 +91,7 @@ def connection_problems(
 
 def _check_settings(cluster: HostsCluster) -> None:
     """Print the settings that no node has: they have no effect. Raises Failure: a value is invalid."""
-    from kcli.formats import storage, unknown_node_settings
+    from kcli.server_files import storage, unknown_node_settings
 
     members = [member for host in cluster.hosts for member in host.members]
     for line in unknown_node_settings({name: value for member in members for name, value in member.settings.items()}):

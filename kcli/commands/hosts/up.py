@@ -10,11 +10,11 @@ from kcli.commands.hosts import apply_changes, cluster_client, render
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import read_cluster
 from kcli.commands.hosts.sessions import connect
-from kcli.common.manifest_option import manifest_option
+from kcli.manifests.option import manifest_option
 from kcli.report import Report
 
 if TYPE_CHECKING:
-    from kcli.common.manifests.filling import Filling
+    from kcli.manifests.filling import Filling
 
 COMMAND = "kcli hosts up"
 

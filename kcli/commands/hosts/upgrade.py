@@ -3,6 +3,7 @@
 import click
 
 import kcli
+from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.cluster.cluster_health import connect as connect_admin
 from kcli.cluster.node_settings import bootstrap_servers
 from kcli.command_line import argparse4j, options
@@ -10,12 +11,11 @@ from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.apply_changes import PlannedChanges
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
+from kcli.commands.hosts.model import KAFKA, HostsCluster
+from kcli.commands.hosts.other_commands import run_kcli
 from kcli.commands.hosts.plan.description import parse_description
 from kcli.commands.hosts.sessions import Sessions, connect
-from kcli.common.other_commands import run_kcli
 from kcli.errors import Failure, Usage
-from kcli.model.hosts import KAFKA, HostsCluster
-from kcli.plan.features import METADATA_VERSION
 from kcli.report import Report
 
 EXAMPLES = """
@@ -93,7 +93,7 @@ def _old_version(cluster: HostsCluster, changes: PlannedChanges, described: str 
 
 def _enable_features(sessions: Sessions) -> None:
     """Raise metadata.version to the highest level that every broker supports, and the other features with it."""
-    from kcli.formats import features
+    from kcli.server_files import features
 
     nodes = [node for node in sessions.cluster.nodes if node.port is not None]
     levels = []

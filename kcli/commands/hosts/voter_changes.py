@@ -3,13 +3,13 @@
 import time
 from collections.abc import Sequence
 
-from kcli import client
+from kcli.client import admin as admin_client
+from kcli.client.model import LocalNode
 from kcli.cluster import cluster_health, node_settings
 from kcli.commands.hosts.cluster_client import connection
+from kcli.commands.hosts.model import HostsCluster, VoterChanges
 from kcli.commands.hosts.plan import voters
 from kcli.errors import Failure
-from kcli.model import LocalNode
-from kcli.model.hosts import HostsCluster, VoterChanges
 
 DISCOVERY_S = 30.0  # how long controllers may take to find one another
 POLL_S = 0.1
@@ -21,7 +21,7 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
     Raises Failure: a controller is offline, since all of them have to take part in that; or one is too old.
     """
     deadline = time.monotonic() + DISCOVERY_S
-    with client.connect(connection(cluster)) as admin:
+    with admin_client.connect(connection(cluster)) as admin:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
         while levels.get(voters.KRAFT_VERSION, 0) < voters.DYNAMIC:
             answers = admin.update_features({voters.KRAFT_VERSION: voters.DYNAMIC}, "upgrade")
@@ -66,7 +66,7 @@ def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
     new_disks = {replica.id: replica.directory_id for replica in quorum.observers}
     old_disks = {replica.id: replica.directory_id for replica in quorum.voters}
     by_id = {node.id: node for node in cluster.nodes}
-    with client.connect(connection(cluster)) as admin:
+    with admin_client.connect(connection(cluster)) as admin:
         for node in changes.replaced:  # two voters cannot have the same id
             admin.remove_raft_voter(node, old_disks[node])
         for node in (*changes.replaced, *changes.joining):

@@ -7,16 +7,16 @@ import time
 
 import click
 
-from kcli.client import metrics_listener
-from kcli.client.metrics_listener import Beans, NoMetrics
+from kcli.brokers.plan import jmx as plan
+from kcli.client.admin import metrics_listener
+from kcli.client.admin.metrics_listener import Beans, NoMetrics
+from kcli.client.connection import Connection
+from kcli.client.model import ConfigResource
 from kcli.command_line import options
 from kcli.command_line.options import LONG, Given
 from kcli.commands.jmx import render
-from kcli.connection import Connection
 from kcli.errors import SUCCESS, Failure, Refused, Unreachable, Usage
-from kcli.model import ConfigResource
 from kcli.perf.java_dates import format_local_time
-from kcli.plan import jmx as plan
 
 EXAMPLES = """
     kcli jmx --object-name kafka.server:type=ReplicaManager,name=LeaderCount --one-time

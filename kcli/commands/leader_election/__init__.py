@@ -10,16 +10,16 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ElectionPreview
+from kcli.command_line import confirmation, options
 from kcli.command_line.options import Given
 from kcli.commands.leader_election import plan, render
-from kcli.common import confirmation
 from kcli.errors import Failure, Refused, Usage
 from kcli.files import documents
-from kcli.model.moves import ElectionPreview, TopicPartition
-from kcli.names.spelling import did_you_mean
 from kcli.report import Report
+from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
 EXAMPLES = """

@@ -4,9 +4,9 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from kcli.client.model import Topic, TopicPartition
+from kcli.client.model.moves import ElectionPreview, LeaderChange, SkippedElection
 from kcli.errors import Failure
-from kcli.model import Topic
-from kcli.model.moves import ElectionPreview, LeaderChange, SkippedElection, TopicPartition
 
 PREFERRED, UNCLEAN = "PREFERRED", "UNCLEAN"
 

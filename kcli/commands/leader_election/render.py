@@ -2,9 +2,10 @@
 
 from collections.abc import Collection, Mapping
 
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ElectionPreview
 from kcli.errors import Refused, exception_class
-from kcli.model.moves import ElectionPreview, TopicPartition
-from kcli.render.java import partition_order
+from kcli.text.java import partition_order
 from kcli_protocol.errors import ErrorCode
 
 UNCLEAN = "Records that these replicas lack are lost for good; the offline replicas may have them."

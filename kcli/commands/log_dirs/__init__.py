@@ -7,12 +7,12 @@ from collections.abc import Collection, Mapping
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model.moves import LogDirectory
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.log_dirs import plan, render
 from kcli.errors import Failure, Unreachable
-from kcli.model.moves import LogDirectory
 from kcli.report import Report
 
 EXAMPLES = """

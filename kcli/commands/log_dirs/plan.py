@@ -3,9 +3,9 @@
 import re
 from collections.abc import Collection, Iterable, Mapping
 
+from kcli.client.model.moves import LogDirectory
+from kcli.commands.log_dirs.model import TopicSize
 from kcli.errors import Failure
-from kcli.model.log_dirs import TopicSize
-from kcli.model.moves import LogDirectory
 
 MAX_ID = (1 << 31) - 1
 

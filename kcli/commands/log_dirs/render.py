@@ -4,11 +4,11 @@ from collections.abc import Mapping, Sequence
 
 import orjson
 
+from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.commands.log_dirs.model import TopicSize
 from kcli.errors import Failure, exception_class
-from kcli.model.log_dirs import TopicSize
-from kcli.model.moves import LogDirectory, StoredReplica
-from kcli.render.java import number_order, partition_order, set_order
-from kcli.render.units import count_of, format_size
+from kcli.text.java import number_order, partition_order, set_order
+from kcli.text.units import count_of, format_size
 
 QUERYING = "Querying brokers for log directories information"
 Directories = Mapping[int, Sequence[LogDirectory]]

@@ -2,15 +2,15 @@
 
 import click
 
+from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.commands.manifest.render import contents
-from kcli.common.manifests import applying, files, render
-from kcli.common.manifests.applying import Mode
-from kcli.common.reassignments.batches import ApplyOptions
-from kcli.common.reassignments.options import with_pace_options
-from kcli.connection import Connection
 from kcli.errors import SUCCESS, Setup
-from kcli.model.manifests import Severity
+from kcli.manifests import applying, files, render
+from kcli.manifests.applying import Mode
+from kcli.manifests.model import Severity
+from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.options import with_pace_options
 from kcli.report import Report
 
 DIFFERENT = 2  # the exit code of diff

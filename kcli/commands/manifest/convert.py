@@ -11,11 +11,11 @@ from kcli.commands.manifest.apply import paths_argument
 from kcli.commands.manifest.plan import jikkou, julie, kafka_gitops, strimzi, topicctl
 from kcli.commands.manifest.plan.conversion import Conversion
 from kcli.commands.manifest.plan.document import document_of
-from kcli.common.manifests.render import problems
 from kcli.errors import Setup
-from kcli.files import yaml_nodes
-from kcli.formats.settings_catalog import catalog
-from kcli.model.manifests import Node
+from kcli.manifests import yaml_nodes
+from kcli.manifests.model import Node
+from kcli.manifests.render import problems
+from kcli.manifests.settings_catalog import catalog
 from kcli.report import Report
 
 CONVERTERS = {

@@ -7,20 +7,17 @@ from contextlib import suppress
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.printing import print_safely
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
 from kcli.commands.manifest.plan.update import Update
-from kcli.common.manifests import files
-from kcli.common.manifests.cluster_state import StateReader, read_state
-from kcli.common.manifests.plan import diff, names
-from kcli.common.manifests.plan.pruning import EXPORT_COMMENT
 from kcli.errors import Failure, Refused, Setup, Usage, few_of
-from kcli.files import atomic_writes, yaml_edits, yaml_nodes, yaml_values
-from kcli.formats.settings_catalog import catalog
-from kcli.model.manifests import (
+from kcli.files import atomic_writes, yaml_edits, yaml_values
+from kcli.manifests import files, yaml_nodes
+from kcli.manifests.cluster_state import StateReader, read_state
+from kcli.manifests.model import (
     BROKERS,
     FEATURES,
     GROUPS,
@@ -34,8 +31,11 @@ from kcli.model.manifests import (
     Severity,
     State,
 )
-from kcli.plan.topics import topic_matcher
+from kcli.manifests.plan import diff, names
+from kcli.manifests.plan.pruning import EXPORT_COMMENT
+from kcli.manifests.settings_catalog import catalog
 from kcli.report import Report
+from kcli.topics.plan.selection import topic_matcher
 
 EXAMPLES = """
     kcli manifest export > kafka.yaml

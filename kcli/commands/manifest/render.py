@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence, Sized
 import yaml
 
 from kcli.commands.manifest.plan.document import OneLine, Value
-from kcli.common.manifests.plan.diff import NOUNS
-from kcli.model.manifests import ACLS, FEATURES, SECTIONS, Resource
-from kcli.render.units import count_of
+from kcli.manifests.model import ACLS, FEATURES, SECTIONS, Resource
+from kcli.manifests.plan.diff import NOUNS
 from kcli.report import printable
+from kcli.text.units import count_of
 
 WIDTH = 120
 INDENT = "  "

@@ -4,22 +4,21 @@ import os
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection
+from kcli.command_line import change_history, options
 from kcli.commands.manifest.apply import dry_run_option, yes_option
 from kcli.commands.manifest.render import contents
-from kcli.common import change_history
-from kcli.common.manifests import applying, journal, preview, render, replicas
-from kcli.common.manifests.applying import Job, Mode, Target
-from kcli.common.manifests.cluster_state import moves_in_progress, read_state
-from kcli.common.manifests.journal import DONE, JOURNAL, RUNNING, Run, Task
-from kcli.common.manifests.plan.undo import moved_topics, plan_undo, without_losses
-from kcli.common.reassignments.batches import ApplyOptions
-from kcli.common.reassignments.options import with_pace_options
-from kcli.connection import Connection
 from kcli.errors import few_of
 from kcli.files.journal import UNDO
-from kcli.model.manifests import REPLICAS, TOPICS, Plan, Resource
+from kcli.manifests import applying, journal, preview, render, replicas
+from kcli.manifests.applying import Job, Mode, Target
+from kcli.manifests.cluster_state import moves_in_progress, read_state
+from kcli.manifests.journal import DONE, JOURNAL, RUNNING, Run, Task
+from kcli.manifests.model import REPLICAS, TOPICS, Plan, Resource
+from kcli.manifests.plan.undo import moved_topics, plan_undo, without_losses
+from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.options import with_pace_options
 from kcli.report import Report
 
 EXAMPLES = """

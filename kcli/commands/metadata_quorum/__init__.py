@@ -7,10 +7,10 @@ from contextlib import contextmanager
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.connection import properties
 from kcli.command_line import argparse4j, options, suggestions
 from kcli.commands.metadata_quorum import plan, render
-from kcli.connection import properties
 from kcli.errors import Failure, Refused
 from kcli.report import Report
 
@@ -95,7 +95,7 @@ def remove_controller(
     admin: Admin, controllers: bool, controller_id: int, controller_directory_id: str, dry_run: bool, unregister: bool
 ) -> Report:
     """Turn a voter into an observer."""
-    from kcli.formats import id_trouble
+    from kcli.server_files import id_trouble
 
     if controller_id < 0:
         raise Failure(f"Invalid negative --controller-id: {controller_id}")
@@ -144,7 +144,7 @@ def _add_advice() -> Iterator[None]:
 
 
 def _directory_id(directory: str) -> str:
-    from kcli.formats import storage as files
+    from kcli.server_files import storage as files
 
     if not os.path.exists(os.path.join(directory, "meta.properties")):
         raise Failure(f"Unable to read meta.properties from {directory}")

@@ -6,8 +6,8 @@ Source: KIP-836 (describe), KIP-853 (adding and removing voters).
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kcli.client.model import Quorum, QuorumReplica
 from kcli.errors import Failure
-from kcli.model import Quorum, QuorumReplica
 
 STATUS_OR_REPLICATION = "One of --status or --replication must be specified with describe sub-command"
 SEE_VOTERS = "To see the ids and directories of the voters:"

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 
-from kcli.model import ZERO_ID, Quorum, QuorumReplica
+from kcli.client.model import ZERO_ID, Quorum, QuorumReplica
 
 LABEL_WIDTH = 24
 HEADINGS = (

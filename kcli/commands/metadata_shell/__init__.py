@@ -5,11 +5,11 @@ from contextlib import suppress
 
 import click
 
+from kcli.client.connection import target
 from kcli.command_line import argparse4j, options
 from kcli.command_line.jopt_simple import Given
 from kcli.command_line.printing import print_safely
 from kcli.commands.metadata_shell.session import Session
-from kcli.connection import target
 from kcli.errors import FAILED, Setup, Usage
 from kcli.report import Report
 
@@ -43,7 +43,7 @@ def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -
 
     Paths may contain *, ? and {a,b}. The shell also has cd, pwd, man, history, help and exit, and completes with Tab.
     """
-    from kcli.formats import metadata_image, metadata_tree  # the server's code, which --help does not need
+    from kcli.server_files import metadata_image, metadata_tree  # the server's code, which --help does not need
 
     output = click.get_current_context().params["output"]
     if not words and output != "text":
@@ -88,7 +88,7 @@ def _print_source(path: str) -> None:
 def _latest_local() -> str:
     """The log directory of the local node with the newest metadata. Raises Usage: there is none."""
     from kcli.cluster import local_cluster
-    from kcli.formats import metadata_image
+    from kcli.server_files import metadata_image
 
     nodes = local_cluster.LocalCluster(local_cluster.default_path()).folders()
     logs = [log for node in nodes for directory in node.log_dirs if (log := metadata_image.metadata_folder(directory))]

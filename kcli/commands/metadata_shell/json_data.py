@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from kcli.commands.metadata_shell import plan, render, syntax
-from kcli.model.metadata import MetadataDirectory
+from kcli.server_files.metadata_node import MetadataDirectory
 
 
 def of(root: MetadataDirectory, words: Sequence[str]) -> dict[str, Any]:

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from kcli.model.metadata import MetadataDirectory, Node
+from kcli.server_files.metadata_node import MetadataDirectory, Node
 
 Path = tuple[str, ...]
 

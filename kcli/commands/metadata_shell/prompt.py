@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from kcli.command_line.printing import print_safely
 from kcli.commands.metadata_shell.session import Exit, Session
 from kcli.files import line_history
-from kcli.model.metadata import MetadataDirectory
+from kcli.server_files.metadata_node import MetadataDirectory
 
 if TYPE_CHECKING:
     from prompt_toolkit import PromptSession

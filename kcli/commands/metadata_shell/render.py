@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kcli.model.metadata import Node
-from kcli.render import java
+from kcli.server_files.metadata_node import Node
+from kcli.text import java
 
 GAP = 2  # between columns
 MIN_COLUMN_WIDTH = 4

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.commands.metadata_shell import plan, render, syntax
-from kcli.model.metadata import MetadataDirectory
+from kcli.server_files.metadata_node import MetadataDirectory
 
 
 class Answer(NamedTuple):

@@ -5,8 +5,8 @@ from itertools import pairwise
 from typing import Any
 
 from kcli.commands.perf.plan import UNCERTAIN
-from kcli.render.perf import decimal
-from kcli.render.wrapping import wrap_sentence
+from kcli.perf.render import decimal
+from kcli.text.wrapping import wrap_sentence
 
 WIDTH, HEIGHT = 60, 12
 BLOCKS = " ▁▂▃▄▅▆▇█"

@@ -8,17 +8,17 @@ from typing import Any
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
+from kcli.client.pipeline.known_settings import consumer_only_settings
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.command_line.options import INT, LONG
 from kcli.commands.perf import render
-from kcli.connection import Connection
 from kcli.errors import Failure, Setup, Usage
 from kcli.perf import json_results, payloads, produce_and_consume_run, progress
+from kcli.perf import render as kafka_render
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerRun
-from kcli.pipeline.client_settings import FetchSettings, ProducerSettings
-from kcli.pipeline.known_settings import consumer_only_settings
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.render import perf as kafka_render
 from kcli.report import Report
 from kcli_protocol.records.batch import CODECS
 
@@ -54,7 +54,7 @@ def _check_numbers(given: Mapping[str, int]) -> None:
 
 
 def _create_topic(connection: Connection) -> str:
-    from kcli.common import create_topic  # imports the admin client, which other runs do not need
+    from kcli.perf import create_topic  # imports the admin client, which other runs do not need
 
     create_topic.create_default_topic(connection)
     return OWN_TOPIC

@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.reassign_partitions import verify
@@ -17,9 +17,9 @@ from kcli.commands.reassign_partitions.execute import ExecuteOptions, execute
 from kcli.commands.reassign_partitions.generate import generate
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.subcommands import SUBCOMMANDS
-from kcli.common.reassignments.output import with_kafka_errors
-from kcli.common.reassignments.throttles import parse_rate
 from kcli.errors import Failure, Usage
+from kcli.reassignments.output import with_kafka_errors
+from kcli.reassignments.throttles import parse_rate_option
 from kcli.report import Report
 
 EXAMPLES = """
@@ -132,8 +132,8 @@ def command(admin: Admin, action: str, controllers: bool, **given: Any) -> Repor
         preserve_throttles = given["preserve_throttles"]
         return cancel(admin, plan, start_timeout_ms, preserve_throttles=preserve_throttles, controllers=controllers)
     execute_options = ExecuteOptions(
-        parse_rate("throttle", given["throttle"]),
-        parse_rate("replica-alter-log-dirs-throttle", given["replica_alter_log_dirs_throttle"]),
+        parse_rate_option("throttle", given["throttle"]),
+        parse_rate_option("replica-alter-log-dirs-throttle", given["replica_alter_log_dirs_throttle"]),
         start_timeout_ms,
         given["additional"],
         not given["disallow_replication_factor_change"],

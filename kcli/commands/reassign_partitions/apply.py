@@ -4,14 +4,14 @@ import os
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model.moves import ReassignmentPlan
 from kcli.command_line import options
 from kcli.commands.reassign_partitions.plan_files import read_plan
-from kcli.common.reassignments import batches
-from kcli.common.reassignments.batches import ApplyOptions, Task
-from kcli.common.reassignments.journal import JOURNAL
-from kcli.common.reassignments.options import with_apply_options
-from kcli.model.moves import ReassignmentPlan
+from kcli.reassignments import batches
+from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments.journal import JOURNAL
+from kcli.reassignments.options import with_apply_options
 from kcli.report import Report
 
 EXAMPLES = """

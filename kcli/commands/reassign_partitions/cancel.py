@@ -4,17 +4,16 @@ from collections.abc import Iterable
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
-from kcli.common import confirmation
-from kcli.common.reassignments import queries, render
-from kcli.common.reassignments.journal import record_cancellation
-from kcli.common.reassignments.log_dir_moves import move_log_dirs
-from kcli.common.reassignments.output import print_text, with_kafka_errors
-from kcli.common.reassignments.plan.partition_status import log_dir_statuses
-from kcli.common.reassignments.throttles import clear_throttles
-from kcli.model import Reassignment
-from kcli.model.moves import ReassignmentPlan, TargetReplicas
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment
+from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
+from kcli.command_line import confirmation, options
+from kcli.reassignments import queries, render
+from kcli.reassignments.journal import record_cancellation
+from kcli.reassignments.log_dir_moves import move_log_dirs
+from kcli.reassignments.output import print_text, with_kafka_errors
+from kcli.reassignments.plan.partition_status import log_dir_statuses
+from kcli.reassignments.throttles import clear_throttles
 from kcli.report import Report
 
 

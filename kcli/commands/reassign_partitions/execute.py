@@ -3,21 +3,20 @@
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import Cluster, Reassignment, TopicPartition
+from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.command_line import suggestions
 from kcli.command_line.printing import print_safely
-from kcli.common.reassignments import queries, render
-from kcli.common.reassignments.journal import JOURNAL, record
-from kcli.common.reassignments.log_dir_moves import move_log_dirs
-from kcli.common.reassignments.output import PlainFailure, print_text
-from kcli.common.reassignments.plan import checks
-from kcli.common.reassignments.plan.partition_status import current_targets, replicas_if_cancelled
-from kcli.common.reassignments.throttles import clear_throttles_silently, set_throttles, uncleared_throttle
 from kcli.errors import Failure, Refused
-from kcli.model import Cluster, Reassignment
-from kcli.model.moves import ANY, ReassignmentPlan, TargetReplicas, TopicPartition
-from kcli.model.replica_placement import Replicas
-from kcli.plan import throttles
+from kcli.reassignments import queries, render
+from kcli.reassignments.journal import JOURNAL, record
+from kcli.reassignments.log_dir_moves import move_log_dirs
+from kcli.reassignments.model import Replicas
+from kcli.reassignments.output import PlainFailure, print_text
+from kcli.reassignments.plan import checks, throttles
+from kcli.reassignments.plan.partition_status import current_targets, replicas_if_cancelled
+from kcli.reassignments.throttles import clear_throttles_silently, set_throttles, uncleared_throttle
 from kcli.report import Report
 
 

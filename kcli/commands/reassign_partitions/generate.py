@@ -2,14 +2,14 @@
 
 import random
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model.moves import ReassignmentPlan
 from kcli.command_line.printing import print_safely
 from kcli.commands.reassign_partitions.plan import assignment
 from kcli.commands.reassign_partitions.plan_files import read_document, write_plan
-from kcli.common.reassignments import queries, render
-from kcli.common.reassignments.plan.documents import is_valid_topics_document, parse_topics
-from kcli.common.reassignments.plan.partition_status import current_targets, replicas_by_partition
-from kcli.model.moves import ReassignmentPlan
+from kcli.reassignments import queries, render
+from kcli.reassignments.plan.documents import is_valid_topics_document, parse_topics
+from kcli.reassignments.plan.partition_status import current_targets, replicas_by_partition
 from kcli.report import Report
 
 NOT_JSON = "The input string is not a valid JSON"

@@ -4,11 +4,11 @@ import shlex
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcli.common.reassignments import render
-from kcli.common.reassignments.plan.documents import is_valid_plan, is_valid_row, parse_plan
+from kcli.client.model.moves import ReassignmentPlan
 from kcli.errors import Failure, Setup
 from kcli.files import documents
-from kcli.model.moves import ReassignmentPlan
+from kcli.reassignments import render
+from kcli.reassignments.plan.documents import is_valid_plan, is_valid_row, parse_plan
 
 PLAN_FIELDS = ("proposed", "plan")  # that have a plan in the --output json of --generate, drain, balance ...
 

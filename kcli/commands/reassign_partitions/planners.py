@@ -7,29 +7,29 @@ from typing import Any, NamedTuple
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource
+from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.command_line import options, suggestions
+from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.printing import print_safely
 from kcli.commands.reassign_partitions.plan import balancing
 from kcli.commands.reassign_partitions.plan_files import write_plan
-from kcli.common.confirmation import Subject, ask
-from kcli.common.reassignments import batches, render, render_batches
-from kcli.common.reassignments.batches import ApplyOptions, Task
-from kcli.common.reassignments.layout import query_layout
-from kcli.common.reassignments.options import with_apply_options
-from kcli.common.reassignments.output import print_text
-from kcli.common.reassignments.plan.preview import copy_warnings, preview
-from kcli.common.reassignments.throttles import warn_of_throttles
 from kcli.errors import Failure, Usage
 from kcli.files import documents
-from kcli.model import ConfigResource
-from kcli.model.moves import ANY, ReassignmentPlan, TargetReplicas
-from kcli.model.replica_placement import MovePreview, PlacementRule, ReplicaLayout
-from kcli.plan import replica_placement
-from kcli.plan.replica_placement import Moves
-from kcli.plan.topics import MIN_ISR
-from kcli.render.units import count_of
+from kcli.reassignments import batches, render, render_batches
+from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments.layout import query_layout
+from kcli.reassignments.model import MovePreview, PlacementRule, ReplicaLayout
+from kcli.reassignments.options import with_apply_options
+from kcli.reassignments.output import print_text
+from kcli.reassignments.plan import replica_placement
+from kcli.reassignments.plan.preview import copy_warnings, preview
+from kcli.reassignments.plan.replica_placement import Moves
+from kcli.reassignments.throttles import warn_of_throttles
 from kcli.report import Report
+from kcli.text.units import count_of
+from kcli.topics.plan.selection import MIN_ISR
 
 DRAIN_EXAMPLES = """
     kcli reassign drain 3

@@ -2,16 +2,15 @@
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
-from kcli.common import change_history
-from kcli.common.reassignments import batches, render
-from kcli.common.reassignments.batches import ApplyOptions, Task
-from kcli.common.reassignments.journal import JOURNAL
-from kcli.common.reassignments.options import with_apply_options
-from kcli.common.reassignments.output import with_kafka_errors
-from kcli.common.reassignments.throttles import unthrottle_cluster
-from kcli.model.moves import ANY, ReassignmentPlan
+from kcli.client.admin import Admin
+from kcli.client.model.moves import ANY, ReassignmentPlan
+from kcli.command_line import change_history, options
+from kcli.reassignments import batches, render
+from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments.journal import JOURNAL
+from kcli.reassignments.options import with_apply_options
+from kcli.reassignments.output import with_kafka_errors
+from kcli.reassignments.throttles import unthrottle_cluster
 from kcli.report import Report
 
 

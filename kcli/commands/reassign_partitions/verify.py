@@ -4,18 +4,14 @@ import sys
 import time
 from typing import NamedTuple
 
-from kcli.client import Admin
-from kcli.common.reassignments import queries, render
-from kcli.common.reassignments.output import CLEAR_LINE, print_text, terminal_width, write_stderr
-from kcli.common.reassignments.plan.partition_status import (
-    log_dir_statuses,
-    partition_statuses,
-    replicas_by_partition,
-)
-from kcli.common.reassignments.throttles import ClearedThrottles, clear_throttles, warn_of_throttles
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment
+from kcli.client.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
 from kcli.errors import FAILED, SUCCESS
-from kcli.model import Reassignment
-from kcli.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
+from kcli.reassignments import queries, render
+from kcli.reassignments.output import CLEAR_LINE, print_text, terminal_width, write_stderr
+from kcli.reassignments.plan.partition_status import log_dir_statuses, partition_statuses, replicas_by_partition
+from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, warn_of_throttles
 from kcli.report import Report
 
 IN_PROGRESS = 2  # the exit code of --strict

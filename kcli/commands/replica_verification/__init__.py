@@ -11,17 +11,17 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import EARLIEST, LATEST
+from kcli.client.model.replicas import BatchDifference, BatchSummary, ReplicaBatches, ReplicaData
+from kcli.client.pipeline import decoding
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.replica_verification import plan, render
 from kcli.errors import Failure, Refused, Usage
-from kcli.model.moves import TopicPartition
-from kcli.model.offsets import EARLIEST, LATEST
-from kcli.model.replicas import BatchDifference, BatchSummary, ReplicaBatches, ReplicaData
-from kcli.pipeline import decoding
-from kcli.render.java import partition_order
 from kcli.report import Report
+from kcli.text.java import partition_order
 
 EXAMPLES = """
     kcli replica-verification --broker-list localhost:9092 --once

@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping, Sequence
 
-from kcli.model.moves import TopicPartition
-from kcli.model.replicas import BatchComparison, BatchDifference, LargestLag, ReplicaBatches
+from kcli.client.model import TopicPartition
+from kcli.client.model.replicas import BatchComparison, BatchDifference, LargestLag, ReplicaBatches
 
 
 def compare(partition: TopicPartition, pieces: Sequence[ReplicaBatches]) -> BatchComparison:

@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
-from kcli.model.moves import TopicPartition
-from kcli.model.replicas import BatchDifference, LargestLag
+from kcli.client.model import TopicPartition
+from kcli.client.model.replicas import BatchDifference, LargestLag
 
 STARTED = "verification process is started"
 

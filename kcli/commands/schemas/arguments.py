@@ -7,17 +7,17 @@ from typing import NamedTuple
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.connection.registry_settings import URL
 from kcli.command_line import cluster_names, options, suggestions
 from kcli.commands.schemas import plan
-from kcli.connection import Connection
-from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, Setup, Usage
-from kcli.names import spelling
-from kcli.registry import AVRO, LATEST, Reference, RegistryRefused, Schema, SchemaVersion
-from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
-from kcli.registry.discovery import readable_registry, require_registry
-from kcli.registry.folder import FolderReader
-from kcli.registry.subjects import context_of, qualified
+from kcli.records.registry import AVRO, LATEST, Reference, RegistryRefused, Schema, SchemaVersion
+from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
+from kcli.records.registry.discovery import readable_registry, require_registry
+from kcli.records.registry.folder import FolderReader
+from kcli.records.registry.subjects import context_of, qualified
+from kcli.text import spelling
 from kcli_schemas import InvalidSchema, read_schema_file, without_comments
 
 VERSION_NOT_FOUND = 40402

@@ -3,13 +3,13 @@
 import click
 
 from kcli.command_line import options
+from kcli.command_line.confirmation import changed_meanwhile, require_confirmation
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
-from kcli.common.confirmation import changed_meanwhile, require_confirmation
 from kcli.errors import Setup, Usage, few_of
-from kcli.registry import NOT_FOUND, RegistryRefused
-from kcli.registry.client import RegistryClient
-from kcli.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
+from kcli.records.registry import NOT_FOUND, RegistryRefused
+from kcli.records.registry.client import RegistryClient
+from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 from kcli.report import Report
 
 CONFLICT, INVALID_SCHEMA = 409, 42201

@@ -8,8 +8,8 @@ from itertools import groupby
 from typing import NamedTuple
 
 from kcli.errors import Setup, Usage
-from kcli.names import spelling
-from kcli.registry import AVRO, JSON, LATEST, PROTOBUF, Reference, Schema
+from kcli.records.registry import AVRO, JSON, LATEST, PROTOBUF, Reference, Schema
+from kcli.text import spelling
 
 TYPES = (AVRO, JSON, PROTOBUF)
 LEVELS = ("BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE")

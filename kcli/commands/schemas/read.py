@@ -10,10 +10,10 @@ from kcli.command_line import options
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import Readable, SchemaFile, explaining
 from kcli.errors import Setup, Usage
-from kcli.registry import AVRO, LATEST, PROTOBUF, RegistryRefused, Schema
-from kcli.registry.client import SUBJECT_NOT_FOUND, RegistryClient
-from kcli.registry.references import referenced_schemas
-from kcli.registry.subjects import split
+from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryRefused, Schema
+from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
+from kcli.records.registry.references import referenced_schemas
+from kcli.records.registry.subjects import split
 from kcli.report import Report
 from kcli_schemas import InvalidSchema, avro_review, avro_text, json_text
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import orjson
 
 from kcli.commands.schemas.plan import Deletion, number_ranges
-from kcli.registry import PROTOBUF, Schema, SchemaVersion
+from kcli.records.registry import PROTOBUF, Schema, SchemaVersion
 from kcli.report import Report, printable
 from kcli_schemas import InvalidSchema, json_text
 

@@ -3,16 +3,15 @@
 from collections.abc import Sequence
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model.groups import EMPTY
+from kcli.command_line import confirmation, unknown
 from kcli.commands.share_groups import render
 from kcli.commands.share_groups.journal import JOURNAL, current_rows
-from kcli.common import confirmation
-from kcli.common.groups import lookup
 from kcli.errors import Refused
-from kcli.model.groups import EMPTY
-from kcli.render import unknown
-from kcli.render.offsets import java_exception
+from kcli.groups import lookup
 from kcli.report import Report
+from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
 

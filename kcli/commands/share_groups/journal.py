@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Mapping
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import ShareStart
 from kcli.errors import Refused
 from kcli.files.journal import journal_of_changes
-from kcli.model.groups import ShareStart
-from kcli.model.moves import TopicPartition
 
 JOURNAL = journal_of_changes("share-groups")
 Row = dict[str, object]

@@ -3,15 +3,15 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import DEAD, EMPTY, Group, ShareStart
+from kcli.command_line import unknown
 from kcli.command_line.printing import print_safely
 from kcli.commands.share_groups import render
-from kcli.common.groups import lookup
-from kcli.common.groups.list_by_state import list_by_state
 from kcli.errors import Refused
-from kcli.model.groups import DEAD, EMPTY, Group, ShareStart
-from kcli.model.moves import TopicPartition
-from kcli.render import unknown
+from kcli.groups import lookup
+from kcli.groups.list_by_state import list_by_state
 from kcli.report import Report
 
 Starts = Mapping[TopicPartition, ShareStart | None]

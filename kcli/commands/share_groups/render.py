@@ -2,12 +2,12 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import DEAD, Group, ShareStart
 from kcli.errors import Refused, exception_class, few_of
 from kcli.files.journal import Change
-from kcli.model.groups import DEAD, Group, ShareStart
-from kcli.model.moves import TopicPartition
-from kcli.render import consumer_groups
-from kcli.render.consumer_groups import GROUP_ERRORS, MISSING, NARROW, WIDEST, assignment
+from kcli.groups.render import consumer_groups
+from kcli.groups.render.consumer_groups import GROUP_ERRORS, MISSING, NARROW, WIDEST, assignment
 from kcli_protocol.errors import ErrorCode
 
 Starts = Mapping[TopicPartition, ShareStart | None]

@@ -7,19 +7,19 @@ journal, from which `kcli share-groups undo` restores them.
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset, ShareStart
+from kcli.command_line import confirmation, unknown
 from kcli.command_line.printing import print_safely
 from kcli.commands.share_groups import list_and_describe, render
 from kcli.commands.share_groups.journal import JOURNAL, rows_of
-from kcli.common import confirmation
-from kcli.common.groups import lookup, reset_scope
-from kcli.common.groups.reset_scenario import ResetScenario
 from kcli.errors import Failure, Refused, Setup, few_of
-from kcli.model.groups import DEAD, EMPTY, CommittedOffset, ShareStart
-from kcli.model.moves import TopicPartition
-from kcli.plan import offset_files
-from kcli.plan import resets as plan
-from kcli.render import resets, unknown
+from kcli.groups import lookup, reset_scope
+from kcli.groups.plan import offset_files
+from kcli.groups.plan import resets as plan
+from kcli.groups.render import resets
+from kcli.groups.reset_scenario import ResetScenario
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 

@@ -2,17 +2,16 @@
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.command_line import change_history, confirmation, options
 from kcli.commands.share_groups import list_and_describe, render, reset
 from kcli.commands.share_groups.journal import JOURNAL
-from kcli.common import change_history, confirmation
-from kcli.common.groups.connected import own_connection
 from kcli.errors import Failure, Refused
 from kcli.files.journal import UNDO
-from kcli.model.moves import TopicPartition
-from kcli.plan import resets as plan
-from kcli.render import resets
+from kcli.groups.connected import own_connection
+from kcli.groups.plan import resets as plan
+from kcli.groups.render import resets
 from kcli.report import Report
 
 

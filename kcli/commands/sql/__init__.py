@@ -9,13 +9,13 @@ import sys
 
 import click
 
+from kcli.client.connection import Connection
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
-from kcli.common.ranges import options as range_options
-from kcli.connection import Connection
 from kcli.errors import FAILED, SUCCESS, Setup, Usage
 from kcli.files import documents
-from kcli.names import libraries, spelling
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.records.ranges import options as range_options
+from kcli.text import libraries, spelling
 
 EXAMPLES = """
     kcli sql "SELECT value.status, count(*) FROM orders WHERE timestamp > now() - INTERVAL 1 HOUR GROUP BY 1"

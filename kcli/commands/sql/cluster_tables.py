@@ -3,12 +3,12 @@
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from kcli.client import Admin
-from kcli.common.groups import lag
-from kcli.common.groups.lag import Failed
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource
+from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.errors import Refused
-from kcli.model import ConfigResource
-from kcli.model.offsets import EARLIEST, LATEST
+from kcli.groups import lag
+from kcli.groups.lag import Failed
 
 Rows = Iterator[tuple[object, ...]]
 

@@ -23,8 +23,8 @@ from kcli.commands.sql.field_usage import FieldUsage, Names, refers_to
 from kcli.commands.sql.statements import quote
 from kcli.commands.sql.stored_values import MAX_DEPTH, UNKNOWN, Every, Path, StoredValues, Structure
 from kcli.errors import Failure
-from kcli.render.units import count_of
 from kcli.report import printable
+from kcli.text.units import count_of
 
 # An object with more different fields is a map with data as its keys: it stays JSON.
 MAX_FIELDS = 1000

@@ -10,11 +10,11 @@ from typing import Any
 import duckdb
 import pyarrow
 
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.commands.sql.plan import CLUSTER_SCHEMA
 from kcli.commands.sql.statements import literal
 from kcli.errors import Failure, Setup
-from kcli.names.libraries import missing_libraries
-from kcli.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.text.libraries import missing_libraries
 
 MIN_MAJOR_VERSION = 2
 DEFAULT_MEMORY_BYTES = 1_000_000_000

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import urljoin
 
-from kcli.serialization.avro_unions import TYPE_FIELD
+from kcli.records.serialization.avro_unions import TYPE_FIELD
 from kcli_schemas import InvalidSchema
 
 if TYPE_CHECKING:

@@ -7,14 +7,14 @@ from prompt_toolkit.completion import WordCompleter
 from prompt_toolkit.key_binding import KeyBindings, KeyPressEvent
 from prompt_toolkit.shortcuts import CompleteStyle
 
+from kcli.client.pipeline.stop_signals import Stopped
+from kcli.command_line.notices import warn
 from kcli.commands.sql import statements
 from kcli.commands.sql.cluster_tables import TABLES
 from kcli.commands.sql.plan import COLUMNS, EXACT_COLUMNS
 from kcli.commands.sql.session import Session
-from kcli.common.consoles.notices import warn
 from kcli.errors import INTERRUPTED, Failure
 from kcli.files import line_history
-from kcli.pipeline.stop_signals import Stopped
 
 HISTORY = "sql-history"
 WELCOME = "Topics are tables; SHOW TABLES lists them.\nA semicolon ends a statement, Tab completes, Ctrl-D leaves."

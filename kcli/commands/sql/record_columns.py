@@ -4,12 +4,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import repeat
 from operator import attrgetter
 
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.commands.sql.field_usage import PARTS
-from kcli.common.consoles.schema_census import SchemaCensus
-from kcli.pipeline.decoding import Corrupt, FetchedBatch
-from kcli.serialization import KEY, framing
-from kcli.serialization.decoder import Decoded, RecordDecoder
-from kcli.serialization.schema_cache import SchemaFacts
+from kcli.records.consoles.schema_census import SchemaCensus
+from kcli.records.serialization import KEY, framing
+from kcli.records.serialization.decoder import Decoded, RecordDecoder
+from kcli.records.serialization.schema_cache import SchemaFacts
 from kcli_protocol.errors import Rejected
 from kcli_protocol.records import fast_reader
 from kcli_protocol.records.fast_reader import FastRecord

@@ -7,12 +7,12 @@ from functools import partial
 import click
 import duckdb
 
+from kcli.command_line.notices import warn
 from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.commands.sql import render
 from kcli.commands.sql.database import Database
-from kcli.common.consoles.notices import warn
-from kcli.render.units import count_of
 from kcli.report import printable_json
+from kcli.text.units import count_of
 
 PAGE_ROWS = 10_000
 NESTED_TYPES = frozenset({"struct", "list", "array", "map", "union"})

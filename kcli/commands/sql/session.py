@@ -6,19 +6,18 @@ from functools import partial
 
 import duckdb
 
-from kcli.client import Admin
-from kcli.command_line import options
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection
+from kcli.command_line import options, unknown
+from kcli.command_line.notices import warn
 from kcli.commands.sql import database, plan, results, statements
 from kcli.commands.sql.cluster_tables import TABLES
 from kcli.commands.sql.database import Database
 from kcli.commands.sql.plan import CLUSTER_SCHEMA
 from kcli.commands.sql.topic_reading import ReadOptions, TopicReading
-from kcli.common.consoles.notices import warn
-from kcli.common.groups.lag import Failed
-from kcli.connection import Connection
 from kcli.errors import Failure
-from kcli.names.spelling import did_you_mean
-from kcli.render import unknown
+from kcli.groups.lag import Failed
+from kcli.text.spelling import did_you_mean
 
 CLUSTER_TABLES = [f"{CLUSTER_SCHEMA}.{name}" for name in TABLES]
 MISSING_TABLE = re.compile(r'Table with name "?(.+?)"? does not exist')

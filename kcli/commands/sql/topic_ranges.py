@@ -8,12 +8,13 @@ end of the partition if samples show old records there.
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import first_timestamp
 from kcli.commands.sql.conditions import LARGEST, Condition, Window, window_in
-from kcli.common.ranges.offset_range import Key, OffsetRange
-from kcli.common.ranges.source import RangeSource
 from kcli.errors import Refused
-from kcli.pipeline.decoding import first_timestamp
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.source import RangeSource
 
 LATE_MS = 60_000
 SAMPLES = 8  # of the records after the end of a time range, in each partition
@@ -26,7 +27,7 @@ class TopicRanges(NamedTuple):
     ends_by_time  whether records are left out on the assumption that they are in the order of their timestamps
     """
 
-    partitions: list[Key]
+    partitions: list[TopicPartition]
     ranges: list[OffsetRange]
     ends_by_time: bool
 
@@ -55,8 +56,8 @@ def _from(offset_range: OffsetRange, offset: int) -> OffsetRange:
 
 
 def _ends_by_time(
-    source: RangeSource, admin: Admin, ranges: Sequence[OffsetRange], windows: Mapping[Key, Window]
-) -> dict[Key, int]:
+    source: RangeSource, admin: Admin, ranges: Sequence[OffsetRange], windows: Mapping[TopicPartition, Window]
+) -> dict[TopicPartition, int]:
     """The offsets after which ranges seem to have only records that are too new."""
     last_times = {part.key: last for part in ranges if (last := windows[part.key].timestamp.last) < LARGEST}
     ends = source.offsets({key: max(last + LATE_MS, 0) for key, last in last_times.items()})

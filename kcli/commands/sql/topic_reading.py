@@ -6,7 +6,8 @@ from typing import NamedTuple
 
 import duckdb
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection
 from kcli.commands.sql import topic_ranges
 from kcli.commands.sql.column_types import Typing
 from kcli.commands.sql.database import Database
@@ -16,18 +17,17 @@ from kcli.commands.sql.plan import Needs
 from kcli.commands.sql.record_columns import RecordColumns
 from kcli.commands.sql.topic_schemas import TopicSchemas
 from kcli.commands.sql.topic_table import TopicTable, publish_for
-from kcli.common.consoles.schema_census import SchemaCensus
-from kcli.common.ranges import options as range_options
-from kcli.common.ranges.offset_range import Estimate, OffsetRange, describe_size, total
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.reader import RangeReader
-from kcli.common.ranges.source import RangeSource
-from kcli.connection import Connection
 from kcli.errors import Failure, few_of
-from kcli.registry import discovery
-from kcli.render.units import count_of, format_size
-from kcli.serialization import Notation
-from kcli.serialization.decoder import RecordDecoder
+from kcli.records.consoles.schema_census import SchemaCensus
+from kcli.records.ranges import options as range_options
+from kcli.records.ranges.offset_range import Estimate, OffsetRange, describe_size, total
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.reader import RangeReader
+from kcli.records.ranges.source import RangeSource
+from kcli.records.registry import discovery
+from kcli.records.serialization import Notation
+from kcli.records.serialization.decoder import RecordDecoder
+from kcli.text.units import count_of, format_size
 
 # Records go to the database in chunks. The first ones are small, since a LIMIT may need no more.
 FIRST_CHUNK_RECORDS, MAX_CHUNK_RECORDS, MAX_CHUNK_BYTES = 1000, 250_000, 32 << 20

@@ -6,10 +6,10 @@ from contextlib import contextmanager
 from kcli.commands.sql import declared_types
 from kcli.commands.sql.declared_types import Declared, Fields
 from kcli.errors import Failure
-from kcli.registry import AVRO, JSON, NOT_FOUND, RegistryRefused, Schema, SchemaSource, subjects
-from kcli.registry.references import referenced_schemas
-from kcli.serialization import Notation
-from kcli.serialization.schema_cache import SchemaFacts
+from kcli.records.registry import AVRO, JSON, NOT_FOUND, RegistryRefused, Schema, SchemaSource, subjects
+from kcli.records.registry.references import referenced_schemas
+from kcli.records.serialization import Notation
+from kcli.records.serialization.schema_cache import SchemaFacts
 from kcli_schemas import InvalidSchema
 
 # The latest ones of a subject. Older ones count only if records name them.
@@ -85,7 +85,7 @@ def _declared(schema: Schema, references: dict[str, str], messages: frozenset[st
         return declared_types.of_avro(schema.text, references.values())
     if schema.type == JSON:
         return declared_types.of_json_schema(schema.text, references)
-    from kcli.serialization.protobuf_codec import ProtobufSchema
+    from kcli.records.serialization.protobuf_codec import ProtobufSchema
     from kcli_schemas.proto_compiler import compile_for_records
 
     compiled = compile_for_records(schema.text, references)

@@ -16,7 +16,7 @@ from kcli.commands.sql.field_usage import PARTS
 from kcli.commands.sql.plan import COLUMNS, EXACT_COLUMNS, EXPLAIN, Columns
 from kcli.commands.sql.statements import literal, quote
 from kcli.commands.sql.stored_values import StoredValues
-from kcli.render.units import count_of
+from kcli.text.units import count_of
 
 MAX_TIMESTAMP_MS = 9 * 10**15  # SQL has no later times; some producers write nanoseconds by mistake
 HEADER = pyarrow.struct([("name", pyarrow.string()), ("value", pyarrow.binary())])

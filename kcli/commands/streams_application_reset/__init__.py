@@ -11,21 +11,20 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
-from kcli.command_line import argparse4j, options
+from kcli.client.admin import Admin
+from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
+from kcli.client.model.offsets import LATEST
+from kcli.command_line import argparse4j, options, unknown
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
 from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
-from kcli.common.groups import lookup
 from kcli.errors import Failure, Refused, Usage, few_of
-from kcli.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
-from kcli.model.offsets import LATEST
-from kcli.names.spelling import did_you_mean
-from kcli.plan import groups as plan_groups
-from kcli.render import unknown
-from kcli.render.java import partition_order, set_order
+from kcli.groups import lookup
+from kcli.groups.plan import groups as plan_groups
 from kcli.report import Report
+from kcli.text.java import partition_order, set_order
+from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
 EXAMPLES = """

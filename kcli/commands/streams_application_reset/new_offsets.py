@@ -3,13 +3,13 @@
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import EARLIEST, LATEST, LogPosition
 from kcli.command_line import options
 from kcli.commands.streams_application_reset import plan
 from kcli.errors import Failure, Refused, few_of
-from kcli.model.moves import TopicPartition
-from kcli.model.offsets import EARLIEST, LATEST, LogPosition
-from kcli.plan import offset_files, resets
+from kcli.groups.plan import offset_files, resets
 
 Offsets = dict[TopicPartition, int]
 

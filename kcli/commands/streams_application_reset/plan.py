@@ -6,8 +6,8 @@ Source: StreamsResetter of Apache Kafka.
 import re
 from collections.abc import Collection, Iterable, Mapping
 
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure
-from kcli.model.moves import TopicPartition
 
 INTERNAL = re.compile(
     r".*(-changelog|-repartition|-subscription-registration-topic|-subscription-response-topic)"

@@ -8,14 +8,14 @@ from typing import Any
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.streams_groups import delete, list_and_describe, reset
-from kcli.common.groups import lookup
-from kcli.common.groups import options as shared
-from kcli.common.groups.connected import group_connection
 from kcli.errors import Usage
+from kcli.groups import lookup
+from kcli.groups import options as shared
+from kcli.groups.connected import group_connection
 from kcli.report import Report
 
 EXAMPLES = """

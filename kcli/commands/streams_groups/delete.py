@@ -3,16 +3,15 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model.groups import EMPTY
+from kcli.command_line import confirmation, unknown
 from kcli.commands.streams_groups import list_and_describe, plan, render
-from kcli.common import confirmation
-from kcli.common.groups import delete_committed, lookup
-from kcli.common.groups.journal import JOURNAL, record_change
 from kcli.errors import Refused
-from kcli.model.groups import EMPTY
-from kcli.render import unknown
-from kcli.render.offsets import java_exception
+from kcli.groups import delete_committed, lookup
+from kcli.groups.journal import JOURNAL, record_change
 from kcli.report import Report
+from kcli.topics.render.offsets import java_exception
 
 
 def delete(

@@ -3,15 +3,15 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model.groups import DEAD, EMPTY
+from kcli.client.model.offsets import EARLIEST, LATEST
+from kcli.client.model.streams import StreamsGroup, StreamsProgress
+from kcli.command_line import unknown
 from kcli.command_line.printing import print_safely
 from kcli.commands.streams_groups import plan, render, topologies
-from kcli.common.groups import lookup
-from kcli.common.groups.list_by_state import list_by_state
-from kcli.model.groups import DEAD, EMPTY
-from kcli.model.offsets import EARLIEST, LATEST
-from kcli.model.streams import StreamsGroup, StreamsProgress
-from kcli.render import unknown
+from kcli.groups import lookup
+from kcli.groups.list_by_state import list_by_state
 from kcli.report import Report
 
 

@@ -3,9 +3,9 @@
 import re
 from collections.abc import Iterable, Mapping
 
-from kcli.model.groups import CommittedOffset
-from kcli.model.moves import TopicPartition
-from kcli.model.streams import StreamsProgress
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.streams import StreamsProgress
 
 # The names of an application's internal topics, after its id. Source: KIP-1071.
 INTERNAL = re.compile(

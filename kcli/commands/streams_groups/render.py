@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.client.model.groups import DEAD, EMPTY, OffsetReset
+from kcli.client.model.streams import StreamsGroup, StreamsProgress, StreamsTasks
 from kcli.errors import Refused, exception_class
-from kcli.model.groups import DEAD, EMPTY, OffsetReset
-from kcli.model.streams import StreamsGroup, StreamsProgress, StreamsTasks
-from kcli.render.consumer_groups import MISSING, NARROW, WIDEST
-from kcli.render.offsets import java_exception
+from kcli.groups.render.consumer_groups import MISSING, NARROW, WIDEST
+from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
 KINDS = ("active", "standby", "warmup")

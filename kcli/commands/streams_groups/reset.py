@@ -8,24 +8,23 @@ deleted.
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
+from kcli.client.model.streams import StreamsGroup
+from kcli.command_line import confirmation, unknown
 from kcli.commands.streams_groups import plan as streams_plan
 from kcli.commands.streams_groups import render as streams_groups
 from kcli.commands.streams_groups.delete import delete_topics, failed_topics
-from kcli.common import confirmation
-from kcli.common.groups import lookup, reset_scope
-from kcli.common.groups.commit_offsets import commit_resets
-from kcli.common.groups.reset_scenario import ResetScenario
 from kcli.errors import Failure, Refused
-from kcli.model.groups import DEAD, EMPTY, CommittedOffset
-from kcli.model.moves import TopicPartition
-from kcli.model.streams import StreamsGroup
-from kcli.plan import offset_files
-from kcli.plan import resets as plan
-from kcli.render import resets as render
-from kcli.render import unknown
-from kcli.render.offsets import java_exception
+from kcli.groups import lookup, reset_scope
+from kcli.groups.commit_offsets import commit_resets
+from kcli.groups.plan import offset_files
+from kcli.groups.plan import resets as plan
+from kcli.groups.render import resets as render
+from kcli.groups.reset_scenario import ResetScenario
 from kcli.report import Report
+from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
 Offsets = Mapping[TopicPartition, CommittedOffset]

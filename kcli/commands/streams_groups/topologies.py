@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from kcli.model.streams import (
+from kcli.client.model.streams import (
     ERROR,
     NOT_STORED,
     PROCESSOR,

@@ -8,17 +8,16 @@ from typing import Any
 import click
 
 from kcli import KAFKA_VERSION
-from kcli.client import Admin
-from kcli.command_line import argparse4j, options
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import FailedItem
+from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
+from kcli.command_line import argparse4j, options, unknown
 from kcli.commands.transactions import render
 from kcli.errors import Failure, Refused
-from kcli.model.groups import FailedItem
-from kcli.model.moves import TopicPartition
-from kcli.model.transactions import ActiveProducer, Transaction, TransactionListing
-from kcli.plan import transactions as plan
-from kcli.plan.groups import incomplete_list_errors as why_missing
-from kcli.render import unknown
+from kcli.groups.plan.groups import incomplete_list_errors as why_missing
 from kcli.report import Report
+from kcli.topics.plan import transactions as plan
 from kcli_protocol.errors import ErrorCode
 
 EXAMPLES = """

@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from kcli.model.transactions import ActiveProducer, HangingTransaction, Transaction, TransactionListing
-from kcli.render import unknown
-from kcli.render.unknown import Failed
+from kcli.client.model.transactions import ActiveProducer, HangingTransaction, Transaction, TransactionListing
+from kcli.command_line import unknown
+from kcli.command_line.unknown import Failed
 
 NONE = "None"
 

@@ -2,11 +2,11 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
+from kcli.doctor.model import Finding
 from kcli.errors import Usage
-from kcli.model.health import Finding
 from kcli.monitor.forms import cluster, dead_letters, groups, security, settings, topics
 from kcli.monitor.forms.command import Fields, FormCommand
-from kcli.render import shell_commands
+from kcli.text import shell_commands
 
 FORMS: Mapping[str, Callable[[Fields], FormCommand]] = {
     **topics.FORMS,

@@ -5,10 +5,11 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple, TypeVar
 
 from kcli.errors import Usage
-from kcli.plan import throttles, timestamps
-from kcli.plan.topics import LEGAL
-from kcli.render import shell_commands
-from kcli.render.units import format_duration, format_size
+from kcli.text import parse_timestamps as timestamps
+from kcli.text import shell_commands
+from kcli.text.quantities import parse_rate
+from kcli.text.units import format_duration, format_size
+from kcli.topics.plan.selection import LEGAL
 
 Fields = Mapping[str, str]
 Words = tuple[str, ...]
@@ -149,7 +150,7 @@ def byte_count(value: str) -> int:
     if NUMBER.fullmatch(value) and 0 < int(value) < MIN_BARE_NUMBER:
         raise Usage(f"Add a unit to {value}: {value}GB, {value}MB, {value}kB or {value}B")
     try:
-        return throttles.parse_rate(value)
+        return parse_rate(value)
     except ValueError:
         raise Usage(f"'{value}' is not a size: enter 50MB, 1GiB or 500B") from None
 

@@ -2,9 +2,9 @@
 
 from collections.abc import Mapping, Sequence
 
-from kcli.connection.sasl import SCRAM
-from kcli.errors import Usage
-from kcli.model.acls import (
+from kcli.access.plan import principals, rights
+from kcli.client.connection.sasl import SCRAM
+from kcli.client.model.acls import (
     CLUSTER,
     CONSUMER_OPERATIONS,
     EVERY,
@@ -15,7 +15,8 @@ from kcli.model.acls import (
     AclEntry,
     ResourcePattern,
 )
-from kcli.model.quotas import CLIENT_QUOTAS, IP_QUOTAS
+from kcli.client.model.quotas import CLIENT_QUOTAS, IP_QUOTAS
+from kcli.errors import Usage
 from kcli.monitor import security_rows
 from kcli.monitor.forms.command import (
     SECRET_FILE,
@@ -32,7 +33,6 @@ from kcli.monitor.forms.command import (
 )
 from kcli.monitor.forms.settings import alter_setting
 from kcli.monitor.security_rows import DEFAULT
-from kcli.plan import principals, rights
 
 BROKERS_LIMIT = "-1"  # as a period of a token
 

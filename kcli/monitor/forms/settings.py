@@ -2,7 +2,7 @@
 
 import re
 
-from kcli.connection.properties import SECRET
+from kcli.client.connection.properties import SECRET
 from kcli.errors import Usage
 from kcli.monitor.forms.command import (
     MIN_BARE_NUMBER,
@@ -21,7 +21,7 @@ from kcli.monitor.forms.command import (
     text,
     topic_name,
 )
-from kcli.render.units import format_size
+from kcli.text.units import format_size
 
 NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.$-]*")
 RETENTION_MS = ("retention.ms", "log.retention.ms")

@@ -3,8 +3,6 @@
 from collections.abc import Mapping
 
 from kcli.errors import Usage
-from kcli.model import exact_json
-from kcli.model.json_value import JsonValue
 from kcli.monitor.forms.command import (
     LATEST_SCHEMA,
     Fields,
@@ -20,6 +18,8 @@ from kcli.monitor.forms.command import (
     topic_name,
 )
 from kcli.monitor.forms.settings import setting_meaning, setting_value
+from kcli.text import exact_json
+from kcli.text.json_value import JsonValue
 
 REPEATED_FIELDS = ("partition", "key", "key_base64", "value", "value_base64", "headers")
 SCHEMA_OPTIONS = {"key": "--key-schema", "value": "--schema"}

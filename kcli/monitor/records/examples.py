@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from kcli.model.json_value import JsonValue
+from kcli.text.json_value import JsonValue
 
 # Below this depth an example has null, so that recursive schemas end.
 MAX_DEPTH = 6

@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Iterable, Sequence
 from typing import Generic, NamedTuple, TypeVar
 
-from kcli.common.ranges.offset_range import OffsetRange
+from kcli.records.ranges.offset_range import OffsetRange
 
 GROWTH = 4  # of a partition's pieces
 ROUND_BYTES = 32 << 20  # of the pieces that are read together

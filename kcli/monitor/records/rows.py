@@ -3,14 +3,14 @@
 import base64
 from collections.abc import Sequence
 
-from kcli.common.consoles.decoding_formatter import DecodingFormatter
-from kcli.common.dead_letter_headers import ERROR_PREFIXES, HeaderReader
 from kcli.monitor.json_output import Row
 from kcli.monitor.records.selection import record_command
-from kcli.render import shell_commands
-from kcli.render.console import DecodedPart, DecodedRecord, Json
-from kcli.serialization import KEY, VALUE, framing
-from kcli.serialization.decoder import RecordDecoder
+from kcli.records.consoles.decoding_formatter import DecodingFormatter
+from kcli.records.plan.dead_letter_headers import ERROR_PREFIXES, HeaderReader
+from kcli.records.render.console import DecodedPart, DecodedRecord, Json
+from kcli.records.serialization import KEY, VALUE, framing
+from kcli.records.serialization.decoder import RecordDecoder
+from kcli.text import shell_commands
 from kcli_protocol.records.batch import Record
 
 MAX_WHOLE_BYTES = 16_000  # of a larger record, a row has only the beginnings

@@ -10,19 +10,20 @@ from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterator, Sequence
 from typing import NamedTuple
 
-from kcli.common.ranges.offset_range import Key, OffsetRange
-from kcli.common.ranges.options import parse_bounds
-from kcli.common.ranges.source import RangeSource
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.errors import Usage, few_of
 from kcli.monitor.json_output import Row
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.records.merge import ROUND_BYTES, Match, Merge
 from kcli.monitor.records.rows import RecordRows
 from kcli.monitor.records.selection import LIVE, NEWEST, PAGE_SIZE, Selection
-from kcli.pipeline.decoding import FetchedBatch
-from kcli.plan.record_filter import record_filter
-from kcli.render import shell_commands
-from kcli.serialization.decoder import record_decoder
+from kcli.records.plan.record_filter import record_filter
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.options import parse_bounds
+from kcli.records.ranges.source import RangeSource
+from kcli.records.serialization.decoder import record_decoder
+from kcli.text import shell_commands
 from kcli_protocol.records.batch import Record
 
 EVENT_INTERVAL_S = 0.25  # also without news: the caller can stop a search only between two events
@@ -97,7 +98,7 @@ class RecordSearch:
         of_searched = [line for line in self._filter_decoder.problems() if line not in of_shown]
         yield {"notices": [*of_shown, *(f"Among the searched records: {line}" for line in of_searched)]}
 
-    def _partitions(self, source: RangeSource) -> tuple[list[Key], list[str]]:
+    def _partitions(self, source: RangeSource) -> tuple[list[TopicPartition], list[str]]:
         """Those to read, and the names of those without a leader."""
         topic, partition = self._selection.topic, self._selection.partition
         keys = source.partitions([topic], () if partition is None else [partition])
@@ -215,7 +216,7 @@ def _cursor(total: int, remaining: Sequence[OffsetRange]) -> str:
     return ",".join([str(total), *ranges]) if ranges else ""
 
 
-def _parse_cursor(cursor: str, topic: str, keys: Collection[Key]) -> tuple[int, list[OffsetRange]]:
+def _parse_cursor(cursor: str, topic: str, keys: Collection[TopicPartition]) -> tuple[int, list[OffsetRange]]:
     """The total of the search, and what is left of it, without the rest of other partitions. Raises Usage."""
     total, *parts = cursor.split(",")
     try:

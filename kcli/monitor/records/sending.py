@@ -3,16 +3,17 @@
 from collections.abc import Iterator
 from http import HTTPStatus
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.model import Topic
 from kcli.errors import Failure, Usage
-from kcli.model import Topic, exact_json
 from kcli.monitor.forms.command import LATEST_SCHEMA, OutgoingRecord
 from kcli.monitor.records.examples import AvroExample, json_schema_example
-from kcli.plan.json_records import JsonRecordParser
-from kcli.registry import AVRO, PROTOBUF, RegistryRefused, SchemaSource, SchemaVersion, discovery
-from kcli.render.units import count_of
-from kcli.serialization import KEY, VALUE, InvalidValue, framing
-from kcli.serialization.encoder import UnknownSchema, schema_encoder
+from kcli.records.plan.json_records import JsonRecordParser
+from kcli.records.registry import AVRO, PROTOBUF, RegistryRefused, SchemaSource, SchemaVersion, discovery
+from kcli.records.serialization import KEY, VALUE, InvalidValue, framing
+from kcli.records.serialization.encoder import UnknownSchema, schema_encoder
+from kcli.text import exact_json
+from kcli.text.units import count_of
 
 NULL = b"null"
 

@@ -12,11 +12,11 @@ from prompt_toolkit.layout import HSplit, Layout, Window
 from prompt_toolkit.layout.controls import FormattedTextControl
 
 from kcli.files import user_folders
+from kcli.groups.render import lag
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.terminal.screen import VIEWS, Screen
-from kcli.render import lag
 
 REFRESH_S = 0.5
 BAR_LINES = 2

@@ -3,12 +3,12 @@
 import time
 from collections.abc import Sequence
 
-from kcli.model.groups import GroupLag
+from kcli.client.model.groups import GroupLag
+from kcli.groups.render import lag
+from kcli.groups.render.lag import Window
 from kcli.monitor import text
 from kcli.monitor.json_output import Row
 from kcli.monitor.state import ClusterState
-from kcli.render import lag
-from kcli.render.lag import Window
 from kcli.report import printable
 
 # The characters of a key and a value in the list of records.

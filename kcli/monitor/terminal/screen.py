@@ -5,7 +5,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TypeVar
 
-from kcli.model.groups import GroupLag
+from kcli.client.model.groups import GroupLag
+from kcli.groups.render.lag import Window
 from kcli.monitor import text
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
@@ -13,7 +14,6 @@ from kcli.monitor.records.selection import LIVE, NEWEST, Selection
 from kcli.monitor.state import ClusterState
 from kcli.monitor.terminal import details, views
 from kcli.monitor.terminal.record_feed import RecordFeed
-from kcli.render.lag import Window
 from kcli.report import printable
 
 VIEWS = OVERVIEW, BROKERS, TOPICS, GROUPS, FINDINGS, RECORDS = (

@@ -2,11 +2,12 @@
 
 from collections.abc import Sequence
 
+from kcli.doctor import render as doctor
+from kcli.groups.render import lag
+from kcli.groups.render.lag import Window
 from kcli.monitor import health_summary, json_output, text
 from kcli.monitor.rates import total
 from kcli.monitor.state import ClusterState, DoctorResult
-from kcli.render import doctor, lag
-from kcli.render.lag import Window
 
 MAX_FINDING_LINES = 6  # on the overview
 TOPIC_NUMBERS_COLUMNS = 52  # the name has the rest of the line

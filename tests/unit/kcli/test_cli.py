@@ -15,8 +15,8 @@ import pytest
 from click.shell_completion import ShellComplete
 
 from kcli import KAFKA_VERSION, __version__, cli
-from kcli.model.groups import GroupListing
-from kcli.names import old_names
+from kcli.client.model.groups import GroupListing
+from kcli.command_line import old_names
 from kcli_protocol.messages.metadata import MetadataResponse
 from tests.support.scripted import SILENCE, ScriptedBroker
 from tests.support.world import World, run
@@ -99,8 +99,13 @@ def test_a_list_of_topics_loads_little() -> None:
         line = ["topics", "--list", "--bootstrap-server", f"{host}:{port}"]
         told = subprocess.run([sys.executable, "-c", code, *line], cwd=ROOT, capture_output=True, text=True, check=True)
     loaded = set(told.stderr.split())
-    assert "kcli.client.topics" in loaded
-    assert not loaded & {"kcli.client.groups", "kcli.client.configs", "kcli.model.groups", "kcli_protocol.schema_text"}
+    assert "kcli.client.admin.topics" in loaded
+    assert not loaded & {
+        "kcli.client.admin.groups",
+        "kcli.client.admin.configs",
+        "kcli.client.model.groups",
+        "kcli_protocol.schema_text",
+    }
     dear = {
         "kafka",
         "re2",

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from kcli.serialization import InvalidValue
-from kcli.serialization.json_codec import JsonSchemaCodec
+from kcli.records.serialization import InvalidValue
+from kcli.records.serialization.json_codec import JsonSchemaCodec
 
 
 @pytest.mark.parametrize(

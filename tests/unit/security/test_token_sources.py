@@ -13,7 +13,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey, generate_private_key
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-from kcli.connection import sasl
+from kcli.client.connection import sasl
 from kcli.errors import Setup
 from kcli_security import oauthbearer
 from kcli_security.scram import LoginRefused

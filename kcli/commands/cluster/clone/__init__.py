@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 import click
 
+from kcli.client.connection import contexts
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.command_line import argparse4j, options
@@ -13,10 +14,9 @@ from kcli.command_line.jopt_simple import EXPLAIN_HELP
 from kcli.commands.cluster import cluster_folder
 from kcli.commands.cluster.clone import render
 from kcli.commands.cluster.clone.plan import READ_COMMITTED, READ_UNCOMMITTED, Origin, Outcome, Request
-from kcli.common.ranges import options as range_options
-from kcli.connection import contexts
 from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
+from kcli.records.ranges import options as range_options
 from kcli.report import Report
 
 __all__ = ["Request", "clone_options", "fill", "pull", "report"]

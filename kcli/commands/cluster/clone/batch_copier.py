@@ -10,13 +10,14 @@ from collections.abc import Sequence
 from itertools import groupby
 from operator import attrgetter
 
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.cluster.offline.stopped_cluster import StoppedCluster
 from kcli.commands.cluster.clone.schema_copier import SchemaCopier
-from kcli.common.ranges.offset_range import Key, OffsetRange
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.reader import RangeReader
-from kcli.pipeline.decoding import FetchedBatch
-from kcli.pipeline.stop_signals import DeferredStop
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.reader import RangeReader
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL, Header, header
@@ -31,7 +32,7 @@ class BatchCopier:
         self, local: StoppedCluster, schemas: SchemaCopier | None, *, committed: bool, max_bytes: int | None
     ) -> None:
         self._local, self._schemas, self._committed, self._max_bytes = local, schemas, committed, max_bytes
-        self.records, self.bytes = Counter[Key](), Counter[Key]()
+        self.records, self.bytes = Counter[TopicPartition](), Counter[TopicPartition]()
         self._total_bytes = 0
         self.is_full = False
 

@@ -3,17 +3,17 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 
-from kcli import formats
-from kcli.client import Admin
+from kcli import server_files
+from kcli.client.admin import Admin
+from kcli.client.model import ZERO_ID, Topic, TopicPartition
+from kcli.client.model.offsets import LATEST
 from kcli.cluster.offline.stopped_cluster import StoppedCluster
 from kcli.commands.cluster.clone import plan, render, source_cluster
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, ClonedTopic, Conflict, Request
 from kcli.commands.cluster.clone.source_cluster import Selection
-from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
-from kcli.common.ranges.source import RangeSource
 from kcli.errors import few_of
-from kcli.model import ZERO_ID, Topic
-from kcli.model.offsets import LATEST
+from kcli.records.ranges.offset_range import Bounds, OffsetRange
+from kcli.records.ranges.source import RangeSource
 
 
 class Comparison:
@@ -32,7 +32,7 @@ class Comparison:
         self.topics = dict(clone.topics)
         self.new: list[Topic] = []
         self.continued: list[Topic] = []
-        self.local_records: dict[Key, int] = {}
+        self.local_records: dict[TopicPartition, int] = {}
         self.conflicts: dict[Conflict, list[str]] = defaultdict(list)
         for name, source in selection.topics.items():
             self._compare_topic(name, source, is_requested=name in selection.requested)
@@ -52,7 +52,7 @@ class Comparison:
         elif local is not None and not (local.id == source.id and self._is_empty(name, local.partitions)):
             self.conflicts[Conflict.OTHER_LOCAL_TOPIC].append(name)
         else:  # an empty topic with the id of the source is from a run that was interrupted before clone.json
-            local_id = formats.new_id() if source.id == ZERO_ID else source.id
+            local_id = server_files.new_id() if source.id == ZERO_ID else source.id
             partitions, bounds = (ClonedPartition(),) * len(source.partitions), self._request.bounds
             self.topics[name] = ClonedTopic(local_id, source.id, plan.first_local_epoch(source), partitions, bounds)
             self.new.append(source)
@@ -70,7 +70,7 @@ class Comparison:
                 f"The clone has {names} already, and continues at its end: {options} do not apply.\n"
                 "For earlier records, wipe the cluster and clone again, or use another --dir."
             )
-        positions, keys_by_bounds = self._positions(admin, source), defaultdict[Bounds, list[Key]](list)
+        positions, keys_by_bounds = self._positions(admin, source), defaultdict[Bounds, list[TopicPartition]](list)
         for key in positions:
             keys_by_bounds[Bounds() if self._has_start(key) else self.topics[key[0]].bounds].append(key)
         ranges = []
@@ -81,10 +81,10 @@ class Comparison:
                 ranges.append(part._replace(start=start, end=max(start, part.end)))
         return sorted(ranges)
 
-    def _has_start(self, key: Key) -> bool:
+    def _has_start(self, key: TopicPartition) -> bool:
         return self.topics[key[0]].partition(key[1]).start is not None
 
-    def _partitions_with_leaders(self) -> Iterator[Key]:
+    def _partitions_with_leaders(self) -> Iterator[TopicPartition]:
         for topic in (*self.new, *self.continued):
             for partition in topic.partitions:
                 if partition.leader is None:
@@ -92,7 +92,7 @@ class Comparison:
                 else:
                     yield topic.name, partition.id
 
-    def _positions(self, admin: Admin, source: RangeSource) -> dict[Key, int]:
+    def _positions(self, admin: Admin, source: RangeSource) -> dict[TopicPartition, int]:
         """The next offset of each partition that has no conflict; 0 if its start is still to be chosen."""
         positions, last_records = {}, {}
         for key in self._partitions_with_leaders():

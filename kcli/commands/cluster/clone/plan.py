@@ -8,8 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
-from kcli.common.ranges.offset_range import Bounds, Key, OffsetRange
-from kcli.model import ZERO_ID, Setting, Topic
+from kcli.client.model import ZERO_ID, Setting, Topic, TopicPartition
+from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
 READ_COMMITTED, READ_UNCOMMITTED = "read_committed", "read_uncommitted"
 EPOCH_STEP = 1_000_000  # local leader epochs begin at a multiple of it
@@ -181,7 +181,7 @@ def first_local_offset(
     return min(offsets, default=None)
 
 
-def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[Key]) -> list[OffsetRange]:
+def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[TopicPartition]) -> list[OffsetRange]:
     """Shorten each range to a share of its offsets: its last ones for the partitions in `newest`, else its first."""
     from_end, shortened = set(newest), []
     for part in ranges:
@@ -191,7 +191,7 @@ def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[Key
     return shortened
 
 
-def with_partitions(clone: Clone, changes: Mapping[Key, ClonedPartition]) -> Clone:
+def with_partitions(clone: Clone, changes: Mapping[TopicPartition, ClonedPartition]) -> Clone:
     """The clone with these partitions changed or added."""
     counts = {name: len(topic.partitions) for name, topic in clone.topics.items()}
     for name, index in changes:

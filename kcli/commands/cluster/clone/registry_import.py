@@ -6,17 +6,17 @@ from contextlib import suppress
 from graphlib import TopologicalSorter
 from urllib.parse import quote
 
+from kcli.client.connection import properties
+from kcli.client.connection.registry_settings import URL
 from kcli.cluster import node_settings
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.nodes import read_node
 from kcli.cluster.security_settings import ADMIN
-from kcli.connection import properties
-from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, few_of
 from kcli.files.user_folders import CLONE_SCHEMAS
-from kcli.registry import RegistryRefused, SchemaVersion, subjects
-from kcli.registry.client import RegistryClient
-from kcli.registry.folder import SchemaFolder
+from kcli.records.registry import RegistryRefused, SchemaVersion, subjects
+from kcli.records.registry.client import RegistryClient
+from kcli.records.registry.folder import SchemaFolder
 
 
 def import_schemas(cluster: LocalCluster) -> None:

@@ -2,11 +2,12 @@
 
 from collections.abc import Mapping, Sequence
 
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset
 from kcli.commands.cluster.clone.plan import Conflict, Outcome
-from kcli.common.ranges.offset_range import Key, OffsetRange
 from kcli.errors import few_lines, few_of
-from kcli.model.groups import CommittedOffset
-from kcli.render.units import count_of, format_size
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.text.units import count_of, format_size
 
 MAX_SHOWN_PARTITIONS = 20
 CLONE_AGAIN = "To clone it anew, delete the topic in the local cluster, and run: kcli cluster up --topic NAME{dir}"
@@ -44,11 +45,13 @@ def schemas_not_copied(reason: str, dir_option: str) -> str:
     )
 
 
-def from_offset(key: Key, offset: int) -> str:
+def from_offset(key: TopicPartition, offset: int) -> str:
     return f"{key[0]}-{key[1]} from offset {offset} on"
 
 
-def group_notes(group: str, offsets: Mapping[Key, CommittedOffset], logs: Mapping[Key, OffsetRange]) -> list[str]:
+def group_notes(
+    group: str, offsets: Mapping[TopicPartition, CommittedOffset], logs: Mapping[TopicPartition, OffsetRange]
+) -> list[str]:
     """Lines about committed offsets outside of the copied records, where consumers use their auto.offset.reset."""
     before, beyond = [], []
     for key, committed in sorted(offsets.items()):

@@ -12,7 +12,11 @@ from typing import NamedTuple
 
 import click
 
-from kcli.client import Admin
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection, properties, target
+from kcli.client.consumer.truncation import LogPosition, LogTruncated
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.stop_signals import stop_on_signals
 from kcli.cluster import nodes
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.offline.stopped_cluster import StoppedCluster, TopicDefinition, open_stopped_cluster
@@ -24,16 +28,13 @@ from kcli.commands.cluster.clone.comparison import Comparison
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, CopiedPartition, Origin, Outcome, Request
 from kcli.commands.cluster.clone.schema_copier import SchemaCopier, schema_copier
 from kcli.commands.cluster.clone.source_cluster import GroupOffsets
-from kcli.common.ranges import options as range_options
-from kcli.common.ranges.identity import Replaced
-from kcli.common.ranges.offset_range import Key, OffsetRange, describe_size, total
-from kcli.common.ranges.progress import ReadProgressBar
-from kcli.common.ranges.source import RangeSource, UnknownTopic
-from kcli.connection import Connection, properties, target
 from kcli.errors import NO_BROKER, Failure, Setup, Unreachable, few_of
-from kcli.pipeline.stop_signals import stop_on_signals
-from kcli.pipeline.truncation import LogPosition, LogTruncated
-from kcli.render.units import count_of, format_size
+from kcli.records.ranges import options as range_options
+from kcli.records.ranges.identity import Replaced
+from kcli.records.ranges.offset_range import OffsetRange, describe_size, total
+from kcli.records.ranges.progress import ReadProgressBar
+from kcli.records.ranges.source import RangeSource, UnknownTopic
+from kcli.text.units import count_of, format_size
 
 
 class _Source(NamedTuple):
@@ -216,7 +217,7 @@ class _Run:
         return clone
 
     def _copy(
-        self, ranges: Sequence[OffsetRange], starts: Mapping[Key, LogPosition], *, committed: bool
+        self, ranges: Sequence[OffsetRange], starts: Mapping[TopicPartition, LogPosition], *, committed: bool
     ) -> tuple[BatchCopier, list[OffsetRange]]:
         """Returns the copier with its counts, and what the source has deleted meanwhile."""
         copier = BatchCopier(self._local, self._source.schemas, committed=committed, max_bytes=self._request.max_bytes)
@@ -240,7 +241,7 @@ class _Run:
             self._bar.notice(f"Stopped at --max-size. To continue: kcli cluster pull{self._dir_option}")
         return copier, reader.deleted
 
-    def _warn(self, logs: Mapping[Key, OffsetRange], groups: GroupOffsets) -> None:
+    def _warn(self, logs: Mapping[TopicPartition, OffsetRange], groups: GroupOffsets) -> None:
         """Print what consumers of the clone will miss."""
         has_end = (self._request.bounds.until_ms, self._request.bounds.until_offset) != (None, None)
         lines = [] if has_end else self._source.ranges.open_transactions(list(logs))

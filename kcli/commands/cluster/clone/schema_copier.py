@@ -9,21 +9,21 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
+from kcli.client.connection import Connection
+from kcli.client.connection.registry_settings import URL
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.cluster import nodes
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.commands.cluster.clone import render
-from kcli.common.record_schemas import records_with_schemas, versions_of
-from kcli.connection import Connection
-from kcli.connection.registry_settings import URL
 from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
-from kcli.pipeline.decoding import Corrupt, FetchedBatch
-from kcli.registry import NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion, discovery, subjects
-from kcli.registry.folder import SchemaFolder, SchemaId
-from kcli.registry.references import MAX_REFERENCES
-from kcli.serialization import KEY, VALUE
-from kcli.serialization.framing import schema_id_of
-from kcli.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
+from kcli.records.record_schemas import records_with_schemas, versions_of
+from kcli.records.registry import NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion, discovery, subjects
+from kcli.records.registry.folder import SchemaFolder, SchemaId
+from kcli.records.registry.references import MAX_REFERENCES
+from kcli.records.serialization import KEY, VALUE
+from kcli.records.serialization.framing import schema_id_of
+from kcli.records.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
 
 MAX_VERSIONS = 1_000  # the latest ones of a subject; older ones are copied if records name them
 MAX_SUBJECTS = 5  # of one schema: that of a string may be the key of every topic

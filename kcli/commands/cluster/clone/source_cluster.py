@@ -4,21 +4,20 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli import formats
-from kcli.client import Admin
+from kcli import server_files
+from kcli.client.admin import Admin
+from kcli.client.model import INTERNAL_TOPICS, ConfigResource, Topic, TopicPartition
+from kcli.client.model.groups import CommittedOffset
 from kcli.commands.cluster.clone import plan
 from kcli.commands.cluster.clone.plan import Clone, Request
-from kcli.common.ranges.offset_range import Key
-from kcli.common.ranges.source import RangeSource
 from kcli.errors import Failure, Refused, few_of
-from kcli.model import INTERNAL_TOPICS, ConfigResource, Topic
-from kcli.model.groups import CommittedOffset
-from kcli.names.spelling import did_you_mean
+from kcli.records.ranges.source import RangeSource
+from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records import batch
 
 ELECTION_WAIT_S, RETRY_S = 5.0, 0.25  # then a partition without a leader is left for a later run
-GroupOffsets = Mapping[str, Mapping[Key, CommittedOffset]]
+GroupOffsets = Mapping[str, Mapping[TopicPartition, CommittedOffset]]
 
 
 class Selection(NamedTuple):
@@ -71,7 +70,7 @@ def _committed_offsets(admin: Admin, groups: Sequence[str]) -> GroupOffsets:
     return offsets
 
 
-def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Collection[Key]) -> Failure:
+def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Collection[TopicPartition]) -> Failure:
     if offsets and topics:
         own_topics = few_of(sorted({topic for topic, _ in offsets}))
         return Failure(f"Group {group} has no committed offsets in {few_of(topics)}.", f"It has some in {own_topics}.")
@@ -89,7 +88,7 @@ def local_settings(admin: Admin, topics: Sequence[str], notice: Callable[[str], 
         settings[resource.name] = plan.local_settings(() if isinstance(result, Refused) else result)
         for name, value in list(settings[resource.name].items()):
             try:
-                formats.check_topic_configs({name: value})
+                server_files.check_topic_configs({name: value})
             except Failure:  # other implementations of Kafka have further values
                 notice(f"The setting {name}={value} of {resource.name} is left out: it is not valid here.")
                 del settings[resource.name][name]
@@ -99,7 +98,7 @@ def local_settings(admin: Admin, topics: Sequence[str], notice: Callable[[str], 
     return settings
 
 
-def truncated_partitions(admin: Admin, last_records: Mapping[Key, tuple[int, int]]) -> set[Key]:
+def truncated_partitions(admin: Admin, last_records: Mapping[TopicPartition, tuple[int, int]]) -> set[TopicPartition]:
     """The partitions in which another record has the offset of the last copied one, as after an unclean election.
 
     last_records  the offset and the leader epoch of that record

@@ -10,9 +10,9 @@ import os
 from kcli.cluster.atomic_files import writing
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, ClonedTopic, Origin
-from kcli.common.ranges.offset_range import Bounds
 from kcli.errors import Failure
 from kcli.files import atomic_writes, documents
+from kcli.records.ranges.offset_range import Bounds
 
 VERSION = 1
 

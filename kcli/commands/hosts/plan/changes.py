@@ -3,11 +3,11 @@
 import re
 from collections.abc import Collection, Mapping
 
+from kcli.client.connection.properties import HIDDEN, SECRET
+from kcli.commands.hosts.model import KAFKA, RESTART, START, Host, HostChange, HostsCluster, HostState
 from kcli.commands.hosts.plan import checks, host_files
 from kcli.commands.hosts.plan.data_directories import FORMATTED
-from kcli.connection.properties import HIDDEN, SECRET
 from kcli.errors import Failure
-from kcli.model.hosts import KAFKA, RESTART, START, Host, HostChange, HostsCluster, HostState
 from kcli_protocol.properties import parse_to_dict
 
 VERSION = re.compile(r"(?:^|-)(\d+(?:\.\d+)+)(?:-|$)")  # in kafka_2.13-4.4.0 and 0.2.0-5e1f0a9c

@@ -3,12 +3,12 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kcli.commands.hosts.model import KAFKA, DataDirectory, Host, HostFindings, HostsCluster, HostState, NodeProcess
 from kcli.commands.hosts.plan import data_directories, host_files
 from kcli.commands.hosts.plan.description import VOTERS
+from kcli.commands.hosts.ssh import host_packages as packages
 from kcli.errors import Failure, few_of
-from kcli.model.hosts import KAFKA, DataDirectory, Host, HostFindings, HostsCluster, HostState, NodeProcess
-from kcli.render.units import format_size
-from kcli.ssh import host_packages as packages
+from kcli.text.units import format_size
 from kcli_protocol.properties import parse_to_dict
 
 PROGRAM_BYTES = 160 << 20  # unpacked; twice as much while an older one is still there

@@ -1,7 +1,7 @@
 """Checks of data directories: kcli formats none that may contain data, and drops none that does."""
 
-from kcli.model.hosts import DataDirectory, Host, HostNode, HostsCluster, HostState
-from kcli.render.units import format_size
+from kcli.commands.hosts.model import DataDirectory, Host, HostNode, HostsCluster, HostState
+from kcli.text.units import format_size
 
 MIN_FREE_BYTES = 256 << 20  # for the first segments of a node
 FORMATTED = "formatted"  # a file that lists the formatted directories of a host

@@ -8,11 +8,11 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+from kcli.client.model import LocalNode
 from kcli.cluster import node_settings
+from kcli.commands.hosts.model import KAFKA, KCLI, Host, HostNode, HostsCluster
 from kcli.errors import Failure, few_of
-from kcli.model import LocalNode
-from kcli.model.hosts import KAFKA, KCLI, Host, HostNode, HostsCluster
-from kcli.render.units import count_of
+from kcli.text.units import count_of
 
 DIRECTORY = "/var/lib/kafka"
 PORT, CONTROLLER_PORT = 9092, 9093

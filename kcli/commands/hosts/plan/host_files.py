@@ -5,8 +5,8 @@ import json
 import shlex
 from collections.abc import Mapping
 
+from kcli.commands.hosts.model import KAFKA, Host, HostNode, HostsCluster
 from kcli.commands.hosts.plan import voters
-from kcli.model.hosts import KAFKA, Host, HostNode, HostsCluster
 from kcli_protocol.properties import format_properties
 
 LAUNCHER, KEEPER, NODES, PROGRAM = "kcli", "keeper.py", "nodes.json", "program"
@@ -23,7 +23,7 @@ def files(
 
     program  the name of the program's folder, which contains its version; or its path, if kcli has not copied it
     python   the interpreter on the host
-    keeper   the text of kcli.ssh.keeper
+    keeper   the text of kcli.commands.hosts.ssh.keeper
     """
     contents = {member.properties: (format_properties(member.settings), PRIVATE) for member in host.members}
     if cluster.server != KAFKA:
@@ -77,7 +77,7 @@ def version_mapping_command(cluster: HostsCluster, program: str, python: str) ->
 
 
 def _nodes(cluster: HostsCluster, host: Host, program: str) -> str:
-    """The nodes that the keeper runs; see kcli.ssh.keeper."""
+    """The nodes that the keeper runs; see kcli.commands.hosts.ssh.keeper."""
     start = [start_script(cluster, program)] if cluster.server == KAFKA else [_kcli(cluster), "server-start"]
     nodes = [
         {

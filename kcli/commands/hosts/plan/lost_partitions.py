@@ -2,9 +2,8 @@
 
 from collections.abc import Collection, Sequence
 
-from kcli.model import Partition, Topic
-from kcli.model.moves import TopicPartition
-from kcli.model.replica_placement import Replicas
+from kcli.client.model import Partition, Topic, TopicPartition
+from kcli.reassignments.model import Replicas
 
 
 def partitions_on(topics: Sequence[Topic], brokers: Collection[int]) -> tuple[int, tuple[Topic, ...]]:

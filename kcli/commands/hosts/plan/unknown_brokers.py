@@ -3,8 +3,8 @@
 from collections import Counter
 from collections.abc import Collection, Sequence
 
-from kcli.model import Broker, Topic
-from kcli.model.hosts import HostsCluster, UnknownBroker
+from kcli.client.model import Broker, Topic
+from kcli.commands.hosts.model import HostsCluster, UnknownBroker
 
 
 def find_unknown_brokers(

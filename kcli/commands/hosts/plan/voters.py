@@ -9,9 +9,9 @@ import hashlib
 from collections.abc import Mapping
 from itertools import count
 
+from kcli.client.model import Quorum
 from kcli.cluster import node_settings
-from kcli.model import Quorum
-from kcli.model.hosts import Host, HostsCluster, HostState, VoterChanges
+from kcli.commands.hosts.model import Host, HostsCluster, HostState, VoterChanges
 
 KRAFT_VERSION, DYNAMIC = "kraft.version", 1
 MAX_LAG_MS = 5_000  # a voter that has lacked committed records for longer does not count for a majority
@@ -31,7 +31,7 @@ def first_voters(cluster: HostsCluster, states: Mapping[str, HostState]) -> dict
 
 
 def _directory_id(seed: str) -> str:
-    """An id like those of `kcli.formats.new_id`, from a seed."""
+    """An id like those of `kcli.server_files.new_id`, from a seed."""
     for attempt in count():
         raw = bytearray(hashlib.sha256(f"{seed} {attempt}".encode()).digest()[:16])
         raw[6] = raw[6] & 0x0F | 0x40

@@ -8,11 +8,11 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-from kcli.common.manifests.plan import acl_sentences, names, reading, values
-from kcli.common.manifests.plan.acl_sentences import ALLOW, DENY, LITERAL, PREFIXED
-from kcli.model.acls import CLUSTER, EVERY, Acl, AclEntry, ResourcePattern
-from kcli.model.manifests import ACLS, GRANTED, QUOTAS, TOPICS, UNSPECIFIED, USERS, Catalog, Node, Problem, Resource
-from kcli.model.quotas import Entity
+from kcli.client.model.acls import CLUSTER, EVERY, Acl, AclEntry, ResourcePattern
+from kcli.client.model.quotas import Entity
+from kcli.manifests.model import ACLS, GRANTED, QUOTAS, TOPICS, UNSPECIFIED, USERS, Catalog, Node, Problem, Resource
+from kcli.manifests.plan import acl_sentences, names, reading, values
+from kcli.manifests.plan.acl_sentences import ALLOW, DENY, LITERAL, PREFIXED
 
 BROKERS_DEFAULT = "-1"  # as a number of partitions or replicas
 TEMPLATE = re.compile(r"\{\{|\{%|\$\{")

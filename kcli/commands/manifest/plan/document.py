@@ -5,9 +5,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
-from kcli.common.manifests.plan import acl_sentences, names, values
-from kcli.common.manifests.plan.layers import escape
-from kcli.model.manifests import (
+from kcli.manifests.model import (
     ACLS,
     FEATURES,
     PARTITIONS,
@@ -22,6 +20,8 @@ from kcli.model.manifests import (
     State,
     Values,
 )
+from kcli.manifests.plan import acl_sentences, names, values
+from kcli.manifests.plan.layers import escape
 from kcli_security.scram import MIN_ITERATIONS
 
 Value: TypeAlias = "str | int | float | bool | Sequence[Value] | Mapping[str, Value] | None"

@@ -2,9 +2,9 @@
 
 from collections.abc import Mapping, Sequence
 
+from kcli.client.model.quotas import CLIENT, USER
 from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source, flatten, overriding
-from kcli.model.manifests import PARTITIONS, REPLICAS
-from kcli.model.quotas import CLIENT, USER
+from kcli.manifests.model import PARTITIONS, REPLICAS
 from kcli_security.scram import MECHANISMS
 
 REFERRED_KINDS = ("ConfigMap", "KafkaPrincipalRole")

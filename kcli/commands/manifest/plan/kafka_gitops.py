@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from kcli.client.model.acls import CLUSTER, EVERY
 from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source
-from kcli.common.manifests.plan.acl_sentences import PREFIXED
-from kcli.model.acls import CLUSTER, EVERY
-from kcli.model.manifests import PARTITIONS, REPLICAS, Node
+from kcli.manifests.model import PARTITIONS, REPLICAS, Node
+from kcli.manifests.plan.acl_sentences import PREFIXED
 
 ROLES = {
     "reader": (Grant(["read"], "topic", EVERY), Grant(["read"], "group", EVERY)),

@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
+from kcli.client.model.quotas import USER
 from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source, flatten
-from kcli.model.manifests import PARTITIONS, REPLICAS
-from kcli.model.quotas import USER
+from kcli.manifests.model import PARTITIONS, REPLICAS
 
 
 def convert(conversion: Conversion, documents: Sequence[Source]) -> None:

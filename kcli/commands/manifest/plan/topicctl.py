@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source
-from kcli.model.manifests import PARTITIONS, REPLICAS
+from kcli.manifests.model import PARTITIONS, REPLICAS
 
 ANY_PLACEMENT = "any"
 

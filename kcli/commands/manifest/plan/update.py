@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 
 from kcli.commands.manifest.plan.document import Document, Value, Writer
-from kcli.common.manifests.plan import acl_sentences, layers, names, values
-from kcli.common.manifests.plan.diff import NEVER_EXTRA, title
-from kcli.model.manifests import ACLS, FEATURES, SECTIONS, TOPICS, UNSPECIFIED, USERS, Manifest, Resource, State
+from kcli.manifests.model import ACLS, FEATURES, SECTIONS, TOPICS, UNSPECIFIED, USERS, Manifest, Resource, State
+from kcli.manifests.plan import acl_sentences, layers, names, values
+from kcli.manifests.plan.diff import NEVER_EXTRA, title
 
 
 class Update:

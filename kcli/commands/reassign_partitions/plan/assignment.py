@@ -14,11 +14,11 @@ Source: KIP-36 (racks), KIP-455; the striped placement of Kafka's controller, wh
 from collections.abc import Callable, Collection, Mapping, MutableSequence
 from typing import Any
 
-from kcli.common.reassignments.plan.documents import refuse_duplicates
+from kcli.client.model import Broker, Topic
+from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.errors import Failure
-from kcli.model import Broker, Topic
-from kcli.model.moves import ANY, TargetReplicas
-from kcli.model.replica_placement import Replicas
+from kcli.reassignments.model import Replicas
+from kcli.reassignments.plan.documents import refuse_duplicates
 
 RandomBelow = Callable[[int], int]  # returns a random number from 0 up to, not including, its argument
 NO_RACK = ""

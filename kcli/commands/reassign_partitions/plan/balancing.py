@@ -17,9 +17,9 @@ Source: Harvey, Ladner, Lovász, Tamir, "Semi-matchings for bipartite graphs and
 from collections import deque
 from itertools import pairwise
 
-from kcli.model.moves import TopicPartition
-from kcli.model.replica_placement import ReplicaLayout, Replicas
-from kcli.plan.replica_placement import BrokerLoads, Moves
+from kcli.client.model import TopicPartition
+from kcli.reassignments.model import ReplicaLayout, Replicas
+from kcli.reassignments.plan.replica_placement import BrokerLoads, Moves
 
 MAX_CANDIDATES = 64  # partitions of a broker that are compared for one move
 

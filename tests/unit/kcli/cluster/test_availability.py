@@ -2,10 +2,10 @@
 
 import pytest
 
+from kcli.client.model import LocalNode, Partition, Quorum, QuorumReplica, Topic
 from kcli.cluster import availability, network_partition
 from kcli.cluster.node_settings import NodeAddresses, plan_nodes
 from kcli.errors import Failure
-from kcli.model import LocalNode, Partition, Quorum, QuorumReplica, Topic
 
 BOTH = ("broker", "controller")
 ALONE = LocalNode(0, BOTH, 9092, 19092)

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from kcli.client.model import DirectoryMeta
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import NodeFolder
 from kcli.errors import Failure
-from kcli.formats import storage
-from kcli.model import DirectoryMeta
+from kcli.server_files import storage
 from kcli_protocol.ids import DirectoryId, NodeId, uuid_text
 from kcli_server.metadata import metadata_records
 from tests.support.metadata_files import id_, snapshot

@@ -2,10 +2,10 @@
 
 import pytest
 
+from kcli.client.model import LocalNode
 from kcli.cluster import node_settings
 from kcli.cluster.node_settings import NodeAddresses
 from kcli.errors import Failure
-from kcli.model import LocalNode
 
 BOTH = ("broker", "controller")
 ALONE = LocalNode(0, BOTH, 9092, 19092)

@@ -2,8 +2,8 @@
 
 import pytest
 
+from kcli.client.model import Broker, LocalNode
 from kcli.cluster import status_text
-from kcli.model import Broker, LocalNode
 
 NODE = LocalNode(0, ("broker", "controller"), 9092, 19092)
 SECOND_NODE = LocalNode(1, ("broker",), 9093, None)

@@ -6,9 +6,9 @@ from typing import Any
 import click
 import pytest
 
+from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.command_line.options import Given
-from kcli.connection import Connection
 from kcli.errors import Failure, Setup, Usage
 from kcli.report import Report
 

@@ -12,22 +12,22 @@ import jsonschema
 import pytest
 
 from kcli import cli
+from kcli.client.connection import Connection
+from kcli.client.connection.properties import parse_addresses
+from kcli.client.model import ConfigResource, NewTopic
+from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.offsets import EARLIEST
 from kcli.cluster import guard, membership, node_settings
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.offline import pending_snapshot
 from kcli.commands.cluster import clone
 from kcli.commands.cluster.clone.plan import Origin, Request
-from kcli.connection import Connection
-from kcli.connection.properties import parse_addresses
-from kcli.model import ConfigResource, NewTopic
-from kcli.model.groups import CommittedOffset
-from kcli.model.offsets import EARLIEST
-from kcli.registry import AVRO, Reference, Schema, discovery
-from kcli.registry.client import RegistryClient
-from kcli.serialization import VALUE
-from kcli.serialization.decoder import record_decoder
-from kcli.serialization.framing import HEADERS, header_value, prefix
+from kcli.records.registry import AVRO, Reference, Schema, discovery
+from kcli.records.registry.client import RegistryClient
+from kcli.records.serialization import VALUE
+from kcli.records.serialization.decoder import record_decoder
+from kcli.records.serialization.framing import HEADERS, header_value, prefix
 from tests.support import clones
 from tests.support.broker import ROOT, Broker
 from tests.support.clients import produce

@@ -2,10 +2,10 @@
 
 import pytest
 
+from kcli.client.model import ZERO_ID, Partition, Setting, Topic
 from kcli.commands.cluster.clone import plan
 from kcli.commands.cluster.clone.plan import ClonedPartition, ClonedTopic, Conflict
-from kcli.common.ranges.offset_range import OffsetRange
-from kcli.model import ZERO_ID, Partition, Setting, Topic
+from kcli.records.ranges.offset_range import OffsetRange
 
 LOCAL = 1_000_000
 CLONED = ClonedTopic("id", "id", LOCAL, (ClonedPartition(5, 20), ClonedPartition(5, None)))

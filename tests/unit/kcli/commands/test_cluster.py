@@ -14,7 +14,7 @@ from typing import Any
 import jsonschema
 import pytest
 
-from kcli.model import Broker, Cluster
+from kcli.client.model import Broker, Cluster
 from tests.support.calls import Calls
 from tests.support.waiting import answers, free_port, free_ports, until
 from tests.support.world import World, run

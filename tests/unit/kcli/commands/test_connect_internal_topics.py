@@ -7,8 +7,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from kcli.client.model import Broker, NewTopic
 from kcli.errors import Refused
-from kcli.model import Broker, NewTopic
 from kcli_protocol.errors import ErrorCode
 from tests.support.world import World, run
 

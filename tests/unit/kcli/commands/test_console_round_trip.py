@@ -4,8 +4,8 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
-from kcli.pipeline.decoding import FetchedBatch, split_batches
-from kcli.pipeline.encoding import OpenBatch
+from kcli.client.pipeline.decoding import FetchedBatch, split_batches
+from kcli.client.pipeline.encoding import OpenBatch
 from kcli_protocol.records.batch import CODECS
 
 # Some are texts with line ends, marks or JSON; some begin like records with a schema, and one is decoded.

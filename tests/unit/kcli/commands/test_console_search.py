@@ -1,6 +1,6 @@
 """Searches of kcli console-consumer: what is read first, and what the closing sentences admit."""
 
-from kcli.pipeline.partitioner import partition_for_key
+from kcli.client.producer.partitioner import partition_for_key
 from tests.support.consoles import fill, numbers
 from tests.support.log_broker import OUT_OF_RANGE
 

@@ -7,11 +7,11 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT
+from kcli.client.consumer.shares.share_reader import DeliveredRecord, DeliveredRecords
 from kcli.commands.console_share_consumer.printer import SharePrinter
-from kcli.common.consoles.runs import UnprintableRecord
-from kcli.pipeline.shares.acquired_records import ACCEPT, REJECT
-from kcli.pipeline.shares.share_reader import DeliveredRecord, DeliveredRecords
-from kcli.render.console import Json, Text
+from kcli.records.consoles.runs import UnprintableRecord
+from kcli.records.render.console import Json, Text
 from kcli_protocol.messages.find_coordinator import FindCoordinatorResponse
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseBroker
 from tests.support.scripted import ScriptedBroker

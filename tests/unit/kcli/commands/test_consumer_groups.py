@@ -9,7 +9,7 @@ from unittest import mock
 import jsonschema
 import pytest
 
-from kcli.model.groups import CommittedOffset
+from kcli.client.model.groups import CommittedOffset
 from tests.support.world import Script, World, run
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/consumer-groups.schema.json").read_text())

@@ -8,7 +8,7 @@ import json
 import jsonschema
 import pytest
 
-from kcli.pipeline.encoding import OpenBatch
+from kcli.client.pipeline.encoding import OpenBatch
 from kcli_protocol.records.batch import CODECS
 from tests.support.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
 

@@ -7,10 +7,10 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli import formats
+from kcli import server_files
+from kcli.client.pipeline import known_settings
 from kcli.command_line import options
 from kcli.commands.context import aligned
-from kcli.pipeline import known_settings
 from kcli_protocol.properties import parse_to_dict
 from tests.support.world import run
 
@@ -49,7 +49,7 @@ def test_the_files_in_the_docs_are_valid() -> None:
     assert not [
         found
         for file in files
-        if (found := known_settings.unknown_settings(parse_to_dict(file), formats.broker_settings))
+        if (found := known_settings.unknown_settings(parse_to_dict(file), server_files.broker_settings))
     ]
 
 

@@ -5,18 +5,18 @@ import random
 
 import pytest
 
+from kcli.client.consumer.truncation import LogPosition
+from kcli.client.model import NewTopic, Partition, Setting, Topic
+from kcli.client.pipeline.decoding import FetchedBatch, own_records
 from kcli.commands.copy import journal, plan, schema_ids
 from kcli.commands.copy.comparison import compare
 from kcli.commands.copy.packing import pack, without_first
 from kcli.commands.copy.plan import LeftRecords, Route
 from kcli.commands.copy.schema_ids import Registered
-from kcli.common.ranges.offset_range import Bounds, OffsetRange
 from kcli.errors import Setup
-from kcli.model import NewTopic, Partition, Setting, Topic
-from kcli.pipeline.decoding import FetchedBatch, own_records
-from kcli.pipeline.truncation import LogPosition
-from kcli.plan.record_filter import RecordFilter, record_filter
-from kcli.serialization import KEY, VALUE, framing
+from kcli.records.plan.record_filter import RecordFilter, record_filter
+from kcli.records.ranges.offset_range import Bounds, OffsetRange
+from kcli.records.serialization import KEY, VALUE, framing
 from kcli_protocol.records.batch import GZIP, HEADER_SIZE, ZSTD, Record, header
 from kcli_protocol.records.build import build, rebuild, recompress, restamp_append_time
 

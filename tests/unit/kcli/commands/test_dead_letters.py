@@ -8,8 +8,8 @@ import pytest
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.key_history import KeyHistory
 from kcli.commands.dead_letters.plan import Letter, LetterFilter, OffsetSet
-from kcli.common.dead_letter_headers import Cause, HeaderReader
 from kcli.errors import Usage
+from kcli.records.plan.dead_letter_headers import Cause, HeaderReader
 from kcli_protocol.records.batch import GZIP, NONE, Record
 
 CONNECT = (

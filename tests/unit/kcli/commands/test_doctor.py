@@ -6,7 +6,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.plan.doctor import CHECKS
+from kcli.doctor.plan import CHECKS
 from tests.support.world import Script, World, run
 
 ROOT = Path(__file__).parents[4]

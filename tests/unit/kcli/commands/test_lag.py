@@ -7,11 +7,11 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.common.groups import unread_records
+from kcli.client.pipeline.encoding import OpenBatch
 from kcli.errors import Refused
-from kcli.pipeline.encoding import OpenBatch
-from kcli.plan.unread_records import KnownLog as Known
-from kcli.plan.unread_records import UnreadRecords, count_unread
+from kcli.groups import unread_records
+from kcli.groups.plan.unread_records import KnownLog as Known
+from kcli.groups.plan.unread_records import UnreadRecords, count_unread
 from tests.support.world import Script, World, run
 from tests.support.world_groups import Log
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.connection import Connection
-from kcli.model import ZERO_ID, Broker, Quorum, QuorumNode, QuorumReplica
+from kcli.client.connection import Connection
+from kcli.client.model import ZERO_ID, Broker, Quorum, QuorumNode, QuorumReplica
 from tests.support import world as worlds
 from tests.support.world import World
 

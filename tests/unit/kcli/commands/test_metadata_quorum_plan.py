@@ -2,9 +2,9 @@
 
 import pytest
 
+from kcli.client.model import ZERO_ID, Quorum, QuorumReplica
 from kcli.commands.metadata_quorum import plan
 from kcli.errors import Failure
-from kcli.model import ZERO_ID, Quorum, QuorumReplica
 
 
 def quorum(*voters: QuorumReplica, leader: int = 0) -> Quorum:

@@ -1,7 +1,7 @@
 """The quorum in Kafka's words and columns."""
 
+from kcli.client.model import ZERO_ID, Quorum, QuorumNode, QuorumReplica
 from kcli.commands.metadata_quorum import render
-from kcli.model import ZERO_ID, Quorum, QuorumNode, QuorumReplica
 
 STATIC = Quorum(
     1,

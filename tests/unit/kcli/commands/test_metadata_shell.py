@@ -16,7 +16,7 @@ import pytest
 from kcli.commands.metadata_shell import render
 from kcli.commands.metadata_shell.session import Session
 from kcli.errors import Failure
-from kcli.formats import metadata_image, metadata_tree
+from kcli.server_files import metadata_image, metadata_tree
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import Record
 from kcli_server.metadata.record_format import encode

@@ -3,14 +3,14 @@
 import pytest
 
 from kcli.commands.console_producer.encoding import EncodingParser
-from kcli.common.consoles.decoding_formatter import DecodingFormatter
 from kcli.errors import Failure
-from kcli.plan.json_records import JsonRecordParser
-from kcli.registry import JSON, PROTOBUF
-from kcli.render.console import Json
-from kcli.serialization import framing
-from kcli.serialization.decoder import RecordDecoder
-from kcli.serialization.encoder import schema_encoder
+from kcli.records.consoles.decoding_formatter import DecodingFormatter
+from kcli.records.plan.json_records import JsonRecordParser
+from kcli.records.registry import JSON, PROTOBUF
+from kcli.records.render.console import Json
+from kcli.records.serialization import framing
+from kcli.records.serialization.decoder import RecordDecoder
+from kcli.records.serialization.encoder import schema_encoder
 from kcli_protocol.records.batch import Record
 from tests.support.memory_schemas import MemorySchemas
 

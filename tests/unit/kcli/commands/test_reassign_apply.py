@@ -11,8 +11,8 @@ from typing import Any
 import jsonschema
 import pytest
 
-from kcli.common.reassignments.output import write_stderr
-from kcli.common.reassignments.stop_requests import Stopped, StopRequests
+from kcli.reassignments.output import write_stderr
+from kcli.reassignments.stop_requests import Stopped, StopRequests
 from tests.support.world import Script, World, run
 
 SCHEMAS = Path(__file__).parents[4] / "schemas"

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kcli.client.model import Broker, Partition, Topic
+from kcli.client.model.moves import TargetReplicas
 from kcli.commands.reassign_partitions.plan import assignment
 from kcli.errors import Failure
-from kcli.model import Broker, Partition, Topic
-from kcli.model.moves import TargetReplicas
 
 MASK = (1 << 48) - 1
 

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcli.common.reassignments.plan import checks, documents
-from kcli.common.reassignments.plan.partition_status import log_dir_statuses
-from kcli.model.moves import LogDirectory, ReassignmentPlan, StoredReplica, TargetReplicas
+from kcli.client.model.moves import LogDirectory, ReassignmentPlan, StoredReplica, TargetReplicas
+from kcli.reassignments.plan import checks, documents
+from kcli.reassignments.plan.partition_status import log_dir_statuses
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/reassignment.schema.json").read_text())
 VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)

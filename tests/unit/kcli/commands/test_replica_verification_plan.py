@@ -1,7 +1,7 @@
 """Replicas are compared up to the shortest one, and every difference is found."""
 
+from kcli.client.model.replicas import BatchComparison, BatchDifference, BatchSummary, LargestLag, ReplicaBatches
 from kcli.commands.replica_verification import plan, render
-from kcli.model.replicas import BatchComparison, BatchDifference, BatchSummary, LargestLag, ReplicaBatches
 
 ONE = ("orders", 0)
 A, B, C = BatchSummary(4, 5, 11), BatchSummary(5, 6, 12), BatchSummary(9, 10, 13)

@@ -11,7 +11,7 @@ import pytest
 
 from kcli import cli
 from kcli.commands.schemas import plan, render
-from kcli.registry import AVRO, JSON, PROTOBUF, Reference, Schema
+from kcli.records.registry import AVRO, JSON, PROTOBUF, Reference, Schema
 from kcli.testing import Cluster
 
 OUTPUT_SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/schemas.schema.json").read_text())

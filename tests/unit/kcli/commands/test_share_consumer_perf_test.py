@@ -6,9 +6,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.perf import json_results
+from kcli.perf import json_results, render
 from kcli.perf.share_consumer_run import ShareConsumerResult, ShareConsumersResult
-from kcli.render import perf as render
 from tests.support.world import run
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/share-consumer-perf-test.schema.json").read_text())

@@ -9,8 +9,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.formats import storage as files
-from kcli.model import DirectoryMeta, FeatureLevel, FirstVoter, ScramCredential
+from kcli.client.model import DirectoryMeta, FeatureLevel, FirstVoter, ScramCredential
+from kcli.server_files import storage as files
 from kcli_protocol.ids import DirectoryId, NodeId, uuid_of, uuid_text
 from kcli_protocol.records import batch, body
 from kcli_server.metadata import metadata_records as r
@@ -252,7 +252,7 @@ def test_json_matches_its_schema(work: Path) -> None:
 
 def test_random_ids_are_valid(work: Path) -> None:
     """KIP-516: no reserved id, and none that a command line would read as an option."""
-    from kcli.formats import new_id
+    from kcli.server_files import new_id
 
     ids = {new_id() for _ in range(1000)}
     assert len(ids) == 1000

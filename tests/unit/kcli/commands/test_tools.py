@@ -10,7 +10,7 @@ import jsonschema
 import pytest
 
 from kcli import KAFKA_VERSION, cli
-from kcli.names import confluent_scripts, kafka_scripts
+from kcli.command_line import confluent_scripts, kafka_scripts
 from tests.support.world import run
 
 ROOT = Path(__file__).parents[4]

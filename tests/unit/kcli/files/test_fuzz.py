@@ -15,7 +15,7 @@ from kcli.commands.reassign_partitions.planners import parse_rule
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.monitor import alerting
-from kcli.plan import offsets
+from kcli.topics.plan import offsets
 
 ROWS = [{"topic": "orders", "partition": 0}, {"topic": "größe", "partition": 12}]
 READERS: dict[str, tuple[Any, Callable[[str], object]]] = {

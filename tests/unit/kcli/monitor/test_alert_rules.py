@@ -12,8 +12,8 @@ from socketserver import StreamRequestHandler, TCPServer
 
 import pytest
 
+from kcli.client.model.groups import GroupLag, PartitionLag
 from kcli.errors import Setup, Unreachable
-from kcli.model.groups import GroupLag, PartitionLag
 from kcli.monitor import alert_delivery, alerting
 from kcli.monitor.alert_rules import BEGUN, OVER, Alert, AlertRule, find_conditions, is_quiet_time, update_alerts
 from tests.unit.kcli.monitor.polls import state_after

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from kcli.client import connect
-from kcli.connection import Connection
+from kcli.client.admin import connect
+from kcli.client.connection import Connection
 from kcli.monitor.audit_log import AuditedCommand, AuditLog
 from kcli.monitor.command_process import visible_text
 from kcli.monitor.command_runner import MAX_RUNNING, Change, CommandRunner

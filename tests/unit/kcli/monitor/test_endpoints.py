@@ -7,10 +7,9 @@ from functools import partial
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.client.model import Setting, Synonym
 from kcli.errors import Unreachable
-from kcli.formats import setting_manuals
-from kcli.model import Setting, Synonym
 from kcli.monitor.application import Access, create_application
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.doctor_loop import DoctorLoop
@@ -19,6 +18,7 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.passwords import User
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.setting_rows import differing_settings, settings
+from kcli.server_files import setting_manuals
 from tests.support.world import Script, World
 from tests.unit.kcli.monitor.asgi import get
 

@@ -3,8 +3,8 @@
 import json
 
 from kcli.monitor.records.examples import AvroExample, json_schema_example
-from kcli.serialization import Notation
-from kcli.serialization.avro_codec import AvroCodec
+from kcli.records.serialization import Notation
+from kcli.records.serialization.avro_codec import AvroCodec
 
 
 def test_the_example_of_an_avro_schema_can_be_encoded() -> None:

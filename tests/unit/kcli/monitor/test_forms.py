@@ -4,8 +4,8 @@ import shlex
 
 import pytest
 
+from kcli.doctor.model import WARNING, Finding
 from kcli.errors import Usage
-from kcli.model.health import WARNING, Finding
 from kcli.monitor.forms import FORMS, fix_command, form_command
 
 CLUSTER_OPTIONS = ("--context", "x")

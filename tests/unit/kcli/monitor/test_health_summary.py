@@ -1,6 +1,6 @@
 import pytest
 
-from kcli.model.health import CRITICAL, NOTE, Finding
+from kcli.doctor.model import CRITICAL, NOTE, Finding
 from kcli.monitor.health_summary import summary
 from tests.unit.kcli.monitor.polls import state_after
 

@@ -1,4 +1,4 @@
-from kcli.model import Partition, Topic
+from kcli.client.model import Partition, Topic
 from kcli.monitor.rates import bytes_in, compute_state, replica_spread, trend
 from kcli.monitor.traffic import ALL_TOPICS, TrafficCounters
 from tests.unit.kcli.monitor.polls import poll, state_after

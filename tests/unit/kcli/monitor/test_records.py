@@ -6,15 +6,15 @@ from contextlib import closing
 
 import pytest
 
-from kcli.client import connect
-from kcli.connection import Connection
+from kcli.client.admin import connect
+from kcli.client.connection import Connection
+from kcli.client.pipeline.encoding import OpenBatch
 from kcli.errors import Failure
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.records.search import RecordSearch
 from kcli.monitor.records.selection import PAGE_SIZE, Selection, selection_of
-from kcli.pipeline.encoding import OpenBatch
 from tests.support.log_broker import LogCluster
-from tests.unit.kcli.pipeline.test_fetcher import QUICK, batch
+from tests.unit.kcli.client.consumer.test_fetcher import QUICK, batch
 
 
 @pytest.fixture

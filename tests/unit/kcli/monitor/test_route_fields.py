@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
 from kcli.monitor.application import Access, create_application
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.doctor_loop import DoctorLoop

@@ -2,15 +2,15 @@
 
 import pytest
 
-from kcli.connection import Connection
+from kcli.client.connection import Connection
+from kcli.groups.render.lag import Window
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.records.rows import RecordRows
 from kcli.monitor.terminal import details
 from kcli.monitor.terminal.screen import VIEWS, Screen
-from kcli.render.lag import Window
-from kcli.serialization.decoder import RecordDecoder
+from kcli.records.serialization.decoder import RecordDecoder
 from kcli_protocol.records.batch import Record
 from tests.support.world import Script
 

@@ -2,8 +2,8 @@
 
 from hdrh.histogram import HdrHistogram
 
-from kcli.model.measures import Latencies
 from kcli.perf import json_results
+from kcli.perf.model import Latencies
 
 
 def test_secrets_are_hidden() -> None:

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from kcli.client.consumer.group.group_settings import CLASSIC, CONSUMER
+from kcli.client.pipeline.api_versions import FETCH, HEARTBEAT, JOIN_GROUP, PRODUCE
+from kcli.client.pipeline.meter import CLIENT, Meter, timing
 from kcli.perf.kafka_metrics import consumer_metrics, producer_metrics
-from kcli.pipeline.api_versions import FETCH, HEARTBEAT, JOIN_GROUP, PRODUCE
-from kcli.pipeline.group.group_settings import CLASSIC, CONSUMER
-from kcli.pipeline.meter import CLIENT, Meter, timing
 
 KAFKAS, CONSUMERS = (
     set(Path(__file__).with_name(f"{kind}-metrics.txt").read_text().splitlines()) for kind in ("producer", "consumer")

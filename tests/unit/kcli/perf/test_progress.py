@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from kcli.model.measures import StatsWindow
+from kcli.perf.model import StatsWindow
 from kcli.perf.progress import ProgressBar
 
 

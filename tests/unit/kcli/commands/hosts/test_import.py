@@ -10,7 +10,7 @@ import pytest
 from kcli.commands.hosts.plan import import_properties
 from kcli.errors import Failure
 from kcli.files import documents, yaml_edits
-from kcli.formats import unknown_node_settings
+from kcli.server_files import unknown_node_settings
 from kcli_protocol.properties import parse
 from tests.support import datadriven
 

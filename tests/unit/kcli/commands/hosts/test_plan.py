@@ -18,12 +18,7 @@ import pytest
 import yaml
 
 from kcli.commands.hosts import render
-from kcli.commands.hosts.plan import changes as plan
-from kcli.commands.hosts.plan import checks, description, host_files, membership, voters
-from kcli.commands.hosts.plan.data_directories import FORMATTED
-from kcli.errors import Failure
-from kcli.files import documents
-from kcli.model.hosts import (
+from kcli.commands.hosts.model import (
     DataDirectory,
     Host,
     HostFindings,
@@ -33,7 +28,12 @@ from kcli.model.hosts import (
     NodeProcess,
     VoterChanges,
 )
-from kcli.render import shell_commands
+from kcli.commands.hosts.plan import changes as plan
+from kcli.commands.hosts.plan import checks, description, host_files, membership, voters
+from kcli.commands.hosts.plan.data_directories import FORMATTED
+from kcli.errors import Failure
+from kcli.files import documents
+from kcli.text import shell_commands
 from tests.support import datadriven
 
 ROOT = Path(__file__).parents[5]

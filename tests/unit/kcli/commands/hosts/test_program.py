@@ -1,7 +1,7 @@
 import pytest
 
+from kcli.commands.hosts.ssh import host_packages
 from kcli.errors import Failure
-from kcli.ssh import host_packages
 
 HERE = "cpython-311-linux-x86_64-glibc-2.36"
 

@@ -8,10 +8,10 @@ import sys
 
 import pytest
 
-from kcli.common.manifests import execution, journal
-from kcli.common.manifests.plan.access import AccessChange, Use, own_losses, warnings
-from kcli.common.manifests.plan.diff import make_plan
 from kcli.errors import Failure
+from kcli.manifests import execution, journal
+from kcli.manifests.plan.access import AccessChange, Use, own_losses, warnings
+from kcli.manifests.plan.diff import make_plan
 from tests.support.world import World
 from tests.unit.kcli.commands.manifest.conftest import Place
 from tests.unit.kcli.commands.manifest.test_reading import read

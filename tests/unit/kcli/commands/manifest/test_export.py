@@ -4,14 +4,14 @@ import yaml
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from kcli.client.model import Partition
+from kcli.client.model.acls import OPERATIONS, Acl, AclEntry, ResourcePattern
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
-from kcli.common.manifests.cluster_state import read_state
-from kcli.common.manifests.plan import acl_sentences, diff, names
-from kcli.formats.settings_catalog import catalog
-from kcli.model import Partition
-from kcli.model.acls import OPERATIONS, Acl, AclEntry, ResourcePattern
-from kcli.model.manifests import Severity
+from kcli.manifests.cluster_state import read_state
+from kcli.manifests.model import Severity
+from kcli.manifests.plan import acl_sentences, diff, names
+from kcli.manifests.settings_catalog import catalog
 from tests.support.world import World
 from tests.unit.kcli.commands.manifest.test_reading import SCHEMA, read
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from kcli.common.manifests import files
-from kcli.common.manifests.cluster_state import read_state
-from kcli.common.manifests.plan import diff, pruning
-from kcli.common.manifests.plan.pruning import Login
 from kcli.errors import Setup
+from kcli.manifests import files
+from kcli.manifests.cluster_state import read_state
+from kcli.manifests.plan import diff, pruning
+from kcli.manifests.plan.pruning import Login
 from tests.unit.kcli.commands.manifest.test_reading import read
 
 CLUSTER = """topic _schemas 1:1:1

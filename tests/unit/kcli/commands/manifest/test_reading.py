@@ -7,13 +7,12 @@ import jsonschema
 import pytest
 import yaml
 
-from kcli.common.manifests import render
-from kcli.common.manifests.plan import acl_sentences, names
-from kcli.common.manifests.plan.reading import read_manifest
 from kcli.errors import Setup
-from kcli.files import yaml_nodes
-from kcli.formats.settings_catalog import catalog
-from kcli.model.manifests import Resource
+from kcli.manifests import render, yaml_nodes
+from kcli.manifests.model import Resource
+from kcli.manifests.plan import acl_sentences, names
+from kcli.manifests.plan.reading import read_manifest
+from kcli.manifests.settings_catalog import catalog
 from tests.unit.kcli.commands.manifest.conftest import SCHEMAS
 
 SCHEMA = jsonschema.Draft202012Validator(json.loads((SCHEMAS / "manifest.schema.json").read_text()))

@@ -13,10 +13,10 @@ from kcli.commands.sql.column_types import Typing
 from kcli.commands.sql.topic_schemas import TopicSchemas
 from kcli.commands.sql.topic_table import TopicTable, publish_for
 from kcli.errors import Failure
-from kcli.registry import AVRO, JSON, PROTOBUF, Reference, RegistryUnreachable
-from kcli.serialization import Notation
-from kcli.serialization.decoder import RecordDecoder
-from kcli.serialization.encoder import schema_encoder
+from kcli.records.registry import AVRO, JSON, PROTOBUF, Reference, RegistryUnreachable
+from kcli.records.serialization import Notation
+from kcli.records.serialization.decoder import RecordDecoder
+from kcli.records.serialization.encoder import schema_encoder
 from tests.support.memory_schemas import MemorySchemas
 
 MILLIS = {"type": "long", "logicalType": "timestamp-millis"}

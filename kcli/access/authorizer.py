@@ -1,0 +1,54 @@
+"""The brokers' authorizer: its settings, which decide in addition to ACLs, and its answers."""
+
+from collections.abc import Iterable
+
+from kcli.access.plan import rights
+from kcli.brokers import releases
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource
+from kcli.client.model.acls import (
+    ALLOW_IF_NO_ACL,
+    AUTHORIZER,
+    SUPER_USERS,
+    AccessQuestion,
+    AccessVerdict,
+    Acl,
+    AuthorizerSettings,
+    ResourcePattern,
+)
+from kcli.errors import Refused
+from kcli_protocol.address_ranges import is_range
+
+
+def settings(admin: Admin) -> AuthorizerSettings:
+    """The settings of one broker. They are unknown to a client that is connected to controllers."""
+    try:
+        broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
+    except Refused as refused:
+        if refused.name != "MISMATCHED_ENDPOINT_TYPE":
+            raise
+        return rights.authorizer_settings(None)
+    answer = admin.describe_configs([broker], [SUPER_USERS, ALLOW_IF_NO_ACL, AUTHORIZER])[broker]
+    values = None if isinstance(answer, Refused) else {setting.name: setting.value for setting in answer}
+    return rights.authorizer_settings(values)
+
+
+def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
+    """The ranges of addresses among the hosts of these ACLs, if the brokers are too old to match them."""
+    ranges = [host for host in dict.fromkeys(acl.entry.host for acl in acls) if is_range(host)]
+    return ranges if ranges and releases.is_before_4_4(admin) else []
+
+
+def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:
+    """The answer that brokers would give. Raises Refused."""
+    verdict = _check_access(admin, question, authorizer)
+    alternative = rights.alternative_right(question)
+    if verdict.allowed or alternative is None:
+        return verdict
+    other_verdict = _check_access(admin, alternative, authorizer)
+    return other_verdict if other_verdict.allowed else verdict
+
+
+def _check_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:
+    acls = admin.describe_acls(ResourcePattern(question.kind, question.name, "MATCH"))
+    return rights.check_access(acls, question, authorizer, ignored_ranges(admin, acls))

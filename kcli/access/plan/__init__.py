@@ -1,0 +1,1 @@
+"""Decisions about principals, rights and passwords, as pure functions."""

@@ -1,0 +1,135 @@
+"""Whether a principal may do something: decided by the ACLs of the resource, as in a broker's authorizer.
+
+A matching DENY forbids it, then a matching ALLOW permits it; without one it is forbidden. But super users may do
+everything, and a cluster may permit access to resources without ACLs. Settings control both, and most brokers do not
+return their values.
+Source: KIP-11, KIP-801; StandardAuthorizer of Apache Kafka.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+
+from kcli.client.model.acls import (
+    ALLOW_IF_NO_ACL,
+    AUTHORIZER,
+    CLUSTER,
+    EVERY,
+    HOST,
+    SUPER_USERS,
+    AccessQuestion,
+    AccessVerdict,
+    Acl,
+    AuthorizerSettings,
+)
+from kcli_protocol.acls import EVERYBODY, IMPLIED, Operation
+from kcli_protocol.address_ranges import is_range, range_contains
+
+OPTIONS = {
+    "TOPIC": "--topic",
+    "GROUP": "--group",
+    "TRANSACTIONAL_ID": "--transactional-id",
+    "DELEGATION_TOKEN": "--delegation-token",
+    "USER": "--user-principal",
+}
+# Authorizers that decide only by ACLs and the settings above.
+STANDARD = (
+    "",
+    "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "kafka.security.authorizer.AclAuthorizer",
+    "kafka.security.auth.SimpleAclAuthorizer",
+)
+
+
+def authorizer_settings(settings: Mapping[str, str | None] | None) -> AuthorizerSettings:
+    """The authorizer's settings, from those of a broker; a value of None is secret. None: the broker returns none."""
+    if settings is None:
+        return AuthorizerSettings(None, None)
+    super_users, allow_if_no_acl = settings.get(SUPER_USERS, ""), settings.get(ALLOW_IF_NO_ACL, "")
+    return AuthorizerSettings(
+        None if super_users is None else frozenset(filter(None, map(str.strip, super_users.split(";")))),
+        None if allow_if_no_acl is None else allow_if_no_acl.strip().lower() == "true",
+        settings.get(AUTHORIZER, "") in STANDARD,
+    )
+
+
+def check_access(
+    acls: Collection[Acl], question: AccessQuestion, settings: AuthorizerSettings, ignored_hosts: Collection[str] = ()
+) -> AccessVerdict:
+    """The complete answer, from the ACLs that apply to the resource and the authorizer's settings.
+
+    ignored_hosts  hosts of ACLs that these brokers match with no client
+    """
+    if settings.super_users and question.principal in settings.super_users:
+        return AccessVerdict(True, None, "a super user may do everything")
+    effective_acls = [acl for acl in acls if acl.entry.host not in ignored_hosts]
+    verdict = check_acls(effective_acls, question)
+    hosts = _hosts_with_other_answer(effective_acls, question) if question.host == EVERY else {}
+    unknown = [HOST] if hosts else []
+    if not verdict.allowed:
+        if not acls and settings.allows_if_no_acl and settings.is_standard:
+            return AccessVerdict(True, None, f"{ALLOW_IF_NO_ACL} is set, and there is no ACL")
+        unknown += [ALLOW_IF_NO_ACL] if not acls and settings.allows_if_no_acl is None else []
+        unknown += [SUPER_USERS] if settings.super_users is None else []
+        unknown += [] if settings.is_standard else [AUTHORIZER]
+    return verdict._replace(allowed=None, unknown=tuple(unknown), hosts=hosts) if unknown else verdict
+
+
+def _hosts_with_other_answer(acls: Collection[Acl], question: AccessQuestion) -> dict[str, bool]:
+    """The addresses and ranges in ACLs for which the answer is not the usual one, and the exceptions within them."""
+    usual_answer = check_acls(acls, question).allowed
+    hosts = sorted({acl.entry.host for acl in acls} - {EVERY})
+    answers = {host: bool(check_acls(acls, question._replace(host=host)).allowed) for host in hosts}
+    unusual = [host for host, allowed in answers.items() if allowed != usual_answer]
+    ranges = list(filter(is_range, unusual))
+    exceptions = [
+        host
+        for host, allowed in answers.items()
+        if allowed == usual_answer and any(range_contains(address_range, host) for address_range in ranges)
+    ]
+    return {host: answers[host] for host in (*unusual, *exceptions)}
+
+
+def _matches(acl_host: str, host: str) -> bool:
+    """Whether an ACL applies to all clients at `host`: an address, a range, or * for addresses that no ACL names."""
+    return acl_host in (EVERY, host) or (is_range(acl_host) and range_contains(acl_host, host))
+
+
+def check_acls(acls: Iterable[Acl], question: AccessQuestion) -> AccessVerdict:
+    """The answer of the ACLs alone. `acls`: those that apply to the resource."""
+    implied_by = {operation.name for operation in IMPLIED.get(Operation[question.operation], ())}
+    sufficient = {question.operation, "ALL", *implied_by}
+    allowing_acl = None
+    for acl in acls:
+        entry = acl.entry
+        if entry.principal not in (question.principal, EVERYBODY) or not _matches(entry.host, question.host):
+            continue
+        if entry.permission == "DENY" and entry.operation in (question.operation, "ALL"):
+            return AccessVerdict(False, acl)
+        if entry.permission == "ALLOW" and entry.operation in sufficient:
+            allowing_acl = allowing_acl or acl
+    return AccessVerdict(allowing_acl is not None, allowing_acl)
+
+
+def alternative_right(question: AccessQuestion) -> AccessQuestion | None:
+    """Another right that is sufficient: CREATE on the cluster permits creating any topic."""
+    if (question.operation, question.kind) != ("CREATE", "TOPIC"):
+        return None
+    return question._replace(kind="CLUSTER", name=CLUSTER)
+
+
+def allow_command(question: AccessQuestion) -> tuple[str, ...]:
+    """The command that adds the missing ACL."""
+    words = ["acls", "--add", "--allow-principal", question.principal]
+    if question.host != EVERY:
+        words += ["--allow-host", question.host]
+    return (*words, *_operation_and_resource(question))
+
+
+def check_command(question: AccessQuestion) -> tuple[str, ...]:
+    """The command that shows which ACL decides."""
+    return ("acls", "check", "--principal", question.principal, *_operation_and_resource(question))
+
+
+def _operation_and_resource(question: AccessQuestion) -> tuple[str, ...]:
+    operation = question.operation.title().replace("_", "")
+    resource = ("--cluster",) if question.name == CLUSTER else (OPTIONS[question.kind], question.name)
+    return ("--operation", operation, *resource)

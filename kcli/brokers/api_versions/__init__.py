@@ -1,0 +1,23 @@
+"""The API versions of nodes, for `kcli broker-api-versions` and `kcli cluster api-versions`."""
+
+from collections.abc import Iterable
+
+from kcli.brokers.api_versions import plan, render
+from kcli.brokers.api_versions.apis import Support
+from kcli.client.admin import Admin
+from kcli.client.model import Broker
+from kcli.errors import Failure, Unreachable
+from kcli.report import Report
+
+
+def report_api_versions(admin: Admin, nodes: Iterable[Broker]) -> Report:
+    """What each of these brokers or controllers supports. One that does not answer makes the exit code 1."""
+    text, supported, failed = "", dict[Broker, list[Support]](), dict[Broker, Failure]()
+    for node in nodes:
+        try:
+            supported[node] = list(plan.supports(admin.api_versions(node.id)))
+            text += render.broker(node, supported[node])
+        except Unreachable as failure:
+            failed[node] = failure
+            text += render.unreachable(node, failure)
+    return Report(text, render.data(supported, failed), failed=bool(failed))

@@ -1,0 +1,33 @@
+"""The brokers of a cluster as a table, and as data for --output json."""
+
+from kcli.client.model import Cluster
+from kcli.text.tables import ACTIVE, columns
+
+HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
+
+
+def table(cluster: Cluster, controller: int | None) -> str:
+    """controller: the active one, which may not be a broker; None: there is none, or it is unknown"""
+    rows = [
+        (
+            f"{broker.id}{ACTIVE if broker.id == controller else ''}",
+            f"[{broker.host}]:{broker.port}" if ":" in broker.host else f"{broker.host}:{broker.port}",
+            broker.rack or "-",
+            "down" if broker.fenced else "up",
+        )
+        for broker in cluster.brokers
+    ]
+    mark = f"{ACTIVE} " if any(broker.id == controller for broker in cluster.brokers) else ""
+    active = "no active controller is known" if controller is None else f"{mark}active controller: {controller}"
+    return f"{columns(rows, HEADINGS)}\n\n{active}; cluster {cluster.id or '-'}\n"
+
+
+def data(cluster: Cluster, controller: int | None) -> object:
+    return {
+        "clusterId": cluster.id,
+        "activeController": controller,
+        "brokers": [
+            {"id": broker.id, "host": broker.host, "port": broker.port, "rack": broker.rack, "fenced": broker.fenced}
+            for broker in cluster.brokers
+        ],
+    }

@@ -1,0 +1,1 @@
+"""Decisions about features and metrics listeners, as pure functions."""

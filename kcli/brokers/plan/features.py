@@ -1,0 +1,49 @@
+"""Parse the features that `kcli features` changes. Source: FeatureCommand of Apache Kafka."""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+
+from kcli.client.model import FeatureLevel
+from kcli.client.model.features import Feature
+from kcli.errors import Failure
+
+METADATA_VERSION = "metadata.version"
+SHORT = 1 << 15
+
+
+def parse_level(text: str) -> tuple[str, int]:
+    """Parse `feature=level`. Raises Failure with Kafka's message."""
+    name, equals, number = (part.strip() for part in text.partition("="))
+    if not equals:
+        raise Failure(f"Can't parse feature=level string {text}: equals sign not found.")
+    if not re.fullmatch(r"[+-]?[0-9]{1,9}", number) or not -SHORT <= int(number) < SHORT:
+        raise Failure(f"Can't parse feature=level string {text}: unable to parse {number} as a short.")
+    return name, int(number)
+
+
+def requested_levels(action: str, rows: Iterable[tuple[str, int]]) -> dict[str, int]:
+    """The levels to set, by feature. Raises Failure: there are none, or a feature is named twice."""
+    levels: dict[str, int] = {}
+    for name, level in rows:
+        if name in levels:
+            raise Failure(f"Feature {name} was specified more than once.")
+        levels[name] = level
+    if not levels:
+        raise Failure(f"You must specify at least one feature to {action}")
+    if "" in levels:
+        raise Failure("Provided feature can not be empty.")
+    return dict(sorted(levels.items()))
+
+
+def release_levels(levels: Sequence[FeatureLevel], *, upgrade: bool) -> list[tuple[str, int]]:
+    """The levels of a release to set; an upgrade does not turn features off."""
+    return [(feature.name, feature.level) for feature in levels if feature.level or not upgrade]
+
+
+def reverse_changes(former: Mapping[str, int], current: Iterable[Feature]) -> dict[str, dict[str, int]]:
+    """The upgrades and downgrades that restore the former levels."""
+    levels = {feature.name: feature.level for feature in current}
+    return {
+        "upgrade": {name: level for name, level in former.items() if level > levels.get(name, 0)},
+        "downgrade": {name: level for name, level in former.items() if level < levels.get(name, 0)},
+    }

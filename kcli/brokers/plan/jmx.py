@@ -1,0 +1,62 @@
+"""The metrics listener that `kcli jmx` reads: from a JMX URL, as for Kafka's tool, or from a broker's settings."""
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import Broker
+from kcli.errors import Failure, Setup, Usage
+
+LISTENER = "metrics.listener"
+ALL_ADDRESSES = ("0.0.0.0", "::", "")
+_URL = re.compile(r"service:jmx:rmi:(?://[^/]*)?/jndi/rmi://(\[[^\]]+\]|[^:/]*):([0-9]+)/jmxrmi")
+_ADDRESS = re.compile(r"(\[[^\]]+\]|[^:]*):([0-9]+)")
+ALTERNATIVES = (
+    "For metrics of any cluster use kcli monitor --once, kcli lag, kcli topics --describe, kcli metadata-quorum"
+)
+
+
+class JmxAddress(NamedTuple):
+    """The address of a metrics listener."""
+
+    host: str
+    port: int
+
+    def __str__(self) -> str:
+        return f"{self.host}:{self.port}"
+
+
+def parse_jmx_url(url: str) -> JmxAddress:
+    """The address in a JMX URL; kcli sends an HTTP request there. Raises Usage."""
+    match = _URL.fullmatch(url)
+    if match is None:
+        is_jmx = url.startswith("service:jmx:")
+        message = f"Wrong JMX URL: {url}" if is_jmx else "Service URL must start with service:jmx:"
+        raise Usage(message, "It is the address of metrics.listener: service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi")
+    return JmxAddress(match[1].strip("[]") or "localhost", int(match[2]))
+
+
+def choose_broker(brokers: Sequence[Broker], broker_id: int | None) -> Broker:
+    """The broker with this id; None: the first one. Raises Setup."""
+    for broker in brokers:
+        if broker_id in (None, broker.id):
+            return broker
+    existing = ", ".join(str(broker.id) for broker in brokers) or "none"
+    raise Setup(f"There is no broker {broker_id}", f"There are {existing}.")
+
+
+def metrics_address(broker: Broker, settings: Mapping[str, str | None]) -> JmxAddress:
+    """The address of a broker's metrics listener, from its settings. Raises Failure: it has none."""
+    match = _ADDRESS.fullmatch(settings.get(LISTENER) or "")
+    if match is None:
+        raise Failure(
+            f"Broker {broker.id} has no {LISTENER}. Only Java programs can read Apache Kafka's JMX metrics",
+            f"{ALTERNATIVES}. A node of kcli has metrics with {LISTENER}=localhost:9404 in its server.properties.",
+        )
+    if not int(match[2]):
+        raise Failure(
+            f"The port of broker {broker.id}'s {LISTENER} was chosen when it started",
+            "Its log has the port: --jmx-url service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi",
+        )
+    host = match[1].strip("[]")
+    return JmxAddress(broker.host if host in ALL_ADDRESSES else host, int(match[2]))

@@ -1,0 +1,108 @@
+"""ACLs: the calls of the Admin port about them. Source: KIP-140, KIP-290."""
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from kcli.client.admin import response_values
+from kcli.client.admin.features import advise_on_upgrade
+from kcli.client.admin.kafka_python import KafkaPythonRequest
+from kcli.client.admin.routing import Routing
+from kcli.client.model.acls import Acl, AclEntry, AclRemoval, ResourcePattern
+from kcli.errors import Refused
+
+KINDS = ("UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER")
+MATCHES = ("UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED")
+OPERATIONS = (
+    "UNKNOWN", "ANY", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",
+    "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "CREATE_TOKENS", "DESCRIBE_TOKENS", "TWO_PHASE_COMMIT",
+)  # fmt: skip
+PERMISSIONS = ("UNKNOWN", "ANY", "DENY", "ALLOW")
+ANY = 1  # the code in a filter
+
+
+def describe_acls(kafka: Routing, pattern: ResourcePattern | None = None) -> tuple[Acl, ...]:
+    response = kafka.request(KafkaPythonRequest("DescribeAcls", **_filter(pattern, None)))
+    response_values.raise_error(response)
+    return tuple(
+        sorted(
+            Acl(
+                ResourcePattern(
+                    _name(KINDS, resource.resource_type), resource.resource_name, _name(MATCHES, resource.pattern_type)
+                ),
+                entry,
+            )
+            for resource in response.resources
+            for entry in map(_entry, resource.acls)
+        )
+    )
+
+
+def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
+    def send(broker: int, acls_to_create: list[Acl]) -> dict[Acl, Refused | None]:
+        response = kafka.change_at(
+            broker, KafkaPythonRequest("CreateAcls", creations=list(map(_creation, acls_to_create)))
+        )
+        return dict(zip(acls_to_create, map(_creation_error, response.results), strict=True))
+
+    def find_results(acls_to_create: Collection[Acl]) -> dict[Acl, None]:
+        """The ACLs that exist already: a request whose response was lost has created them."""
+        return dict.fromkeys({*acls_to_create}.intersection(describe_acls(kafka)))
+
+    return kafka.at_controller(acls, send, find_results=find_results)
+
+
+def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, int | Refused]:
+    def send(broker: int, removals_to_send: list[AclRemoval]) -> dict[AclRemoval, int | Refused]:
+        filters = [_filter(removal.pattern, removal.entry) for removal in removals_to_send]
+        response = kafka.change_at(broker, KafkaPythonRequest("DeleteAcls", filters=filters))
+        return {
+            removal: response_values.error_of(row) or _removed_count(row)
+            for removal, row in zip(removals_to_send, response.filter_results, strict=True)
+        }
+
+    return kafka.at_controller(removals, send)
+
+
+def _creation_error(row: Any) -> Refused | None:
+    refused = response_values.error_of(row)
+    if refused and refused.name == "UNSUPPORTED_VERSION":  # a range of addresses before metadata.version 4.4-IV1
+        advise_on_upgrade(refused)
+    return refused
+
+
+def _removed_count(row: Any) -> int | Refused:
+    """How many ACLs a filter removed, or why one of them is still there."""
+    stayed = (response_values.error_of(acl) for acl in row.matching_acls)
+    return next(filter(None, stayed), len(row.matching_acls))
+
+
+def _name(names: tuple[str, ...], code: int) -> str:
+    return names[code] if 0 <= code < len(names) else names[0]
+
+
+def _entry(row: Any) -> AclEntry:
+    return AclEntry(row.principal, row.host, _name(OPERATIONS, row.operation), _name(PERMISSIONS, row.permission_type))
+
+
+def _creation(one: Acl) -> dict[str, Any]:
+    return {
+        "resource_type": KINDS.index(one.pattern.kind),
+        "resource_name": one.pattern.name,
+        "resource_pattern_type": MATCHES.index(one.pattern.match),
+        "principal": one.entry.principal,
+        "host": one.entry.host,
+        "operation": OPERATIONS.index(one.entry.operation),
+        "permission_type": PERMISSIONS.index(one.entry.permission),
+    }
+
+
+def _filter(pattern: ResourcePattern | None, entry: AclEntry | None) -> dict[str, Any]:
+    return {
+        "resource_type_filter": KINDS.index(pattern.kind) if pattern else ANY,
+        "resource_name_filter": pattern.name if pattern else None,
+        "pattern_type_filter": MATCHES.index(pattern.match) if pattern else ANY,
+        "principal_filter": entry.principal if entry else None,
+        "host_filter": entry.host if entry else None,
+        "operation": OPERATIONS.index(entry.operation) if entry else ANY,
+        "permission_type": PERMISSIONS.index(entry.permission) if entry else ANY,
+    }

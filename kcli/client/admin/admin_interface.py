@@ -1,0 +1,325 @@
+"""The interface of commands to a cluster, in values of kcli.client.model. Tests use an implementation in memory.
+
+Methods about several things return a result for each: a value, or the broker's error as a Refused (not raised). If the
+only broker that knows a result does not respond, it is Refused(NETWORK_EXCEPTION). All other failures are raised:
+Unreachable (none of the needed brokers responds), Refused (the whole call), Failure.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import AbstractContextManager
+from types import TracebackType
+from typing import TYPE_CHECKING, Protocol, Self
+
+if TYPE_CHECKING:  # importing these classes takes longer than most commands
+    from kcli.client.model import (
+        Cluster,
+        ConfigResource,
+        CreatedTopic,
+        NewTopic,
+        Quorum,
+        Reassignment,
+        Setting,
+        SettingChange,
+        Topic,
+        TopicListing,
+        TopicPartition,
+    )
+    from kcli.client.model.acls import Acl, AclRemoval, ResourcePattern
+    from kcli.client.model.features import Features
+    from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupListing, ShareStart
+    from kcli.client.model.moves import LogDirectory
+    from kcli.client.model.offsets import LogPosition, Place
+    from kcli.client.model.quotas import Entity, NewScram, Scram
+    from kcli.client.model.replicas import ReplicaData
+    from kcli.client.model.streams import StreamsGroup
+    from kcli.client.model.telemetry import ClientTelemetry
+    from kcli.client.model.tokens import DelegationToken
+    from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
+    from kcli.errors import Refused
+
+PAGE = 2000  # partitions in one response; brokers limit it by max.request.partition.size.limit
+
+
+class Admin(Protocol):
+    """A connection to one cluster. Nothing is sent before the first call."""
+
+    def __enter__(self) -> Self: ...
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None: ...
+
+    def within(self, timeout_ms: int) -> AbstractContextManager[None]:
+        """Limit the time of all calls in this block, whatever the user's time-outs are."""
+
+    def fail_over_quota(self) -> None:
+        """From now on, refuse changes at once that exceed the client's controller_mutation_rate, instead of waiting."""
+
+    def list_topics(self) -> tuple[TopicListing, ...]:
+        """All topics that this user may see, by name."""
+
+    def describe_topics(self, names: Sequence[str] | None = None, *, page: int = PAGE) -> tuple[Topic, ...]:
+        """The existing topics among these names, by name; None: all."""
+
+    def describe_topics_by_id(self, ids: Sequence[str]) -> tuple[Topic, ...]:
+        """The existing topics among these ids, by name."""
+
+    def create_topics(
+        self, topics: Sequence[NewTopic], *, validate_only: bool = False
+    ) -> tuple[CreatedTopic | Refused, ...]:
+        """Create topics; returns a result for each, in the same order."""
+
+    def delete_topics(self, names: Sequence[str]) -> Mapping[str, Refused | None]:
+        """Delete topics by name."""
+
+    def create_partitions(
+        self,
+        counts: Mapping[str, int],
+        assignments: Mapping[str, Sequence[Sequence[int]]] | None = None,
+        *,
+        validate_only: bool = False,
+    ) -> Mapping[str, Refused | None]:
+        """Add partitions up to `counts`; `assignments` has the brokers of the new ones."""
+
+    def describe_configs(
+        self,
+        resources: Sequence[ConfigResource],
+        names: Sequence[str] | None = None,
+        *,
+        defaults: Collection[str] | None = None,
+        synonyms: bool = False,
+    ) -> Mapping[ConfigResource, tuple[Setting, ...] | Refused]:
+        """The settings of each resource, in the broker's order.
+
+        names     only these settings
+        defaults  of the settings with default values, only these: a thousand topics have 35,000 settings
+        """
+
+    def incremental_alter_configs(
+        self, changes: Mapping[ConfigResource, Sequence[SettingChange]], *, validate_only: bool = False
+    ) -> Mapping[ConfigResource, Refused | None]:
+        """Change settings."""
+
+    def cluster_id(self) -> str | None:
+        """The cluster's id, from brokers or controllers; None: the brokers are too old to have one."""
+
+    def describe_cluster(self, *, controllers: bool = False, fenced: bool = False) -> Cluster:
+        """The live brokers, by id.
+
+        fenced       also those that are not alive
+        controllers  the controllers instead, if the connection leads to controllers
+        """
+
+    def unregister_broker(self, broker: int) -> None:
+        """Remove a broker's registration. Raises Refused: there is no such broker."""
+
+    def unregister_controller(self, controller: int) -> None:
+        """Remove a controller's registration. Raises Refused: it is unknown or active, or the cluster is too old."""
+
+    def list_partition_reassignments(self) -> tuple[Reassignment, ...]:
+        """The reassignments in progress, by topic and partition."""
+
+    def elect_leaders(
+        self, kind: str, partitions: Collection[tuple[str, int]] | None
+    ) -> Mapping[tuple[str, int], Refused | None]:
+        """Elect leaders. kind: PREFERRED or UNCLEAN. partitions: (topic, index) each; None: all.
+
+        With None, partitions that need no election are not in the result.
+        """
+
+    def alter_partition_reassignments(
+        self, targets: Mapping[tuple[str, int], Sequence[int] | None], *, allow_factor_change: bool = True
+    ) -> Mapping[tuple[str, int], Refused | None]:
+        """Move partitions, each to its list of replicas; None: cancel the reassignment in progress."""
+
+    def describe_log_dirs(self, broker: int) -> tuple[LogDirectory, ...]:
+        """The log directories of one broker with their contents, from that broker. Raises Unreachable."""
+
+    def alter_replica_log_dirs(
+        self, broker: int, moves: Mapping[tuple[str, int], str]
+    ) -> Mapping[tuple[str, int], Refused | None]:
+        """Move a broker's replicas to the directories with these paths; for future replicas, choose the directory."""
+
+    def describe_quorum(self) -> Quorum:
+        """The quorum of the controllers."""
+
+    def add_raft_voter(self, node: int, directory_id: str, endpoints: Sequence[tuple[str, str, int]]) -> None:
+        """Make a controller a voter; returns when that is committed. endpoints: (listener name, host, port) each."""
+
+    def remove_raft_voter(self, node: int, directory_id: str) -> None:
+        """Make a voter an observer; returns when that is committed."""
+
+    def list_offsets(
+        self, times: Mapping[TopicPartition, int], *, committed_only: bool = False
+    ) -> Mapping[TopicPartition, LogPosition | Refused]:
+        """The offset of each partition at a timestamp in ms, or at one of the special times of `model.offsets`.
+
+        committed_only  ignore records after the last stable offset
+        The offset is -1 if there is no such record.
+        """
+
+    def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:
+        """Delete the records before these offsets (-1: up to the high watermark); returns the new low watermarks."""
+
+    def read_records(self, places: Collection[Place]) -> Mapping[Place, bytes | Refused]:
+        """A few record batches from each of these offsets on; the last one may be incomplete."""
+
+    def list_groups(self, missing: dict[FailedItem, Refused] | None = None) -> tuple[GroupListing, ...]:
+        """All groups of all coordinators, by id.
+
+        missing  gets the reasons why groups may be missing: brokers that do not respond (None: that is raised), and
+                 partitions of the coordinators' topic that have no leader
+        """
+
+    def describe_groups(self, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+        """Consumer groups with their members. Refused(GROUP_ID_NOT_FOUND): there is no such group."""
+
+    def list_group_offsets(
+        self, groups: Collection[str]
+    ) -> Mapping[str, Mapping[TopicPartition, CommittedOffset] | Refused]:
+        """The committed offsets of groups; empty for groups that do not exist."""
+
+    def alter_group_offsets(
+        self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]
+    ) -> Mapping[TopicPartition, Refused | None]:
+        """Commit offsets for a group without members, or a new one. Raises Refused: nothing is committed."""
+
+    def delete_group_offsets(
+        self, group: str, partitions: Collection[TopicPartition]
+    ) -> Mapping[TopicPartition, Refused | None]:
+        """Delete committed offsets of a group. Raises Refused: nothing is deleted."""
+
+    def delete_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+        """Delete groups without members, with their committed offsets."""
+
+    def describe_share_groups(self, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+        """Share groups with their members. Raises Refused: the brokers have no such groups."""
+
+    def list_share_group_offsets(
+        self, groups: Collection[str]
+    ) -> Mapping[str, Mapping[TopicPartition, ShareStart | Refused | None] | Refused]:
+        """The start offsets of share groups. None: nothing has been read from the partition."""
+
+    def alter_share_group_offsets(
+        self, group: str, offsets: Mapping[TopicPartition, int]
+    ) -> Mapping[TopicPartition, Refused | None]:
+        """Set the start offsets of a share group without members, or a new one. Raises Refused: nothing is changed."""
+
+    def delete_share_group_offsets(self, group: str, topics: Collection[str]) -> Mapping[str, Refused | None]:
+        """Delete the start offsets of a share group for whole topics. Raises Refused: nothing is deleted."""
+
+    def delete_share_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+        """Delete share groups without members."""
+
+    def delete_streams_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
+        """Delete groups of Kafka Streams without members, with their committed offsets."""
+
+    def describe_streams_groups(
+        self, groups: Collection[str], *, with_description: bool = False
+    ) -> Mapping[str, StreamsGroup | Refused]:
+        """Groups of Kafka Streams. Raises Refused: the brokers have no such groups.
+
+        with_description  also request the nodes of their topologies. Raises Setup: the brokers are too old for this
+        """
+
+    def remove_group_members(self, group: str, members: Collection[tuple[str, str | None]]) -> None:
+        """Remove members, each by its id and its instance id, from a classic group. Raises Refused."""
+
+    def list_transactions(
+        self,
+        missing: dict[FailedItem, Refused] | None = None,
+        *,
+        longer_than_ms: int = -1,
+        pattern: str | None = None,
+        producers: Collection[int] = (),
+    ) -> tuple[TransactionListing, ...]:
+        """The transactional ids of all coordinators, by id.
+
+        missing         as for `list_groups`
+        longer_than_ms  only those whose transaction has been open for longer; negative: all
+        pattern         only ids that match this regular expression (RE2)
+        producers       only those with one of these producer ids; empty: all
+        """
+
+    def describe_transactions(self, ids: Collection[str]) -> Mapping[str, Transaction | Refused]:
+        """The details of transactional ids."""
+
+    def describe_producers(
+        self, partitions: Collection[TopicPartition], broker: int | None = None
+    ) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | Refused]:
+        """The producers that partitions remember, by id; from the leaders, or from the replica on `broker`."""
+
+    def abort_transaction(
+        self, partition: TopicPartition, producer_id: int, producer_epoch: int, coordinator_epoch: int
+    ) -> None:
+        """Write the marker that aborts a producer's transaction in one partition. Raises Refused."""
+
+    def fence_producers(self, transactional_id: str) -> None:
+        """Abort the transaction of a transactional id, and fence its producer. Raises Refused."""
+
+    def describe_client_quotas(self, wanted: Mapping[str, str | bool | None]) -> Mapping[Entity, Mapping[str, float]]:
+        """The quotas of entities with exactly these parts: a name each; None: the default; True: any."""
+
+    def alter_client_quotas(
+        self, entity: Entity, changes: Mapping[str, float | None], *, validate_only: bool = False
+    ) -> None:
+        """Set quotas of one entity, or remove them (None). Raises Refused."""
+
+    def describe_user_scram_credentials(
+        self, users: Collection[str] | None = None
+    ) -> Mapping[str, tuple[Scram, ...] | Refused]:
+        """The SCRAM credentials of those of these users that have any; None: of all."""
+
+    def alter_user_scram_credentials(self, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
+        """Set a user's SCRAM credentials, and delete those of the mechanisms in `gone`. Raises Refused."""
+
+    def list_config_resources(self, kind: str) -> tuple[str, ...]:
+        """The names of the resources of a kind that have settings of their own. Raises Refused: too old."""
+
+    def api_versions(self, broker: int) -> Mapping[int, tuple[int, int]]:
+        """The oldest and newest version of each request that a node supports, by API key. Raises Unreachable."""
+
+    def read_telemetry(self, broker: int) -> tuple[ClientTelemetry, ...] | None:
+        """The metrics that clients have recently sent to a broker; None: it does not return them."""
+
+    def describe_acls(self, pattern: ResourcePattern | None = None) -> tuple[Acl, ...]:
+        """The ACLs of these resources; None: all. Raises Refused: the cluster has no authorizer."""
+
+    def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
+        """Add ACLs. Adding one that exists is no error."""
+
+    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, int | Refused]:
+        """Remove ACLs; returns how many were removed."""
+
+    def create_delegation_token(
+        self, owner: str | None, renewers: Collection[str], lifetime_ms: int
+    ) -> DelegationToken:
+        """Create a token. owner None: this client. lifetime_ms -1: as long as the brokers allow. Raises Refused."""
+
+    def renew_delegation_token(self, hmac: bytes, period_ms: int) -> int:
+        """Extend a token by this time from now (-1: the brokers' default); returns when it expires. Raises Refused."""
+
+    def expire_delegation_token(self, hmac: bytes, period_ms: int) -> int:
+        """Let a token expire after this time (-1: now); returns when it expires. Raises Refused."""
+
+    def describe_delegation_tokens(self, owners: Collection[str] | None = None) -> tuple[DelegationToken, ...]:
+        """The tokens of these owners that this user may see; None: of all. Raises Refused."""
+
+    def read_replicas(
+        self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
+    ) -> Mapping[TopicPartition, ReplicaData | Refused]:
+        """What the replicas of one broker contain from these offsets on; the last batch of each may be incomplete.
+
+        most_bytes  the limit for each partition
+        wait_ms     how long the broker may wait if there are no records
+        """
+
+    def describe_features(self, node: int | None = None) -> Features:
+        """The features that one node reports; None: any node."""
+
+    def update_features(
+        self, levels: Mapping[str, int], way: str, *, validate_only: bool = False
+    ) -> Mapping[str, Refused | None]:
+        """Set feature levels. way: upgrade, downgrade, or unsafe, which may lose metadata."""

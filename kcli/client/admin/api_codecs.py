@@ -1,0 +1,49 @@
+"""How the requests of each API are encoded, and their responses decoded.
+
+Requests and responses are messages of `kcli_protocol`, for example MetadataRequest. Those about ACLs, quotas and SCRAM
+credentials are kafka-python's (`kcli.client.admin.kafka_python`).
+"""
+
+from collections.abc import Callable
+from functools import cache, partial
+from typing import Any, NamedTuple
+
+from kcli_protocol import api
+from kcli_protocol.buffers import Buffer
+from kcli_protocol.messages.by_hand import ALL
+
+KEYS = {stem: key for key, (_, stem, *_) in ALL.items()}
+# Newer versions identify topics by id, which would need another look-up.
+NEWEST = {"OffsetFetch": 9, "OffsetCommit": 9, "Fetch": 12}
+
+
+class ApiCodec(NamedTuple):
+    """One API: the versions that kcli supports, and how to encode requests and decode responses in each."""
+
+    name: str
+    key: int
+    oldest: int
+    newest: int
+    encode: Callable[[int, Any], Buffer]
+    decode: Callable[[int, Buffer], Any]
+
+
+@cache
+def codec(name: str) -> ApiCodec:
+    """The codec of an API of `kcli_protocol`, for example of "Metadata"."""
+    key = KEYS[name]
+    oldest, newest = api.served_versions(key)
+    return ApiCodec(
+        name,
+        key,
+        oldest,
+        min(newest, NEWEST.get(name, newest)),
+        partial(api.encode_request, key),
+        partial(api.decode_response, key),
+    )
+
+
+def codec_of(request: Any) -> ApiCodec:
+    """The codec of a request. A request that brings its own has it as the attribute `codec`."""
+    own_codec: ApiCodec | None = getattr(request, "codec", None)
+    return own_codec or codec(type(request).__name__.removesuffix("Request"))

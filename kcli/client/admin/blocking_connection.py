@@ -1,0 +1,227 @@
+"""One blocking connection to one broker; every request has a deadline.
+
+The broker's API versions are requested first. Each request is then sent in the newest version that both sides support.
+Source: KIP-35 (ApiVersions), KIP-219 (quotas), KIP-368 (sessions that end).
+"""
+
+import math
+import struct
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from kcli.client.admin.api_codecs import ApiCodec, codec, codec_of
+from kcli.client.connection import Address
+from kcli.client.transport import cluster_check, request_trace, sockets
+from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
+from kcli.errors import Refused, Setup, Unreachable
+from kcli_protocol import api, frames
+from kcli_protocol.buffers import Buffer
+from kcli_protocol.errors import ErrorCode, Rejected
+
+MAX_ANSWER_BYTES = 512 * 1024 * 1024
+# Load balancers and firewalls drop unused connections silently, some after a minute; brokers close them after ten.
+# Users whose network is quicker set connections.max.idle.ms.
+IDLE_S, SHORTEST_IDLE_S = 60.0, 1.0
+RENEWED = 0.85  # of the lifetime of a login: brokers close the connection when it ends
+# ReadTelemetry: kcli's broker lists it only for a client that names itself, which the first request does not.
+UNLISTED_VERSIONS = {10714: (0, 0)}
+Clock = Callable[[], float]
+
+
+class NoResponse(Unreachable):
+    """The broker accepted a request and did not answer in time."""
+
+
+class ConnectionBroken(Unreachable):
+    """The connection ended during a call."""
+
+
+class RequestNotSent(ConnectionBroken):
+    """The connection ended before the whole request was sent: the broker has done nothing."""
+
+
+class Ports(NamedTuple):
+    """The clock and the sleep function, which tests replace."""
+
+    clock: Clock = time.monotonic
+    sleep: Callable[[float], None] = time.sleep
+
+
+class BlockingConnection:
+    """A connection that knows which API versions its broker supports."""
+
+    def __init__(
+        self, address: Address, settings: Mapping[str, str], connect_s: float, timeout_s: float, ports: Ports
+    ) -> None:
+        """Connect within `connect_s`, negotiate within `timeout_s`. Raises Unreachable, Setup."""
+        self.address, self._clock, self._sleep = address, ports.clock, ports.sleep
+        self._idle_s = _idle_s(settings)
+        self._last_used_s = self._throttled_until_s = (
+            self._clock()
+        )  # the second: when a quota lets the broker read again
+        self._client_id = sockets.client_id(settings)
+        self._correlation = 0
+        # Only until the broker has answered another request than ApiVersions.
+        self._login_advice = sockets.login_advice(settings)
+        self._socket, lifetime_ms = sockets.open_session(address, settings, connect_s)
+        self._login_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
+        try:
+            self.versions = self._request_versions(timeout_s)
+        except BaseException:
+            self.close()
+            raise
+
+    def check_broker(self, expected: cluster_check.ExpectedBroker, timeout_s: float) -> None:
+        """Close a new connection if it does not lead to this broker. Raises WrongBroker, Unreachable."""
+        deadline = Deadline(timeout_s, self._clock)
+        try:
+            cluster_check.check_broker(self._socket, expected, self.versions, self._client_id, deadline)
+        except BaseException:
+            self.close()
+            raise
+        self._login_advice = None
+
+    def close(self) -> None:
+        self._socket.close()
+
+    def is_usable(self) -> bool:
+        """Whether the next request may use this connection: it is open, and not idle for too long."""
+        now = self._clock()
+        if now - self._last_used_s >= self._idle_s or now >= self._login_ends_s:
+            return False
+        try:
+            self._socket.settimeout(0)
+            self._socket.recv(1)  # b"" if it was closed, or a byte that belongs to no request
+        except OSError as error:
+            return isinstance(error, BlockingIOError) or type(error).__name__ == "SSLWantReadError"
+        return False
+
+    @property
+    def named(self) -> str:
+        return f"{self.address[0]}:{self.address[1]}"
+
+    def supports(self, name: str) -> bool:
+        """Whether the broker supports any version of an API, for example "Metadata"."""
+        return codec(name).key in self.versions
+
+    def version(self, name: str) -> int | None:
+        """The newest version of an API that both sides support; None: there is none."""
+        return self._version(codec(name))
+
+    def _version(self, api_codec: ApiCodec) -> int | None:
+        low, high = self.versions.get(api_codec.key) or UNLISTED_VERSIONS.get(api_codec.key, (0, -1))
+        newest = min(high, api_codec.newest)
+        return newest if newest >= max(low, api_codec.oldest) else None
+
+    def request(self, requests: Sequence[Any], timeout_s: float) -> list[Any]:
+        """Send requests of one API together, then read their responses.
+
+        raises  Refused(UNSUPPORTED_VERSION): the broker does not know the API
+                NoResponse, ConnectionBroken: no response in time, or none at all
+        """
+        api_codec = codec_of(requests[0])
+        name, version = api_codec.name, self._version(api_codec)
+        if version is None:
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The broker at {self.named} does not support {name}")
+        try:
+            bodies = [api_codec.encode(version, request) for request in requests]
+        except (struct.error, ValueError) as error:
+            raise Refused(ErrorCode.INVALID_REQUEST, f"The values do not fit into a request {name}: {error}") from error
+        responses = self._exchange(api_codec.key, version, bodies, timeout_s, name)
+        if request_trace.tracer:
+            for body, response in zip(bodies, responses, strict=True):
+                request_trace.tracer.on_response(api_codec.key, version, [body], response)
+        try:
+            messages = [api_codec.decode(version, response) for response in responses]
+        except (struct.error, IndexError, ValueError, Rejected) as error:
+            why = error.message if isinstance(error, Rejected) else error
+            raise Unreachable(f"The broker at {self.named} sent an unreadable response to {name}: {why}") from error
+        throttled_ms = max(getattr(message, "throttle_time_ms", None) or 0 for message in messages)
+        if throttled_ms > 0:  # a quota was exceeded: the broker reads no request for this time
+            self._throttled_until_s = self._clock() + throttled_ms / 1000
+        return messages
+
+    def _request_versions(self, timeout_s: float) -> Mapping[int, tuple[int, int]]:
+        """The oldest and newest version of each API that the broker supports, by API key."""
+        (response,) = self._exchange(api.API_VERSIONS, 0, [b""], timeout_s, "ApiVersions")
+        try:
+            code, versions = frames.decode_first_api_versions(response)
+        except struct.error as error:
+            raise self._not_kafka() from error
+        if code:
+            raise Refused(code)
+        return versions
+
+    def _not_kafka(self) -> Unreachable:
+        return Unreachable(f"The server at {self.named} does not speak Kafka's protocol", "Check the port.")
+
+    def _exchange(
+        self, key: int, version: int, bodies: Sequence[Buffer], timeout_s: float, name: str
+    ) -> list[memoryview]:
+        """Send a frame for each body, and return the bodies of the responses."""
+        first_id, sent = self._correlation + 1, b""
+        for body in bodies:
+            self._correlation += 1
+            header = frames.RequestHeader(key, version, self._correlation, self._client_id)
+            sent += frames.request_frame(header, body)
+        self._wait_for_quota(timeout_s)
+        deadline = Deadline(timeout_s, self._clock)
+        header_version = api.header_versions(key, version)[1]
+        error_class: type[ConnectionBroken] = RequestNotSent
+        try:
+            send(self._socket, sent, deadline)
+            error_class = ConnectionBroken
+            responses = [
+                self._read_response(correlation_id, header_version, deadline)
+                for correlation_id in range(first_id, self._correlation + 1)
+            ]
+        except TimeoutError as error:
+            raise NoResponse(
+                f"The broker at {self.named} did not answer {name} within {in_seconds(timeout_s)}",
+                "Is this the port of a Kafka broker?" if key == api.API_VERSIONS else None,
+            ) from error
+        except OSError as error:
+            if key == api.API_VERSIONS:
+                raise sockets.early_end(self.address, error, name) from error
+            raise error_class(
+                f"The broker at {self.named} closed the connection during {name}", self._login_advice
+            ) from error
+        if key != api.API_VERSIONS:
+            self._login_advice = None
+        self._last_used_s = self._clock()
+        return responses
+
+    def _read_response(self, expected_id: int, header_version: int, deadline: Deadline) -> memoryview:
+        """The body of the next frame, which must be the response to this request."""
+        size = frames.frame_size(receive(self._socket, frames.SIZE_BYTES, deadline))
+        if not frames.SIZE_BYTES <= size <= MAX_ANSWER_BYTES:
+            raise self._not_kafka()
+        response = memoryview(receive(self._socket, size, deadline))
+        try:
+            correlation_id, at = frames.decode_response_header(response, header_version)
+        except Rejected as error:
+            raise self._not_kafka() from error
+        if correlation_id != expected_id:
+            raise self._not_kafka()
+        return response[at:]
+
+    def _wait_for_quota(self, limit_s: float) -> None:
+        wait_s = self._throttled_until_s - self._clock()
+        if wait_s > limit_s:
+            raise Refused(
+                ErrorCode.THROTTLING_QUOTA_EXCEEDED,
+                f"The broker at {self.named} throttles this client for {in_seconds(wait_s)}",
+            )
+        if wait_s > 0:
+            self._sleep(wait_s)
+
+
+def _idle_s(settings: Mapping[str, str]) -> float:
+    """For how long an unused connection is trusted. For Kafka's clients a negative number means for ever."""
+    name = "connections.max.idle.ms"
+    try:
+        ms = int(settings.get(name, "-1"))
+    except ValueError as error:
+        raise Setup(f"Invalid value {settings[name]} for configuration {name}: Not a number of type LONG") from error
+    return IDLE_S if ms < 0 else min(max(ms / 1000, SHORTEST_IDLE_S), IDLE_S)

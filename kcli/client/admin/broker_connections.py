@@ -1,0 +1,298 @@
+"""Blocking connections to the brokers of a cluster, opened when they are needed.
+
+The addresses that the user gave are for the first contact; later any broker in the metadata may be used. Requests that
+any broker can answer go to the one that answered first, until its connection ends or a response is late. Requests that
+only one broker can answer go to that broker, at the address in the metadata. If another broker answers there, the
+metadata is requested again from the addresses of the user.
+
+A connection that was closed, or has been unused for long, is replaced before the next request. A request that was never
+sent completely is sent again. A query without a response is repeated; a change is not repeated here, since it may have
+been made: see `kcli/client/admin/retries.py`.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial
+from types import TracebackType
+from typing import Any, NamedTuple, Self
+
+import click
+
+from kcli import errors
+from kcli.client.admin import response_values
+from kcli.client.admin.blocking_connection import (
+    BlockingConnection,
+    ConnectionBroken,
+    NoResponse,
+    Ports,
+    RequestNotSent,
+)
+from kcli.client.connection import Address, Connection
+from kcli.client.connection.properties import advice_on_value
+from kcli.client.model import Cluster, Topic
+from kcli.client.transport import cluster_check, parallel
+from kcli.errors import NO_BROKER, Failure, HungUp, Setup, Unreachable
+from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
+
+DEFAULT_REQUEST_TIMEOUT_MS, DEFAULT_CONNECT_TIMEOUT_MS = 30_000, 10_000
+ANY = -1  # instead of a broker's id: the broker that answers first
+PORTS = Ports()
+MAX_TRIES = 5  # of a query, at this number of brokers
+RETURN_S = 10.0  # how long a cluster that was connected is retried: a broker takes this long to restart
+HANG_UP_S = 3.0  # the same if the first connection was closed: a load balancer may have no broker for a moment
+PAUSE_S = 0.25  # between two attempts
+
+
+class ClusterAndTopics(NamedTuple):
+    """The contents of a Metadata response."""
+
+    cluster: Cluster
+    topics: tuple[Topic, ...]
+
+
+class NoSuchBroker(Unreachable):
+    """No broker has this id, or no broker can be reached at all. Retrying has been done or would not help."""
+
+
+class BrokerConnections:
+    def __init__(self, connection: Connection, ports: Ports = PORTS) -> None:
+        self._connection, self.ports, self.clock = connection, ports, ports.clock
+        self._connections: dict[int, BlockingConnection] = {}  # by broker id, or ANY
+        self._broker_addresses: dict[int, Address] = {}  # the listeners of the brokers
+        self._metadata_source = ""  # the address of the broker whose metadata this is
+        self._unreachable_brokers: set[int] = set()  # brokers that did not answer at their addresses
+        self._reached_addresses: set[Address] = set()  # addresses at which a broker has answered
+        self._failed_at: dict[Address, float] = {}  # when a connection there last failed
+        self._silence_reported = False
+        self._checks_brokers = cluster_check.is_enabled(connection.settings)
+        self._cluster_id: str | None = None  # of the metadata
+        self._needs_bootstrap = False  # the metadata has led to a wrong broker
+        self.request_ms = _milliseconds(connection.settings, "request.timeout.ms", DEFAULT_REQUEST_TIMEOUT_MS)
+        # As in Kafka's admin client: by default a call may take twice as long as a request.
+        self.call_ms = _milliseconds(connection.settings, "default.api.timeout.ms", 2 * self.request_ms)
+        setup = _milliseconds(connection.settings, "socket.connection.setup.timeout.ms", DEFAULT_CONNECT_TIMEOUT_MS)
+        self._connect_ms = min(setup, self.request_ms)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        while self._connections:
+            self._connections.popitem()[1].close()
+
+    @contextmanager
+    def within(self, timeout_ms: int) -> Iterator[None]:
+        """Limit the time of all requests in this block; see kcli.client.admin.admin_interface.Admin."""
+        former = self.request_ms, self.call_ms
+        self.request_ms, self.call_ms = (min(limit, timeout_ms) for limit in former)
+        try:
+            yield
+        finally:
+            self.request_ms, self.call_ms = former
+
+    # -- metadata
+
+    def metadata(self, topics: Sequence[MetadataRequestTopic] | None) -> MetadataResponse:
+        """The Metadata response for these topics (None: all); errors of single topics are in it."""
+        response: MetadataResponse = self.request(MetadataRequest(topics, allow_auto_topic_creation=False))
+        response_values.raise_error(response)
+        self._cluster_id = response.cluster_id
+        self._remember_addresses({row.node_id: (row.host, row.port) for row in response.brokers})
+        return response
+
+    def cluster_and_topics(self, topics: Sequence[MetadataRequestTopic] | None) -> ClusterAndTopics:
+        """The cluster, and those of these topics that exist (None: all). Raises Refused: the error of a topic."""
+        response = self.metadata(topics)
+        return ClusterAndTopics(response_values.cluster(response), response_values.topics(response.topics))
+
+    def remember_cluster(self, cluster: Cluster) -> None:
+        self._cluster_id = cluster.id
+        self._remember_addresses(
+            {broker.id: (broker.host, broker.port) for broker in cluster.brokers if not broker.fenced}
+        )
+
+    def _remember_addresses(self, addresses: dict[int, Address]) -> None:
+        """Remember where the brokers listen. A broker that has just started may not know any yet."""
+        if addresses:
+            self._broker_addresses = {}
+            for broker, address in addresses.items():
+                self.remember_address(broker, address)
+
+    def remember_address(self, broker: int, address: Address) -> None:
+        self._broker_addresses[broker], self._metadata_source = address, self._connections[ANY].named
+        self._unreachable_brokers.discard(broker)
+
+    # -- queries and changes
+
+    def request(self, request: Any) -> Any:
+        """Send a query to any broker; returns its response. Queries change nothing, so they may be repeated."""
+        return self.request_from(ANY, request)
+
+    def request_from(self, broker: int, request: Any) -> Any:
+        """Send a query to one broker. Repeat it if the connection breaks; use another broker if any will do (ANY).
+
+        Raises Unreachable, also if the metadata has no such broker.
+        """
+        return self.request_all_from(broker, [request])[0]
+
+    def request_all_from(self, broker: int, requests: Sequence[Any]) -> list[Any]:
+        """As `request_from`, for several queries of one API that are sent together."""
+        deadline = self.clock() + self.call_ms / 1000
+        attempts = 0
+        while True:
+            connection = self._connection_to(broker, deadline)
+            try:
+                return connection.request(requests, self._request_timeout_s(deadline))
+            except Unreachable as error:
+                self._close_connection(broker)
+                attempts += 1
+                other_brokers = min(len(self._addresses()), MAX_TRIES) if broker == ANY else 1
+                may_retry = isinstance(error, ConnectionBroken) or (
+                    isinstance(error, NoResponse) and attempts < other_brokers
+                )
+                if not may_retry or attempts > other_brokers or self.clock() >= deadline:
+                    raise
+
+    def change_at(self, broker: int, request: Any) -> Any:
+        """Send a change to a broker; repeat it only if the request was not sent completely."""
+        deadline = self.clock() + self.request_ms / 1000
+        for is_last in (False, True):
+            connection = self._connection_to(broker, deadline)
+            try:
+                return connection.request([request], self._request_timeout_s(deadline))[0]
+            except Unreachable as error:
+                self._close_connection(broker)
+                if broker == ANY and isinstance(error, NoResponse):
+                    advise_on_controller(error)
+                if is_last or not isinstance(error, RequestNotSent):
+                    raise
+        raise AssertionError("the second attempt returns or raises")
+
+    def version_at(self, broker: int, name: str) -> int:
+        """The newest version of an API that both kcli and the broker support; -1: there is none."""
+        version = self._connection_to(broker, self.clock() + self.request_ms / 1000).version(name)
+        return -1 if version is None else version
+
+    def versions_at(self, broker: int) -> Mapping[int, tuple[int, int]]:
+        """The oldest and newest version of each API that a broker supports, by API key."""
+        return self._connection_to(broker, self.clock() + self.call_ms / 1000).versions
+
+    def supports(self, name: str) -> bool:
+        """Whether the connected node supports an API. Controllers support fewer than brokers."""
+        return self._connection_to(ANY, self.clock() + self.call_ms / 1000).supports(name)
+
+    def _request_timeout_s(self, deadline: float) -> float:
+        return max(0.001, min(self.request_ms / 1000, deadline - self.clock()))
+
+    # -- connections
+
+    def _connection_to(self, broker: int, deadline: float) -> BlockingConnection:
+        connection = self._connections.get(broker)
+        if connection is None or not connection.is_usable():
+            if connection:
+                self._connections.pop(broker).close()
+            connection = self._connections[broker] = (
+                self._open_to_any(deadline) if broker == ANY else self._open_to_broker(broker, deadline)
+            )
+        return connection
+
+    def _close_connection(self, broker: int) -> None:
+        """Close a connection that broke, or on which a late response may still arrive."""
+        connection = self._connections.pop(broker)
+        connection.close()
+        self._failed_at[connection.address] = self.clock()
+
+    def _open_to_broker(self, broker: int, deadline: float) -> BlockingConnection:
+        address = self.address_of(broker)
+        try:
+            # A broker that does not even return its API versions in that time is down or overloaded.
+            return self._open(address, min(deadline, self.clock() + self._connect_ms / 1000), broker)
+        except Unreachable as error:
+            self._unreachable_brokers.add(broker)
+            if isinstance(error, cluster_check.WrongBroker):
+                self._needs_bootstrap = True
+                raise
+            if address in self._reached_addresses:  # it has worked before: it may be restarting
+                raise
+            raise errors.wrong_advertised_address(error, broker, self._metadata_source) from error
+
+    def address_of(self, broker: int) -> Address:
+        """The address of a broker. Raises Unreachable: the metadata has no such broker."""
+        if broker not in self._broker_addresses or broker in self._unreachable_brokers:
+            if self._needs_bootstrap:
+                self._return_to_bootstrap()
+            self.cluster_and_topics([])
+        if broker not in self._broker_addresses:
+            raise NoSuchBroker(f"Broker {broker} is not in the cluster, or not alive")
+        return self._broker_addresses[broker]
+
+    def _return_to_bootstrap(self) -> None:
+        """Let the next request to any broker try the addresses of the user first."""
+        self._needs_bootstrap = False
+        self._failed_at.clear()
+        if ANY in self._connections:
+            self._connections.pop(ANY).close()
+
+    def _open(self, address: Address, deadline: float, broker: int | None) -> BlockingConnection:
+        """broker: the one that the metadata has at this address; None: it is an address of the user"""
+        timeout = max(0.001, min(self._connect_ms / 1000, deadline - self.clock()))
+        connection = BlockingConnection(
+            address, self._connection.settings, timeout, self._request_timeout_s(deadline), self.ports
+        )
+        if self._checks_brokers and self._cluster_id and broker is not None:
+            expected = cluster_check.ExpectedBroker(self._cluster_id, broker, address)
+            connection.check_broker(expected, self._request_timeout_s(deadline))
+        self._reached_addresses.add(address)
+        return connection
+
+    def _addresses(self) -> list[Address]:
+        """The addresses at which any broker may answer: those of the user first, those that failed last at the end."""
+        known = dict.fromkeys((*self._connection.bootstrap, *self._broker_addresses.values()))
+        return sorted(known, key=lambda address: self._failed_at.get(address, float("-inf")))
+
+    def _open_to_any(self, deadline: float) -> BlockingConnection:
+        """Open a connection to the broker that answers first."""
+        start_s, was_connected = self.clock(), bool(self._broker_addresses)
+        brokers = {
+            address: broker
+            for broker, address in self._broker_addresses.items()
+            if address not in self._connection.bootstrap
+        }
+        while True:
+            attempts = [partial(self._open, address, deadline, brokers.get(address)) for address in self._addresses()]
+            opened = parallel.first_success(attempts, self._report_silence)
+            if isinstance(opened, BlockingConnection):
+                return opened
+            hung_up = any(isinstance(failure, HungUp) for failure in opened)
+            retry_s = RETURN_S if was_connected else HANG_UP_S if hung_up else 0.0
+            if self.clock() >= min(deadline, start_s + retry_s):
+                break
+            self.ports.sleep(PAUSE_S)
+        if len(opened) == 1:
+            raise NoSuchBroker(opened[0].message, opened[0].advice or NO_BROKER) from opened[0]
+        raise NoSuchBroker(f"No broker answers at {self._connection.named}", NO_BROKER) from opened[-1]
+
+    def _report_silence(self) -> None:
+        """Tell the user that no broker has answered yet: it may be busy, or this is another kind of server."""
+        if not self._silence_reported:
+            self._silence_reported = True
+            message = f"No response from {self._connection.named} yet. Is this the address of a Kafka broker?"
+            click.echo(f"{message} Waiting for up to {self.request_ms / 1000:g} s.", err=True)
+
+
+def advise_on_controller(failure: Failure) -> None:
+    """Add the likely cause to the error of a change without a response: brokers wait for the controller."""
+    if not failure.advice:
+        failure.advice = "Changes need an active controller. To see whether there is one:"
+        failure.command = ("doctor", "quorum")
+
+
+def _milliseconds(settings: Mapping[str, str], name: str, default: int) -> int:
+    text = settings.get(name)
+    if text is None:
+        return default
+    if not text.strip().isdigit():
+        raise Setup(f"Invalid value {text} for configuration {name}: Not a number of type INT", advice_on_value(text))
+    return int(text)

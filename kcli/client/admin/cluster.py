@@ -1,0 +1,145 @@
+"""Admin calls about the cluster and its quorum."""
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from kcli.client.admin import response_values
+from kcli.client.admin.broker_connections import ANY
+from kcli.client.admin.features import advise_on_upgrade
+from kcli.client.admin.routing import BROKERS, CONTROLLERS, Routing
+from kcli.client.model import Cluster, Quorum, QuorumNode, QuorumReplica
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.ids import METADATA_TOPIC, uuid_of, uuid_text
+
+FENCED_SINCE = 2  # the version of DescribeCluster that can include fenced brokers
+
+
+def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool = False) -> Cluster:
+    if not kafka.supports("DescribeCluster"):  # before Kafka 2.8
+        return kafka.cluster_and_topics([]).cluster
+    try:
+        cluster = kafka.described_cluster(CONTROLLERS if controllers else BROKERS, fenced=fenced)
+    except Refused as refused:
+        if refused.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE and controllers:
+            refused.advice = "This is the address of a broker: give it as --bootstrap-server."
+        elif refused.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE:
+            refused.message = "The node does not support METADATA"  # Kafka's clients begin with that request
+            refused.advice = "This is the address of a controller. Give a broker's, or use --bootstrap-controller."
+        raise
+    if not controllers:
+        kafka.remember_cluster(cluster)
+    return cluster
+
+
+def cluster_id(kafka: Routing) -> str | None:
+    return describe_cluster(
+        kafka, controllers=not kafka.supports("Metadata")
+    ).id  # a request that controllers do not support
+
+
+def unregister_broker(kafka: Routing, broker: int) -> None:
+    from kcli_protocol.messages.unregister_broker import UnregisterBrokerRequest
+
+    def send(node: int) -> None:
+        response_values.raise_error(kafka.change_at(node, UnregisterBrokerRequest(broker)))
+
+    def find_results(keys: list[int]) -> dict[int, None]:
+        """Whether the broker is gone. Older brokers do not list fenced brokers."""
+        fenced_are_listed = kafka.version_at(ANY, "DescribeCluster") >= FENCED_SINCE
+        is_registered = not fenced_are_listed or any(
+            each_broker.id == broker for each_broker in describe_cluster(kafka, fenced=True).brokers
+        )
+        return {} if is_registered else dict.fromkeys(keys)
+
+    kafka.request_at_controller(send, find_results)
+
+
+def unregister_controller(kafka: Routing, controller: int) -> None:
+    from kcli_protocol.messages.unregister_controller import UnregisterControllerRequest
+
+    def send(node: int) -> None:
+        if kafka.version_at(node, "UnregisterController") < 0:
+            message = "The node does not support UNREGISTER_CONTROLLER"
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, message, "Apache Kafka 4.4 or newer is needed for this.")
+        refused = response_values.error_of(kafka.change_at(node, UnregisterControllerRequest(controller)))
+        if refused and refused.code == ErrorCode.UNSUPPORTED_VERSION:
+            advise_on_upgrade(refused)
+        if refused:
+            raise refused
+
+    def find_results(keys: list[int]) -> dict[int, None]:
+        """Whether the controller is gone. Only controllers list controllers."""
+        is_registered = kafka.supports("Metadata") or controller in kafka.find_controllers()
+        return {} if is_registered else dict.fromkeys(keys)
+
+    kafka.request_at_controller(send, find_results)
+
+
+def describe_quorum(kafka: Routing) -> Quorum:
+    from kcli_protocol.messages.describe_quorum import (
+        DescribeQuorumRequest,
+        DescribeQuorumResponse,
+        RequestPartitionData,
+        RequestTopicData,
+    )
+
+    request = DescribeQuorumRequest([RequestTopicData(METADATA_TOPIC, [RequestPartitionData(0)])])
+
+    def send(node: int) -> Quorum:
+        response: DescribeQuorumResponse = kafka.request_from(node, request)
+        response_values.raise_error(response)
+        partition = response.topics[0].partitions[0]
+        response_values.raise_error(partition)
+        return Quorum(
+            partition.leader_id,
+            partition.leader_epoch,
+            partition.high_watermark,
+            tuple(map(_replica, partition.current_voters)),
+            tuple(map(_replica, partition.observers)),
+            tuple(
+                QuorumNode(
+                    node.node_id, tuple((endpoint.name, endpoint.host, endpoint.port) for endpoint in node.listeners)
+                )
+                for node in response.nodes
+            ),
+        )
+
+    return kafka.request_at_controller(send)
+
+
+def add_raft_voter(kafka: Routing, node: int, directory_id: str, endpoints: Sequence[tuple[str, str, int]]) -> None:
+    from kcli_protocol.messages.add_raft_voter import AddRaftVoterRequest, Listener
+
+    listeners = [Listener(name, host, port) for name, host, port in endpoints]
+    request = AddRaftVoterRequest(None, kafka.request_ms, node, uuid_of(directory_id), listeners)
+    _change_voters(kafka, request, lambda: _votes(kafka, node, directory_id))
+
+
+def remove_raft_voter(kafka: Routing, node: int, directory_id: str) -> None:
+    from kcli_protocol.messages.remove_raft_voter import RemoveRaftVoterRequest
+
+    request = RemoveRaftVoterRequest(None, node, uuid_of(directory_id))
+    _change_voters(kafka, request, lambda: not _votes(kafka, node, directory_id))
+
+
+def _votes(kafka: Routing, node: int, directory_id: str) -> bool:
+    return any((voter.id, voter.directory_id) == (node, directory_id) for voter in describe_quorum(kafka).voters)
+
+
+def _change_voters(kafka: Routing, request: Any, is_changed: Callable[[], bool]) -> None:
+    """Send a change of the voters. `is_changed` tells whether a request without a response was carried out."""
+    kafka.request_at_controller(
+        lambda node: response_values.raise_error(kafka.change_at(node, request)),
+        lambda here: dict.fromkeys(here) if is_changed() else {},
+    )
+
+
+def _replica(row: Any) -> QuorumReplica:
+    return QuorumReplica(
+        row.replica_id,
+        uuid_text(row.replica_directory_id),
+        row.log_end_offset,
+        row.last_fetch_timestamp,
+        row.last_caught_up_timestamp,
+    )

@@ -1,0 +1,137 @@
+"""Admin calls about the settings of topics, brokers, groups and other resources."""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Any
+
+from kcli.client.admin import response_values
+from kcli.client.admin.broker_connections import ANY
+from kcli.client.admin.retries import ELECTION_S, Answer, RequestKeys, chunks
+from kcli.client.admin.routing import CONTROLLER_ERRORS, MAX_CHANGES, Routing
+from kcli.client.model import ConfigResource, Setting, SettingChange, Synonym
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+KINDS = {"topic": 2, "broker": 4, "broker-logger": 8, "client-metrics": 16, "group": 32}
+OF_BROKERS = ("broker", "broker-logger")
+OPERATIONS = {"set": 0, "delete": 1, "append": 2, "subtract": 3}
+DEFAULT_SOURCE = 5
+SOURCES = {
+    1: "DYNAMIC_TOPIC_CONFIG",
+    2: "DYNAMIC_BROKER_CONFIG",
+    3: "DYNAMIC_DEFAULT_BROKER_CONFIG",
+    4: "STATIC_BROKER_CONFIG",
+    DEFAULT_SOURCE: "DEFAULT_CONFIG",
+    6: "DYNAMIC_BROKER_LOGGER_CONFIG",
+    7: "DYNAMIC_CLIENT_METRICS_CONFIG",
+    8: "DYNAMIC_GROUP_CONFIG",
+}
+
+
+def describe_configs(
+    kafka: Routing,
+    resources: Sequence[ConfigResource],
+    names: Sequence[str] | None = None,
+    *,
+    defaults: Collection[str] | None = None,
+    synonyms: bool = False,
+) -> Mapping[ConfigResource, tuple[Setting, ...] | Refused]:
+    from kcli_protocol.messages.describe_configs import (
+        DescribeConfigsRequest,
+        DescribeConfigsResource,
+        DescribeConfigsResponse,
+    )
+
+    def send(
+        broker: int, resources_to_describe: list[ConfigResource]
+    ) -> dict[ConfigResource, tuple[Setting, ...] | Refused]:
+        rows = [
+            DescribeConfigsResource(KINDS[resource.kind], resource.name, names) for resource in resources_to_describe
+        ]
+        response: DescribeConfigsResponse = kafka.request_from(broker, DescribeConfigsRequest(rows, synonyms))
+        settings = {
+            (row.resource_type, row.resource_name): response_values.error_of(row)
+            or tuple(
+                _setting(resource)
+                for resource in row.configs
+                if defaults is None or resource.config_source != DEFAULT_SOURCE or resource.name in defaults
+            )
+            for row in response.results
+        }
+        return {resource: settings[KINDS[resource.kind], resource.name] for resource in resources_to_describe}
+
+    return _at_owners(kafka, resources, send, OF_BROKERS)
+
+
+def incremental_alter_configs(
+    kafka: Routing, changes: Mapping[ConfigResource, Sequence[SettingChange]], *, validate_only: bool = False
+) -> Mapping[ConfigResource, Refused | None]:
+    from kcli_protocol.messages.incremental_alter_configs import (
+        AlterableConfig,
+        AlterConfigsResource,
+        IncrementalAlterConfigsRequest,
+        IncrementalAlterConfigsResponse,
+    )
+
+    def row(resource: ConfigResource) -> AlterConfigsResource:
+        configs = [
+            AlterableConfig(change.name, OPERATIONS[change.operation], change.value) for change in changes[resource]
+        ]
+        return AlterConfigsResource(KINDS[resource.kind], resource.name, configs)
+
+    def send(broker: int, resources_to_change: list[ConfigResource]) -> dict[ConfigResource, Refused | None]:
+        request = IncrementalAlterConfigsRequest([*map(row, resources_to_change)], validate_only)
+        response: IncrementalAlterConfigsResponse = kafka.change_at(broker, request)
+        errors = {(row.resource_type, row.resource_name): response_values.error_of(row) for row in response.responses}
+        return {resource: errors[KINDS[resource.kind], resource.name] for resource in resources_to_change}
+
+    # The active controller changes the settings of all nodes, but each node changes its own loggers.
+    own_kinds = OF_BROKERS if kafka.supports("Metadata") else ("broker-logger",)
+    return _at_owners(kafka, changes, send, own_kinds, lambda resource: len(changes[resource]))
+
+
+def list_config_resources(kafka: Routing, kind: str) -> tuple[str, ...]:
+    from kcli_protocol.messages.list_config_resources import ListConfigResourcesRequest, ListConfigResourcesResponse
+
+    # Version 0 lists only client metrics, without a field for the type.
+    if kafka.version_at(ANY, "ListConfigResources") < 1 and kind != "client-metrics":
+        raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The brokers cannot list the {kind}s with settings of their own.")
+    response: ListConfigResourcesResponse = kafka.request(ListConfigResourcesRequest([KINDS[kind]]))
+    response_values.raise_error(response)
+    return tuple(sorted(row.resource_name for row in response.config_resources))
+
+
+def _at_owners(
+    kafka: Routing,
+    resources: Collection[ConfigResource],
+    send: RequestKeys[ConfigResource, Answer],
+    own_kinds: Collection[str],
+    size: Callable[[ConfigResource], float] = lambda _: 1,
+) -> dict[ConfigResource, Answer | Refused]:
+    """Send requests about a node's own resources, those of `own_kinds`, to that node, and others to any.
+
+    A client that is connected to controllers reaches no broker: it sends those about brokers to any controller.
+    """
+    owners = {
+        resource: int(resource.name) for resource in resources if resource.kind in own_kinds and resource.name.isdigit()
+    }
+    if owners and not kafka.supports("Metadata"):
+        controllers = kafka.find_controllers()
+        owners = {resource: node for resource, node in owners.items() if node in controllers}
+
+    def find(resources_to_find: list[ConfigResource]) -> dict[ConfigResource, int | Refused]:
+        return {resource: owners.get(resource, ANY) for resource in resources_to_find}
+
+    return kafka.request_each(
+        resources, find, send, CONTROLLER_ERRORS, lambda here: chunks(here, MAX_CHANGES, size), unreachable_s=ELECTION_S
+    )
+
+
+def _setting(row: Any) -> Setting:
+    return Setting(
+        row.name,
+        row.value,
+        SOURCES.get(row.config_source, "UNKNOWN"),
+        row.is_sensitive,
+        row.read_only,
+        tuple(Synonym(synonym.name, synonym.value, SOURCES.get(synonym.source, "UNKNOWN")) for synonym in row.synonyms),
+    )

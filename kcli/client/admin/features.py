@@ -1,0 +1,70 @@
+"""Admin calls about features and about the API versions of nodes.
+
+Source: KIP-584, KIP-778.
+"""
+
+from collections.abc import Mapping
+
+from kcli import KAFKA_VERSION
+from kcli.client.admin import response_values
+from kcli.client.admin.broker_connections import ANY
+from kcli.client.admin.routing import Routing
+from kcli.client.model.features import Feature, Features
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+VALIDATED_SINCE = 1  # the version of UpdateFeatures
+UPGRADE_TYPES = {"upgrade": 1, "downgrade": 2, "unsafe": 3}
+
+
+def api_versions(kafka: Routing, broker: int) -> Mapping[int, tuple[int, int]]:
+    if not kafka.supports("Metadata"):
+        kafka.find_controllers()
+    return kafka.versions_at(broker)
+
+
+def describe_features(kafka: Routing, node: int | None = None) -> Features:
+    from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+
+    if node is not None and not kafka.supports("Metadata"):
+        kafka.find_controllers()
+    request = ApiVersionsRequest("kcli", KAFKA_VERSION)
+    response: ApiVersionsResponse = kafka.request_from(ANY if node is None else node, request)
+    response_values.raise_error(response)
+    levels = {feature.name: feature.max_version_level for feature in response.finalized_features}
+    return Features(
+        tuple(
+            Feature(feature.name, feature.min_version, feature.max_version, levels.get(feature.name, 0))
+            for feature in sorted(response.supported_features, key=lambda feature: feature.name)
+        ),
+        response.finalized_features_epoch if response.finalized_features_epoch >= 0 else None,
+    )
+
+
+def update_features(
+    kafka: Routing, levels: Mapping[str, int], way: str, *, validate_only: bool = False
+) -> Mapping[str, Refused | None]:
+    from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest, UpdateFeaturesResponse
+
+    # Version 0 can only say whether a level may be lowered.
+    updates = [FeatureUpdateKey(name, level, way != "upgrade", UPGRADE_TYPES[way]) for name, level in levels.items()]
+
+    def send(broker: int) -> dict[str, Refused | None]:
+        if validate_only and kafka.version_at(broker, "UpdateFeatures") < VALIDATED_SINCE:
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, "The brokers do not support a dry run")
+        request = UpdateFeaturesRequest(kafka.request_ms, updates, validate_only)
+        response: UpdateFeaturesResponse = kafka.change_at(broker, request)
+        response_values.raise_error(response)
+        rows = {row.feature: response_values.error_of(row) for row in response.results}
+        return {name: rows.get(name) for name in levels}
+
+    try:
+        return kafka.request_at_controller(send)
+    except Refused as refused:
+        return dict.fromkeys(levels, refused)
+
+
+def advise_on_upgrade(refused: Refused) -> None:
+    """Add the advice for nodes of Kafka 4.4 that refuse something new, since their cluster has an older level."""
+    refused.advice = "The cluster's metadata.version is older than its nodes. To raise it, which cannot be undone:"
+    refused.command = ("features", "upgrade", "--release-version", "4.4")

@@ -1,0 +1,315 @@
+"""Admin calls about consumer groups. They go to the groups' coordinators.
+
+Groups of the consumer protocol (KIP-848) have their own describe request. If the broker does not know the group or the
+request, it is asked for a classic group.
+"""
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from functools import partial
+from typing import Any
+
+from kcli.client.admin import response_values
+from kcli.client.admin.retries import chunks
+from kcli.client.admin.routing import GROUP, Routing, partitions_by_topic
+from kcli.client.model import Broker, TopicPartition
+from kcli.client.model.groups import (
+    CLASSIC_TYPE,
+    CONSUMER_PROTOCOL,
+    CONSUMER_TYPE,
+    CommittedOffset,
+    FailedItem,
+    Group,
+    GroupListing,
+    GroupMember,
+)
+from kcli.errors import Refused, Unreachable
+from kcli_protocol.errors import ErrorCode, Rejected
+
+UNKNOWN, DEAD = "Unknown", "Dead"
+SEVERAL_LEAVE = 3  # the version of LeaveGroup that can remove other members
+SEVERAL_FETCH = 8  # the version of OffsetFetch that takes several groups
+TYPED_SINCE = 5  # the version of ListGroups that returns group types
+# Offsets that are committed, or forgotten, together are one batch in the log of offsets, which takes 1 MB by default.
+MAX_BATCH_BYTES, RECORD_BYTES = 500_000, 64
+MEMBER_KINDS = {0: False, 1: True}
+Answers = dict[TopicPartition, Refused | None]
+
+
+def list_groups(kafka: Routing, missing: dict[FailedItem, Refused] | None = None) -> tuple[GroupListing, ...]:
+    from kcli_protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
+
+    def send(broker: int) -> list[GroupListing] | Refused:
+        response: ListGroupsResponse = kafka.request_from(broker, ListGroupsRequest())
+        typed = kafka.version_at(broker, "ListGroups") >= TYPED_SINCE
+        return response_values.error_of(response) or [
+            GroupListing(
+                row.group_id,
+                _type(row.group_type) if typed else CLASSIC_TYPE,
+                row.protocol_type,
+                row.group_state or UNKNOWN,
+            )
+            for row in response.groups
+        ]
+
+    groups_by_id = {row.id: row for rows in kafka.at_all_brokers(send, GROUP, missing).values() for row in rows}
+    return tuple(groups_by_id[name] for name in sorted(groups_by_id))
+
+
+def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+    from kcli_protocol.messages.consumer_group_describe import (
+        ConsumerGroupDescribeRequest,
+        ConsumerGroupDescribeResponse,
+    )
+    from kcli_protocol.messages.describe_groups import DescribeGroupsRequest, DescribeGroupsResponse
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, Group | Refused]:
+        coordinator = Broker(broker, *kafka.address_of(broker))
+        groups_by_id: dict[str, Group | Refused] = {}
+        if kafka.version_at(broker, "ConsumerGroupDescribe") >= 0:
+            new_response: ConsumerGroupDescribeResponse = kafka.request_from(
+                broker, ConsumerGroupDescribeRequest(group_ids)
+            )
+            groups_by_id = {
+                row.group_id: response_values.error_of(row) or _consumer_group(row, coordinator)
+                for row in new_response.groups
+            }
+        remaining = [
+            group_id
+            for group_id in group_ids
+            if group_id not in groups_by_id or _may_be_classic(groups_by_id[group_id])
+        ]
+        if remaining:
+            classic_response: DescribeGroupsResponse = kafka.request_from(broker, DescribeGroupsRequest(remaining))
+            classic_groups = {row.group_id: _classic_group(row, coordinator) for row in classic_response.groups}
+            # If neither request finds the group, keep the first error: it says that this is no consumer group.
+            groups_by_id |= {
+                group_id: group
+                for group_id, group in classic_groups.items()
+                if group_id not in groups_by_id or not _is_unknown(group, groups_by_id[group_id])
+            }
+        return groups_by_id
+
+    return kafka.at_coordinators(groups, send)
+
+
+def list_group_offsets(
+    kafka: Routing, groups: Collection[str]
+) -> Mapping[str, Mapping[TopicPartition, CommittedOffset] | Refused]:
+    from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchResponse
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, CommittedOffset] | Refused]:
+        if kafka.version_at(broker, "OffsetFetch") < SEVERAL_FETCH:
+            answers: dict[str, Any] = {
+                group_id: kafka.request_from(broker, OffsetFetchRequest(group_id, None)) for group_id in group_ids
+            }
+        else:
+            rows = [OffsetFetchRequestGroup(group_id, topics=None) for group_id in group_ids]
+            response: OffsetFetchResponse = kafka.request_from(broker, OffsetFetchRequest(groups=rows))
+            answers = {row.group_id: row for row in response.groups}
+        return {group: response_values.error_of(row) or _offsets(row.topics) for group, row in answers.items()}
+
+    return kafka.at_coordinators(groups, send)
+
+
+def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartition, CommittedOffset]) -> Answers:
+    from kcli_protocol.messages.offset_commit import (
+        OffsetCommitRequest,
+        OffsetCommitRequestPartition,
+        OffsetCommitRequestTopic,
+    )
+
+    def row(name: str, index: int) -> OffsetCommitRequestPartition:
+        offset = offsets[name, index]
+        return OffsetCommitRequestPartition(index, offset.offset, offset.leader_epoch, offset.metadata)
+
+    def send(broker: int, partitions_to_commit: list[TopicPartition]) -> Answers | Refused:
+        topics = [
+            OffsetCommitRequestTopic(name, partitions=[row(name, index) for index in rows])
+            for name, rows in partitions_by_topic(partitions_to_commit).items()
+        ]
+        return _common_error(_by_partition(kafka.change_at(broker, OffsetCommitRequest(group, topics=topics))))
+
+    def size(partition: TopicPartition) -> int:
+        return RECORD_BYTES + len(group) + len(partition[0]) + len(offsets[partition].metadata)
+
+    return _of_group(kafka, group, chunks(offsets, MAX_BATCH_BYTES, size), send)
+
+
+def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[TopicPartition]) -> Answers:
+    from kcli_protocol.messages.offset_delete import (
+        OffsetDeleteRequest,
+        OffsetDeleteRequestPartition,
+        OffsetDeleteRequestTopic,
+    )
+
+    def send(broker: int, partitions_to_delete: list[TopicPartition]) -> Answers | Refused:
+        topics = [
+            OffsetDeleteRequestTopic(name, [*map(OffsetDeleteRequestPartition, rows)])
+            for name, rows in partitions_by_topic(partitions_to_delete).items()
+        ]
+        response = kafka.change_at(broker, OffsetDeleteRequest(group, topics))
+        return response_values.error_of(response) or _by_partition(response)
+
+    def size(partition: TopicPartition) -> int:
+        return RECORD_BYTES + len(group) + len(partition[0])
+
+    return _of_group(kafka, group, chunks(partitions, MAX_BATCH_BYTES, size), send)
+
+
+def delete_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    return delete_groups_of_kind(kafka, groups, describe_groups)
+
+
+def delete_groups_of_kind(
+    kafka: Routing, groups: Collection[str], describe: Callable[[Routing, list[str]], Mapping[str, Any]]
+) -> dict[str, Refused | None]:
+    """Delete groups of the kind that `describe` knows."""
+    from kcli_protocol.messages.delete_groups import DeleteGroupsRequest, DeleteGroupsResponse
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, Refused | None]:
+        response: DeleteGroupsResponse = kafka.change_at(broker, DeleteGroupsRequest(group_ids))
+        return {row.group_id: response_values.error_of(row) for row in response.results}
+
+    def find_results(group_ids: list[str]) -> dict[str, None]:
+        return {group: None for group, response in describe(kafka, group_ids).items() if _is_unknown(response)}
+
+    return kafka.at_coordinators(groups, send, find_results=find_results)
+
+
+def remove_group_members(kafka: Routing, group: str, members: Collection[tuple[str, str | None]]) -> None:
+    from kcli_protocol.messages.leave_group import LeaveGroupRequest, LeaveGroupResponse, MemberIdentity
+
+    request = LeaveGroupRequest(group, members=[MemberIdentity(*member) for member in members])
+    has_left = ErrorCode.UNKNOWN_MEMBER_ID  # it has left meanwhile
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, Refused | None]:
+        if kafka.version_at(broker, "LeaveGroup") < SEVERAL_LEAVE:
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} is too old to remove members")
+        response: LeaveGroupResponse = kafka.change_at(broker, request)
+        codes = (response.error_code, *(row.error_code for row in response.members if row.error_code != has_left))
+        return {group: next((Refused(code) for code in codes if code), None)}
+
+    response = kafka.at_coordinators([group], send)[group]
+    if isinstance(response, Refused):
+        raise response
+
+
+def _of_group(
+    kafka: Routing,
+    group: str,
+    requests: Iterable[list[TopicPartition]],
+    send: Callable[[int, list[TopicPartition]], Answers | Refused],
+) -> Answers:
+    """Send several requests about one group, and merge their results. Raises the error of the first one."""
+    results: Answers = {}
+
+    def send_one(partitions: list[TopicPartition], broker: int, _: list[str]) -> dict[str, Any]:
+        return {group: send(broker, partitions)}
+
+    for partitions in requests:
+        try:
+            response = kafka.at_coordinators([group], partial(send_one, partitions))[group]
+        except Unreachable as error:
+            if not results:
+                raise
+            response = Refused(ErrorCode.NETWORK_EXCEPTION, error.message, error.advice)
+        if isinstance(response, Refused) and not results:
+            raise response
+        results |= dict.fromkeys(partitions, response) if isinstance(response, Refused) else response
+    return results
+
+
+def _type(text: str) -> str:
+    """The type as tools write it: brokers send it in lower case."""
+    return text[:1].upper() + text[1:] if text else UNKNOWN
+
+
+def _may_be_classic(response: Group | Refused) -> bool:
+    codes = (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION)
+    return isinstance(response, Refused) and response.code in codes
+
+
+def _is_unknown(*answers: Group | Refused) -> bool:
+    return all(isinstance(group, Refused) and group.code == ErrorCode.GROUP_ID_NOT_FOUND for group in answers)
+
+
+def _consumer_group(row: Any, coordinator: Broker) -> Group:
+    members = tuple(
+        GroupMember(
+            member.member_id,
+            member.instance_id,
+            member.client_id,
+            member.client_host,
+            read_assignment(member.assignment),
+            member.member_epoch,
+            read_assignment(member.target_assignment),
+            MEMBER_KINDS.get(member.member_type),
+        )
+        for member in row.members
+    )
+    epochs = (row.group_epoch, row.assignment_epoch)
+    return Group(row.group_id, CONSUMER_TYPE, row.group_state, row.assignor_name, members, coordinator, *epochs)
+
+
+def _classic_group(row: Any, coordinator: Broker) -> Group | Refused:
+    if error := response_values.error_of(row):
+        return error
+    if row.group_state == DEAD:  # before version 6, brokers answer this for unknown groups
+        return Refused(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {row.group_id} not found.")
+    consumers = row.protocol_type == CONSUMER_PROTOCOL
+    members = tuple(
+        GroupMember(
+            member.member_id,
+            member.group_instance_id,
+            member.client_id,
+            member.client_host,
+            read_classic_assignment(member.member_assignment) if consumers else (),
+        )
+        for member in row.members
+    )
+    return Group(row.group_id, CLASSIC_TYPE, row.group_state, row.protocol_data, members, coordinator)
+
+
+def read_assignment(assignment: Any) -> tuple[TopicPartition, ...]:
+    """The partitions in an assignment that the coordinator has made."""
+    return tuple(
+        sorted((topic.topic_name, index) for topic in assignment.topic_partitions for index in topic.partitions)
+    )
+
+
+def read_classic_assignment(data: bytes) -> tuple[TopicPartition, ...]:
+    """The partitions that a classic consumer was assigned; empty if the bytes are not in the consumer format."""
+    from kcli_protocol.consumer_protocol import read_assignment
+
+    try:
+        topics = read_assignment(data).assigned_partitions
+    except Rejected:
+        return ()
+    return tuple(sorted((topic.topic, index) for topic in topics for index in topic.partitions))
+
+
+def _offsets(topics: Iterable[Any]) -> dict[TopicPartition, CommittedOffset]:
+    """The committed offsets. Partitions with an error or without an offset are left out."""
+    return {
+        (topic.name, row.partition_index): CommittedOffset(
+            row.committed_offset, row.committed_leader_epoch, row.metadata or ""
+        )
+        for topic in topics
+        for row in topic.partitions
+        if not row.error_code and row.committed_offset >= 0
+    }
+
+
+def _by_partition(response: Any) -> Answers:
+    return {
+        (topic.name, row.partition_index): response_values.error_of(row)
+        for topic in response.topics
+        for row in topic.partitions
+    }
+
+
+def _common_error(rows: Answers) -> Answers | Refused:
+    """The error that all partitions have: it is one of the whole group, for example a moved coordinator."""
+    codes = {0 if error is None else error.code for error in rows.values()}
+    first = next(iter(rows.values()), None)
+    return first if first is not None and len(codes) == 1 else rows

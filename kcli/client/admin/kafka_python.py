@@ -1,0 +1,91 @@
+"""Requests in the messages of kafka-python: ACLs, quotas and SCRAM credentials, which are used less often.
+
+kcli and kcli's own broker use the same message tables, so an error in a table would not show between them. For these
+APIs an independent implementation reads and writes the messages. The first use takes 20 ms, mostly for importing the
+package: its producer, consumer and crc32c, which `_package` postpones.
+"""
+
+import importlib.util
+import sys
+import threading
+from collections.abc import Mapping
+from functools import cache
+from typing import Any
+
+from kcli.client.admin.api_codecs import KEYS, ApiCodec
+from kcli.errors import Setup
+
+
+class KafkaPythonRequest:
+    """A request given as plain values: a dict stands for a struct. Its response is a message of kafka-python."""
+
+    def __init__(self, name: str, /, **fields: Any) -> None:
+        self.codec, self.fields = _codec(name), fields
+
+
+_making = threading.RLock()  # one thread at a time loads kafka-python and creates its classes
+
+
+def _codec(name: str) -> ApiCodec:
+    with _making:
+        return _new_codec(name)
+
+
+@cache
+def _new_codec(name: str) -> ApiCodec:
+    request, response = _classes(name)
+
+    def encode(version: int, message: KafkaPythonRequest) -> bytes:
+        return bytes(_new_message(request, message.fields).encode(version=version))
+
+    def decode(version: int, answer: Any) -> Any:
+        return response.decode(answer, version=version)
+
+    return ApiCodec(name, KEYS[name], request.min_version, request.max_version, encode, decode)
+
+
+def _classes(name: str) -> tuple[Any, Any]:
+    """kafka-python's request and response classes for an API, made from the schemas in the package."""
+    _package("kafka")
+    try:
+        from kafka.protocol.api_message import ApiMessage
+    except ImportError as error:
+        raise Setup(
+            "The Python package 'kafka' that is installed here is not kafka-python 3, which kcli needs.",
+            "It may be an older version or a fork. Install kcli separately: pipx install, uv tool install.",
+        ) from error
+
+    classes = [type(ApiMessage)(name + kind, (ApiMessage,), {}) for kind in ("Request", "Response")]
+    return classes[0], classes[1]
+
+
+def _package(name: str) -> None:
+    """Make a package importable without running its __init__ until one of its attributes is used."""
+    spec = importlib.util.find_spec(name)
+    if name in sys.modules or spec is None:
+        return
+    module = sys.modules[name] = importlib.util.module_from_spec(spec)
+    loader = spec.loader
+
+    def load_attribute(attribute: str) -> Any:
+        if attribute.startswith("__") or loader is None:
+            raise AttributeError(attribute)
+        del module.__dict__["__getattr__"]
+        loader.exec_module(module)
+        return getattr(module, attribute)
+
+    module.__dict__["__getattr__"] = load_attribute
+
+
+def _new_message(message: Any, fields: Mapping[str, Any]) -> Any:
+    """Create a message, or a struct in it, from plain values."""
+    schema = message._struct.fields
+    return message(**{name: _value(schema[name], value) for name, value in fields.items()})
+
+
+def _value(field: Any, value: Any) -> Any:
+    if value is None or not (field.is_struct() or field.is_struct_array()):
+        return value
+    if field.is_struct_array():
+        return [_new_message(field.data_class, item) for item in value]
+    return _new_message(field.data_class, value)

@@ -1,0 +1,161 @@
+"""Admin calls about leader elections, reassignments and log directories."""
+
+from collections.abc import Collection, Mapping, Sequence
+
+from kcli.client.admin import response_values
+from kcli.client.admin.retries import chunks
+from kcli.client.admin.routing import MAX_PARTITIONS, Routing, partitions_by_topic
+from kcli.client.model import Reassignment
+from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+ELECTIONS = {"PREFERRED": 0, "UNCLEAN": 1}
+
+
+def elect_leaders(
+    kafka: Routing, kind: str, partitions: Collection[tuple[str, int]] | None
+) -> Mapping[tuple[str, int], Refused | None]:
+    from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, ElectLeadersResponse, TopicPartitions
+
+    def send_election(broker: int, topics: list[TopicPartitions] | None) -> dict[tuple[str, int], Refused | None]:
+        request = ElectLeadersRequest(ELECTIONS[kind], topics, kafka.request_ms)
+        response: ElectLeadersResponse = kafka.change_at(broker, request)
+        response_values.raise_error(response)
+        rows = [(topic.topic, row) for topic in response.replica_election_results for row in topic.partition_result]
+        if any(
+            row.error_code == ErrorCode.NOT_CONTROLLER for _, row in rows
+        ):  # the error of a partition, but it concerns the whole request
+            raise Refused(ErrorCode.NOT_CONTROLLER)
+        return {(name, row.partition_id): response_values.error_of(row) for name, row in rows}
+
+    def send(broker: int, partitions_to_elect: list[tuple[str, int]]) -> dict[tuple[str, int], Refused | None]:
+        return send_election(
+            broker, [TopicPartitions(name, rows) for name, rows in partitions_by_topic(partitions_to_elect).items()]
+        )
+
+    if partitions is None:
+        return kafka.request_at_controller(lambda broker: send_election(broker, None))
+    return kafka.at_controller(partitions, send)
+
+
+def list_partition_reassignments(kafka: Routing) -> tuple[Reassignment, ...]:
+    from kcli_protocol.messages.list_partition_reassignments import (
+        ListPartitionReassignmentsRequest,
+        ListPartitionReassignmentsResponse,
+    )
+
+    def send(broker: int) -> tuple[Reassignment, ...]:
+        request = ListPartitionReassignmentsRequest(kafka.request_ms, None)
+        response: ListPartitionReassignmentsResponse = kafka.request_from(broker, request)
+        response_values.raise_error(response)
+        return tuple(
+            sorted(
+                Reassignment(
+                    topic.name,
+                    row.partition_index,
+                    tuple(row.replicas),
+                    tuple(row.adding_replicas),
+                    tuple(row.removing_replicas),
+                )
+                for topic in response.topics
+                for row in topic.partitions
+            )
+        )
+
+    return kafka.request_at_controller(send)
+
+
+def alter_partition_reassignments(
+    kafka: Routing, targets: Mapping[tuple[str, int], Sequence[int] | None], *, allow_factor_change: bool = True
+) -> Mapping[tuple[str, int], Refused | None]:
+    from kcli_protocol.messages.alter_partition_reassignments import (
+        AlterPartitionReassignmentsRequest,
+        AlterPartitionReassignmentsResponse,
+        ReassignablePartition,
+        ReassignableTopic,
+    )
+
+    def send(broker: int, partitions: list[tuple[str, int]]) -> Mapping[tuple[str, int], Refused | None]:
+        topics = [
+            ReassignableTopic(name, [ReassignablePartition(index, targets[name, index]) for index in rows])
+            for name, rows in partitions_by_topic(partitions).items()
+        ]
+        # Version 0 always allows another factor.
+        request = AlterPartitionReassignmentsRequest(kafka.request_ms, allow_factor_change, topics)
+        response: AlterPartitionReassignmentsResponse = kafka.change_at(broker, request)
+        response_values.raise_error(response)
+        return {
+            (topic.name, row.partition_index): response_values.error_of(row)
+            for topic in response.responses
+            for row in topic.partitions
+        }
+
+    def find_results(partitions: list[tuple[str, int]]) -> dict[tuple[str, int], None]:
+        """The moves that are already cancelled: the broker would refuse to cancel them again."""
+        moving = {(reassignment.topic, reassignment.partition) for reassignment in list_partition_reassignments(kafka)}
+        return {key: None for key in partitions if targets[key] is None and key not in moving}
+
+    return kafka.at_controller(targets, send, find_results=find_results)
+
+
+def describe_log_dirs(kafka: Routing, broker: int) -> tuple[LogDirectory, ...]:
+    from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsRequest, DescribeLogDirsResponse
+
+    response: DescribeLogDirsResponse = kafka.request_from(broker, DescribeLogDirsRequest(None))
+    response_values.raise_error(response)
+    return tuple(
+        LogDirectory(
+            row.log_dir,
+            row.error_code,
+            tuple(
+                sorted(
+                    response_values.make_tuple(
+                        StoredReplica,
+                        (
+                            topic.name,
+                            partition.partition_index,
+                            partition.partition_size,
+                            partition.offset_lag,
+                            partition.is_future_key,
+                        ),
+                    )
+                    for topic in row.topics
+                    for partition in topic.partitions
+                )
+            ),
+            row.total_bytes,
+            row.usable_bytes,
+        )
+        for row in response.results
+    )
+
+
+def alter_replica_log_dirs(
+    kafka: Routing, broker: int, moves: Mapping[tuple[str, int], str]
+) -> Mapping[tuple[str, int], Refused | None]:
+    from kcli_protocol.messages.alter_replica_log_dirs import (
+        AlterReplicaLogDir,
+        AlterReplicaLogDirsRequest,
+        AlterReplicaLogDirsResponse,
+        AlterReplicaLogDirTopic,
+    )
+
+    errors: dict[tuple[str, int], Refused | None] = {}
+    for partitions in chunks(moves, MAX_PARTITIONS):
+        by_path: dict[str, list[tuple[str, int]]] = {}
+        for partition in partitions:
+            by_path.setdefault(moves[partition], []).append(partition)
+        directories = [
+            AlterReplicaLogDir(
+                path, [AlterReplicaLogDirTopic(*row) for row in partitions_by_topic(by_path[path]).items()]
+            )
+            for path in sorted(by_path)
+        ]
+        response: AlterReplicaLogDirsResponse = kafka.change_at(broker, AlterReplicaLogDirsRequest(directories))
+        errors |= {
+            (topic.topic_name, row.partition_index): response_values.error_of(row)
+            for topic in response.results
+            for row in topic.partitions
+        }
+    return errors

@@ -1,0 +1,187 @@
+"""Admin calls about offsets and records. They go to partition leaders.
+
+Source: KIP-79, KIP-734 (max timestamp), KIP-405 and KIP-1005 (tiered storage), KIP-1023, KIP-107 (deleting records).
+"""
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from kcli.client.admin import response_values
+from kcli.client.admin.retries import chunks
+from kcli.client.admin.routing import LEADER_ERRORS, Routing, partitions_by_topic
+from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import (
+    EARLIEST_LOCAL,
+    EARLIEST_PENDING_UPLOAD,
+    LATEST,
+    LATEST_TIERED,
+    MAX_TIMESTAMP,
+    LogPosition,
+    Place,
+)
+from kcli.client.model.replicas import ReplicaData
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+# The version of ListOffsets from which brokers know each of these.
+SINCE = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}
+ALL = -1  # instead of an offset: up to the high watermark
+SAMPLE_BYTES = 64 * 1024  # read from each place: enough for most batches
+SAMPLES = 100  # the number of places in one request
+CONSUMER = -1  # the replica id of consumers
+DEBUGGING = -2  # the replica id for debugging: followers also answer, up to their log end offsets
+MAX_BYTES = 64 << 20  # the limit of one response
+
+
+def list_offsets(
+    kafka: Routing, times: Mapping[TopicPartition, int], *, committed_only: bool = False
+) -> Mapping[TopicPartition, LogPosition | Refused]:
+    from kcli_protocol.messages.list_offsets import (
+        ListOffsetsPartition,
+        ListOffsetsRequest,
+        ListOffsetsResponse,
+        ListOffsetsTopic,
+    )
+
+    def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, LogPosition | Refused]:
+        version = kafka.version_at(broker, "ListOffsets")
+        supported = [partition for partition in partitions if version >= SINCE.get(times[partition], 0)]
+        unsupported = Refused(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this kind of offset")
+        positions: dict[TopicPartition, LogPosition | Refused] = dict.fromkeys(
+            {*partitions} - {*supported}, unsupported
+        )
+        if not supported:
+            return positions
+        topics = [
+            ListOffsetsTopic(name, [ListOffsetsPartition(index, timestamp=times[name, index]) for index in rows])
+            for name, rows in partitions_by_topic(supported).items()
+        ]
+        request = ListOffsetsRequest(CONSUMER, int(committed_only), topics, kafka.request_ms)
+        response: ListOffsetsResponse = kafka.request_from(broker, request)
+        positions |= {
+            (topic.name, row.partition_index): response_values.error_of(row)
+            or LogPosition(row.offset, row.timestamp, row.leader_epoch)
+            for topic in response.topics
+            for row in topic.partitions
+        }
+        return positions
+
+    return kafka.at_leaders(times, send)
+
+
+def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:
+    from kcli_protocol.messages.delete_records import (
+        DeleteRecordsPartition,
+        DeleteRecordsRequest,
+        DeleteRecordsResponse,
+        DeleteRecordsTopic,
+    )
+
+    # Look up "all" first: a repeated request must not delete records written since.
+    ends = list_offsets(kafka, {partition: LATEST for partition, before in offsets.items() if before == ALL})
+    refused = {partition: end for partition, end in ends.items() if isinstance(end, Refused)}
+    before = {**offsets, **{partition: end.offset for partition, end in ends.items() if isinstance(end, LogPosition)}}
+
+    def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, int | Refused]:
+        topics = [
+            DeleteRecordsTopic(name, [DeleteRecordsPartition(index, before[name, index]) for index in rows])
+            for name, rows in partitions_by_topic(partitions).items()
+        ]
+        response: DeleteRecordsResponse = kafka.change_at(broker, DeleteRecordsRequest(topics, kafka.request_ms))
+        return {
+            (topic.name, row.partition_index): response_values.error_of(row) or row.low_watermark
+            for topic in response.topics
+            for row in topic.partitions
+        }
+
+    return refused | kafka.at_leaders([partition for partition in offsets if partition not in refused], send)
+
+
+def read_records(kafka: Routing, places: Collection[Place]) -> Mapping[Place, bytes | Refused]:
+    def find(places_to_find: list[Place]) -> dict[Place, int | Refused]:
+        leaders = kafka.leaders(dict.fromkeys(partition for partition, _ in places_to_find))
+        return {place: leaders[place[0]] for place in places_to_find}
+
+    def send(broker: int, places_to_read: list[Place]) -> dict[Place, bytes | Refused]:
+        requests: list[dict[TopicPartition, int]] = []  # a request can read from one place in each partition
+        requests_with: Counter[TopicPartition] = Counter()
+        for partition, offset in places_to_read:
+            if requests_with[partition] == len(requests):
+                requests.append({})
+            requests[requests_with[partition]][partition] = offset
+            requests_with[partition] += 1
+        batches = _samples(kafka, broker, requests)
+        # A batch larger than its share of the response is returned only alone.
+        empty = [{partition: offset} for (partition, offset), data in batches.items() if data == b""]
+        return batches | _samples(kafka, broker, empty) if empty and len(batches) > 1 else batches
+
+    return kafka.request_each(places, find, send, LEADER_ERRORS, lambda here: chunks(here, SAMPLES))
+
+
+def read_replicas(
+    kafka: Routing, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
+) -> Mapping[TopicPartition, ReplicaData | Refused]:
+    (data,) = _fetched(kafka, broker, [offsets], most_bytes, reader=DEBUGGING, wait_ms=wait_ms)
+    return data
+
+
+def _samples(
+    kafka: Routing, broker: int, requests: Sequence[Mapping[TopicPartition, int]]
+) -> dict[Place, bytes | Refused]:
+    answers = _fetched(kafka, broker, requests, SAMPLE_BYTES)
+    return {
+        (partition, request[partition]): copy if isinstance(copy, Refused) else copy.data[:SAMPLE_BYTES]
+        for request, response in zip(requests, answers, strict=True)
+        for partition, copy in response.items()
+    }
+
+
+def _fetched(
+    kafka: Routing,
+    broker: int,
+    positions: Sequence[Mapping[TopicPartition, int]],
+    most_bytes: int,
+    *,
+    reader: int = CONSUMER,
+    wait_ms: int = 0,
+) -> list[dict[TopicPartition, ReplicaData | Refused]]:
+    """Fetch records from one broker: a request for each mapping of offsets, all sent together.
+
+    most_bytes  the limit for each partition
+    wait_ms     how long the broker may wait for records if there are none
+    """
+    from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, FetchTopic
+
+    requests = [
+        FetchRequest(
+            replica_id=reader,
+            max_wait_ms=wait_ms,
+            min_bytes=int(wait_ms > 0),
+            max_bytes=MAX_BYTES,
+            topics=[
+                FetchTopic(
+                    topic=name,
+                    partitions=[
+                        FetchPartition(index, fetch_offset=offsets[name, index], partition_max_bytes=most_bytes)
+                        for index in rows
+                    ],
+                )
+                for name, rows in partitions_by_topic(offsets).items()
+            ],
+        )
+        for offsets in positions
+    ]
+    answers: list[FetchResponse] = kafka.request_all_from(broker, requests)
+    return [
+        {
+            (topic.topic, row.partition_index): response_values.error_of(row) or _copy(row)
+            for topic in response.responses
+            for row in topic.partitions
+        }
+        for response in answers
+    ]
+
+
+def _copy(row: Any) -> ReplicaData:
+    return ReplicaData(row.high_watermark, bytes(row.records or b""))

@@ -1,0 +1,97 @@
+"""Admin calls about client quotas and SCRAM credentials.
+
+Source: KIP-546 (quotas), KIP-554 (SCRAM).
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from kcli.client.admin import response_values
+from kcli.client.admin.kafka_python import KafkaPythonRequest
+from kcli.client.admin.routing import Routing
+from kcli.client.model.quotas import Entity, NewScram, Scram
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+EXACT, DEFAULT, ANYBODY = 0, 1, 2
+MECHANISMS = {1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
+NUMBERS = {name: number for number, name in MECHANISMS.items()}
+
+
+def describe_client_quotas(
+    kafka: Routing, wanted: Mapping[str, str | bool | None]
+) -> Mapping[Entity, Mapping[str, float]]:
+    components = [{"entity_type": kind, **_match(name)} for kind, name in wanted.items()]
+    response = kafka.request(KafkaPythonRequest("DescribeClientQuotas", components=components, strict=True))
+    response_values.raise_error(response)
+    return {
+        tuple((part.entity_type, part.entity_name) for part in row.entity): {
+            part.key: part.value for part in row.values
+        }
+        for row in response.entries or ()
+    }
+
+
+def alter_client_quotas(
+    kafka: Routing, entity: Entity, changes: Mapping[str, float | None], *, validate_only: bool = False
+) -> None:
+    entry = {
+        "entity": [{"entity_type": kind, "entity_name": name} for kind, name in entity],
+        "ops": [{"key": key, "value": value or 0.0, "remove": value is None} for key, value in changes.items()],
+    }
+
+    def send(node: int) -> None:
+        response = kafka.change_at(
+            node, KafkaPythonRequest("AlterClientQuotas", entries=[entry], validate_only=validate_only)
+        )
+        for row in response.entries:
+            response_values.raise_error(row)
+
+    kafka.request_at_controller(send)
+
+
+def describe_user_scram_credentials(
+    kafka: Routing, users: Collection[str] | None = None
+) -> Mapping[str, tuple[Scram, ...] | Refused]:
+    requested_users = None if users is None else [{"name": user} for user in users]
+    response = kafka.request(KafkaPythonRequest("DescribeUserScramCredentials", users=requested_users))
+    response_values.raise_error(response)
+    return {
+        row.user: response_values.error_of(row)
+        or tuple(
+            Scram(MECHANISMS.get(credential.mechanism, "UNKNOWN"), credential.iterations)
+            for credential in sorted(row.credential_infos, key=lambda credential: int(credential.mechanism))
+        )
+        for row in response.results
+        if row.error_code != ErrorCode.RESOURCE_NOT_FOUND
+    }
+
+
+def alter_user_scram_credentials(kafka: Routing, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
+    deletions = [{"name": user, "mechanism": NUMBERS[mechanism]} for mechanism in gone]
+    upsertions = [
+        {
+            "name": user,
+            "mechanism": NUMBERS[credential.mechanism],
+            "iterations": credential.iterations,
+            "salt": credential.salt,
+            "salted_password": credential.salted_password,
+        }
+        for credential in new
+    ]
+
+    request = KafkaPythonRequest("AlterUserScramCredentials", deletions=deletions, upsertions=upsertions)
+
+    def send(node: int) -> None:
+        response = kafka.change_at(node, request)
+        for row in response.results:
+            response_values.raise_error(row)
+
+    kafka.request_at_controller(send)
+
+
+def _match(name: str | bool | None) -> dict[str, Any]:
+    """The filter for a name; None: the default entity; True: any entity."""
+    if name is True:
+        return {"match_type": ANYBODY, "match": None}
+    return {"match_type": DEFAULT if name is None else EXACT, "match": name}

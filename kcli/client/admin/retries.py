@@ -1,0 +1,224 @@
+"""Requests about many keys (topics, partitions, groups) to several brokers in parallel, in rounds with retries.
+
+Each key has its own result: a key without a leader, or with a broker that does not respond, does not keep results from
+the others. Keys that do not fit into one request are split into several.
+
+A change whose response was lost may have been made. It is sent again, as Kafka's admin client does: each request names
+the wanted state, so repeating it does no harm. Where the second request would fail because the first was carried out (a
+topic exists by then, or is deleted), `find_results` looks at the cluster first.
+Source: KafkaAdminClient (Call.fail), AdminApiDriver.
+"""
+
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
+from functools import partial
+from typing import TypeVar
+
+import click
+
+from kcli.client.admin.blocking_connection import ConnectionBroken, NoResponse, RequestNotSent
+from kcli.client.admin.broker_connections import ANY, BrokerConnections, NoSuchBroker
+from kcli.client.transport import parallel
+from kcli.errors import Refused, Unreachable
+from kcli_protocol.errors import ErrorCode
+
+Key = TypeVar("Key", bound=Hashable)
+Answer = TypeVar("Answer")
+RequestKeys = Callable[[int, list[Key]], Mapping[Key, Answer | Refused]]  # sends a request about some keys to a broker
+FindBrokers = Callable[[list[Key]], Mapping[Key, int | Refused]]  # the broker for each key
+FindResults = Callable[[list[Key]], Mapping[Key, Answer]]
+Split = Callable[[list[Key]], Iterable[list[Key]]]
+RetryTimes = Mapping[
+    int, float | None
+]  # error codes, and for how long they are retried; None: until the call times out
+
+SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.05, 1.0  # before the third and later rounds; the second follows at once
+# An election takes less than a second. After that no replica can lead.
+ELECTION_S = 2.0
+# A crashed broker is fenced after 9 s (broker.session.timeout.ms); then others lead.
+FAILOVER_S = 10.0
+
+
+class RetryingRequests(BrokerConnections):
+    _given_up: frozenset[Hashable] = (
+        frozenset()
+    )  # keys whose retries have ended: the next call does not wait for them again
+    _waits_for_quota = True
+    _quota_reported = False
+
+    def fail_over_quota(self) -> None:
+        """See kcli.client.admin.admin_interface.Admin."""
+        self._waits_for_quota = False
+
+    def request_each(
+        self,
+        keys: Collection[Key],
+        find_brokers: FindBrokers[Key],
+        send: RequestKeys[Key, Answer],
+        retry_times: RetryTimes,
+        split: Split[Key],
+        *,
+        find_results: FindResults[Key, Answer] | None = None,
+        unreachable_s: float = FAILOVER_S,
+    ) -> dict[Key, Answer | Refused]:
+        """Send requests about keys to the brokers that `find_brokers` names, and retry what may succeed later.
+
+        retry_times    error codes that are retried, and for how long
+        split          distributes the keys of one broker over several requests
+        find_results   the results of changes that may have been made, as the cluster shows them; others are repeated
+        unreachable_s  how long to wait for a broker that cannot be reached, or for another one that takes its place
+        raises         Refused: a whole request. Unreachable: none of the brokers can be reached
+        """
+        results: dict[Key, Answer | Refused | Unreachable] = {}
+        without_response: dict[Key, None] = {}  # keys whose change may have been made
+        start_s, pending, pause_s = self.clock(), list(dict.fromkeys(keys)), 0.0
+        while True:
+            for new_results, lost_keys in self._one_round(pending, find_brokers, send, retry_times, split):
+                results.update(new_results)
+                without_response.update(dict.fromkeys(lost_keys))
+            if find_results and not self._find_lost_results(find_results, without_response, results):
+                break
+            elapsed_s = self.clock() - start_s
+            pending = [
+                key for key in pending if elapsed_s < self._retry_time_s(key, results[key], retry_times, unreachable_s)
+            ]
+            if not pending:
+                break
+            self._report_quota(results[key] for key in pending)
+            self.ports.sleep(pause_s)
+            pause_s = min(max(2 * pause_s, SHORTEST_PAUSE_S), LONGEST_PAUSE_S)
+        return self._final_results(results, retry_times)
+
+    def _report_quota(self, results: Iterable[object]) -> None:
+        """Tell the user once that changes wait for the client's quota."""
+        if not self._quota_reported and any(map(_is_over_quota, results)):
+            self._quota_reported = True
+            message = "This client has used up its quota of changes (controller_mutation_rate)."
+            click.echo(f"{message} Waiting for up to {self.call_ms / 1000:g} s.", err=True)
+
+    def _one_round(
+        self,
+        keys: list[Key],
+        find_brokers: FindBrokers[Key],
+        send: RequestKeys[Key, Answer],
+        retry_times: RetryTimes,
+        split: Split[Key],
+    ) -> Iterator[tuple[Mapping[Key, Answer | Refused | Unreachable], list[Key]]]:
+        """Yield results, and the keys among them whose change may have been made although no response came."""
+        keys_by_broker: dict[int, list[Key]] = {}
+        failures: dict[Key, Answer | Refused | Unreachable] = {}
+        brokers = find_brokers(keys)
+        for key in keys:
+            broker_or_error = brokers[key] if key in brokers else Refused(ErrorCode.UNKNOWN_SERVER_ERROR)
+            if isinstance(broker_or_error, Refused):
+                failures[key] = broker_or_error
+            else:
+                keys_by_broker.setdefault(broker_or_error, []).append(key)
+        for broker in keys_by_broker.keys() - {ANY}:  # the calls below run in threads, which must not look up brokers
+            try:
+                self.address_of(broker)
+            except Unreachable as error:
+                failures |= dict.fromkeys(keys_by_broker.pop(broker), error)
+        yield failures, []
+        calls = {
+            broker: partial(_request_from_broker, send, broker, split(broker_keys), retry_times)
+            for broker, broker_keys in keys_by_broker.items()
+        }
+        yield from parallel.run_all(calls).values()
+
+    def _find_lost_results(
+        self,
+        find_results: FindResults[Key, Answer],
+        keys: Iterable[Key],
+        results: dict[Key, Answer | Refused | Unreachable],
+    ) -> bool:
+        """Look up the results of changes without a response. False: no broker can be asked."""
+        failed_keys = [key for key in keys if isinstance(results[key], Refused | Unreachable)]
+        try:
+            results.update(find_results(failed_keys) if failed_keys else {})
+        except Unreachable:
+            return False
+        return True
+
+    def _retry_time_s(self, key: Hashable, result: object, retry_times: RetryTimes, unreachable_s: float) -> float:
+        """For how long after the first request a result like this one is retried."""
+        if _is_over_quota(result) and not self._waits_for_quota:
+            return 0.0
+        retry_s: float | None = 0.0
+        if isinstance(result, Refused):
+            retry_s = retry_times.get(result.code, 0.0)
+        elif isinstance(result, Unreachable) and not isinstance(result, NoSuchBroker):
+            # No broker can replace an only one, and one that is alive but unreachable will stay so.
+            is_only_broker = len(self._broker_addresses) == 1 and not isinstance(result, ConnectionBroken)
+            retry_s = ELECTION_S if is_only_broker else unreachable_s
+        call_s = self.call_ms / 1000
+        if retry_s is None:
+            return call_s
+        return 0.0 if key in self._given_up else min(retry_s, call_s)
+
+    def _final_results(
+        self, results: Mapping[Key, Answer | Refused | Unreachable], retry_times: RetryTimes
+    ) -> dict[Key, Answer | Refused]:
+        """Keys without any response get an error, too. Raises Unreachable: that is true of all keys."""
+        unreachable = {key: result for key, result in results.items() if isinstance(result, Unreachable)}
+        if unreachable and len(unreachable) == len(results):
+            raise next(iter(unreachable.values()))
+        final = {
+            key: Refused(ErrorCode.NETWORK_EXCEPTION, result.message, result.advice)
+            if isinstance(result, Unreachable)
+            else result
+            for key, result in results.items()
+        }
+        given_up = {key for key, result in final.items() if isinstance(result, Refused) and result.code in retry_times}
+        self._given_up = (self._given_up - final.keys()) | given_up | unreachable.keys()
+        return final
+
+
+def _is_over_quota(result: object) -> bool:
+    return isinstance(result, Refused) and result.code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
+
+
+def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = lambda _: 1) -> Iterator[list[Key]]:
+    """Lists of items whose sizes add up to at most `limit` each. A larger item has a list of its own."""
+    chunk: list[Key] = []
+    chunk_size = 0.0
+    for item in items:
+        item_size = size(item)
+        if chunk and chunk_size + item_size > limit:
+            yield chunk
+            chunk, chunk_size = [], 0.0
+        chunk.append(item)
+        chunk_size += item_size
+    if chunk:
+        yield chunk
+
+
+def _request_from_broker(
+    send: RequestKeys[Key, Answer], broker: int, requests: Iterable[list[Key]], retry_times: RetryTimes
+) -> tuple[dict[Key, Answer | Refused | Unreachable], list[Key]]:
+    """The results of one broker, and the keys whose request may have been carried out without a response."""
+    results: dict[Key, Answer | Refused | Unreachable] = {}
+    without_response: list[Key] = []
+    lost_connection: Unreachable | None = None
+    for keys in requests:
+        if lost_connection:
+            results |= dict.fromkeys(keys, lost_connection)
+            continue
+        try:
+            new_results = send(broker, keys)
+        except Refused as refused:
+            if not results and refused.code not in retry_times:
+                raise
+            results |= dict.fromkeys(keys, refused)
+        except Unreachable as error:
+            lost_connection = error
+            results |= dict.fromkeys(keys, error)
+            without_response = (
+                keys
+                if isinstance(error, ConnectionBroken | NoResponse) and not isinstance(error, RequestNotSent)
+                else []
+            )
+        else:
+            results |= {
+                key: new_results[key] if key in new_results else Refused(ErrorCode.UNKNOWN_SERVER_ERROR) for key in keys
+            }
+    return results, without_response

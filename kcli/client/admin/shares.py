@@ -1,0 +1,129 @@
+"""Admin calls about share groups. They are listed as other groups are.
+
+Source: KIP-932, KIP-1226 (lag).
+"""
+
+from collections.abc import Collection, Mapping
+from typing import Any, TypeVar
+
+from kcli.client.admin.groups import delete_groups_of_kind, read_assignment
+from kcli.client.admin.response_values import error_of
+from kcli.client.admin.routing import Routing, partitions_by_topic
+from kcli.client.model import Broker, TopicPartition
+from kcli.client.model.groups import SHARE_TYPE, Group, GroupMember, ShareStart
+from kcli.errors import Refused
+
+Answer = TypeVar("Answer")
+Starts = dict[TopicPartition, ShareStart | Refused | None]
+
+
+def delete_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    return delete_groups_of_kind(kafka, groups, describe_share_groups)
+
+
+def describe_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Group | Refused]:
+    from kcli_protocol.messages.share_group_describe import ShareGroupDescribeRequest, ShareGroupDescribeResponse
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, Group | Refused]:
+        place = Broker(broker, *kafka.address_of(broker))
+        response: ShareGroupDescribeResponse = kafka.request_from(broker, ShareGroupDescribeRequest(group_ids))
+        return {row.group_id: error_of(row) or _group(row, place) for row in response.groups}
+
+    return kafka.at_coordinators(groups, send)
+
+
+def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping[str, Starts | Refused]:
+    from kcli_protocol.messages.describe_share_group_offsets import (
+        DescribeShareGroupOffsetsRequest,
+        DescribeShareGroupOffsetsRequestGroup,
+        DescribeShareGroupOffsetsResponse,
+    )
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, Starts | Refused]:
+        rows = [DescribeShareGroupOffsetsRequestGroup(group_id, None) for group_id in group_ids]
+        response: DescribeShareGroupOffsetsResponse = kafka.request_from(broker, DescribeShareGroupOffsetsRequest(rows))
+        return {row.group_id: error_of(row) or _starts(row) for row in response.groups}
+
+    return kafka.at_coordinators(groups, send)
+
+
+def alter_share_group_offsets(
+    kafka: Routing, group: str, offsets: Mapping[TopicPartition, int]
+) -> Mapping[TopicPartition, Refused | None]:
+    from kcli_protocol.messages.alter_share_group_offsets import (
+        AlterShareGroupOffsetsRequest,
+        AlterShareGroupOffsetsRequestPartition,
+        AlterShareGroupOffsetsRequestTopic,
+        AlterShareGroupOffsetsResponse,
+    )
+
+    topics = [
+        AlterShareGroupOffsetsRequestTopic(
+            name, [AlterShareGroupOffsetsRequestPartition(index, offsets[name, index]) for index in rows]
+        )
+        for name, rows in partitions_by_topic(offsets).items()
+    ]
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, Refused | None] | Refused]:
+        response: AlterShareGroupOffsetsResponse = kafka.change_at(broker, AlterShareGroupOffsetsRequest(group, topics))
+        rows = {
+            (topic.topic_name, row.partition_index): error_of(row)
+            for topic in response.responses
+            for row in topic.partitions
+        }
+        return {group: error_of(response) or rows}
+
+    return _raise_error(kafka.at_coordinators([group], send)[group])
+
+
+def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[str]) -> Mapping[str, Refused | None]:
+    from kcli_protocol.messages.delete_share_group_offsets import (
+        DeleteShareGroupOffsetsRequest,
+        DeleteShareGroupOffsetsRequestTopic,
+        DeleteShareGroupOffsetsResponse,
+    )
+
+    request = DeleteShareGroupOffsetsRequest(group, [*map(DeleteShareGroupOffsetsRequestTopic, topics)])
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, dict[str, Refused | None] | Refused]:
+        response: DeleteShareGroupOffsetsResponse = kafka.change_at(broker, request)
+        return {group: error_of(response) or {row.topic_name: error_of(row) for row in response.responses}}
+
+    return _raise_error(kafka.at_coordinators([group], send)[group])
+
+
+def _raise_error(response: Answer | Refused) -> Answer:
+    if isinstance(response, Refused):
+        raise response
+    return response
+
+
+def _group(row: Any, place: Broker) -> Group:
+    members = tuple(
+        GroupMember(
+            member.member_id,
+            None,
+            member.client_id,
+            member.client_host,
+            read_assignment(member.assignment),
+            member.member_epoch,
+        )
+        for member in row.members
+    )
+    epochs = (row.group_epoch, row.assignment_epoch)
+    return Group(row.group_id, SHARE_TYPE, row.group_state, row.assignor_name, members, place, *epochs)
+
+
+def _starts(row: Any) -> Starts:
+    return {
+        (topic.topic_name, partition.partition_index): _start(partition)
+        for topic in row.topics
+        for partition in topic.partitions
+    }
+
+
+def _start(partition: Any) -> ShareStart | Refused | None:
+    """The start offset; None: nothing has been read yet. The lag is None if the broker does not know it (-1)."""
+    if partition.error_code or partition.start_offset < 0:
+        return error_of(partition)
+    return ShareStart(partition.start_offset, partition.leader_epoch, partition.lag if partition.lag >= 0 else None)

@@ -1,0 +1,107 @@
+"""Admin calls about groups of Kafka Streams.
+
+They are listed, and their offsets are committed, as for other groups. Source: KIP-1071.
+"""
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from kcli.client.admin.groups import delete_groups_of_kind
+from kcli.client.admin.response_values import error_of
+from kcli.client.admin.routing import Routing
+from kcli.client.model import Broker
+from kcli.client.model.streams import (
+    DESCRIPTION_STATUSES,
+    PROCESSOR,
+    SINK,
+    SOURCE,
+    StreamsGroup,
+    StreamsMember,
+    StreamsTasks,
+    Subtopology,
+    TopologyDescription,
+    TopologyNode,
+)
+from kcli.errors import Refused, too_old_for_topologies
+
+NODE_KINDS = {1: SOURCE, 2: PROCESSOR, 3: SINK}
+
+
+def delete_streams_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Refused | None]:
+    return delete_groups_of_kind(kafka, groups, describe_streams_groups)
+
+
+def describe_streams_groups(
+    kafka: Routing, groups: Collection[str], *, with_description: bool = False
+) -> Mapping[str, StreamsGroup | Refused]:
+    from kcli_protocol.messages.streams_group_describe import StreamsGroupDescribeRequest, StreamsGroupDescribeResponse
+
+    def send(broker: int, group_ids: list[str]) -> dict[str, StreamsGroup | Refused]:
+        if with_description and kafka.version_at(broker, "StreamsGroupDescribe") == 0:
+            raise too_old_for_topologies()
+        place = Broker(broker, *kafka.address_of(broker))
+        request = StreamsGroupDescribeRequest(group_ids, include_topology_description=with_description)
+        response: StreamsGroupDescribeResponse = kafka.request_from(broker, request)
+        return {row.group_id: error_of(row) or _group(row, place) for row in response.groups}
+
+    return kafka.at_coordinators(groups, send)
+
+
+def _group(row: Any, place: Broker) -> StreamsGroup:
+    topology = row.topology
+    return StreamsGroup(
+        row.group_id,
+        row.group_state,
+        row.group_epoch,
+        row.assignment_epoch,
+        topology.epoch if topology else None,
+        tuple(map(_subtopology, (topology.subtopologies or ()) if topology else ())),
+        tuple(sorted(map(_member, row.members))),
+        place,
+        row.assignor_name,
+        row.topology_description and _description(row.topology_description),
+        DESCRIPTION_STATUSES[row.topology_description_status],
+    )
+
+
+def _description(description: Any) -> TopologyDescription:
+    return TopologyDescription(
+        tuple((part.subtopology_id, tuple(map(_node, part.nodes))) for part in description.subtopologies),
+        tuple((_node(store.source), _node(store.processor)) for store in description.global_stores),
+    )
+
+
+def _node(node: Any) -> TopologyNode:
+    kind = NODE_KINDS[node.node_type]
+    topics = node.source_topics if kind == SOURCE else (node.sink_topic,) if node.sink_topic else ()
+    return TopologyNode(kind, node.name, *(tuple(sorted(names)) for names in (topics, node.stores, node.successors)))
+
+
+def _subtopology(part: Any) -> Subtopology:
+    repartitions, changelogs = (
+        tuple(topic.name for topic in topics)
+        for topics in (part.repartition_source_topics, part.state_changelog_topics)
+    )
+    return Subtopology(part.subtopology_id, tuple(part.source_topics), repartitions, changelogs)
+
+
+def _member(member: Any) -> StreamsMember:
+    return StreamsMember(
+        member.member_id,
+        member.process_id,
+        member.client_id,
+        member.client_host,
+        member.member_epoch,
+        member.is_classic,
+        _tasks(member.assignment),
+        _tasks(member.target_assignment),
+    )
+
+
+def _tasks(given: Any) -> StreamsTasks:
+    return StreamsTasks(
+        *(
+            tuple((row.subtopology_id, tuple(sorted(row.partitions))) for row in rows)
+            for rows in (given.active_tasks, given.standby_tasks, given.warmup_tasks)
+        )
+    )

@@ -1,0 +1,44 @@
+"""Admin call for the metrics that clients have sent to a broker (KIP-714).
+
+ReadTelemetry is an API of kcli's own broker, which lists it only for kcli. Apache Kafka passes these metrics only to
+Java plugins in the broker.
+"""
+
+from kcli import __version__
+from kcli.client.admin import response_values
+from kcli.client.admin.routing import Routing
+from kcli.client.model.telemetry import ClientTelemetry
+from kcli_protocol.ids import uuid_text
+from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from kcli_protocol.messages.read_telemetry import ReadTelemetryRequest, ReadTelemetryResponse, TelemetryPush
+
+READ_TELEMETRY = 10714
+PAGE_BYTES = 4 << 20
+
+
+def read_telemetry(kafka: Routing, broker: int) -> tuple[ClientTelemetry, ...] | None:
+    listed: ApiVersionsResponse = kafka.request_from(broker, ApiVersionsRequest("kcli", __version__))
+    response_values.raise_error(listed)
+    if not any(row.api_key == READ_TELEMETRY for row in listed.api_keys):
+        return None
+    pushes: list[ClientTelemetry] = []
+    number, more = 0, True
+    while more:
+        response: ReadTelemetryResponse = kafka.request_from(broker, ReadTelemetryRequest(number, PAGE_BYTES))
+        response_values.raise_error(response)
+        number, more = response.next_number, bool(response.pushes)
+        pushes += map(_push, response.pushes)
+    return tuple(pushes)
+
+
+def _push(row: TelemetryPush) -> ClientTelemetry:
+    return ClientTelemetry(
+        row.timestamp_ms,
+        uuid_text(row.client_instance_id),
+        row.client_id,
+        f"{row.client_software_name} {row.client_software_version}",
+        f"{row.client_host}:{row.client_port}",
+        row.terminating,
+        row.compression_type,
+        row.metrics,
+    )

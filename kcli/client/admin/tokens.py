@@ -1,0 +1,91 @@
+"""Admin calls about delegation tokens. Source: KIP-48, KIP-373."""
+
+import base64
+from collections.abc import Collection
+from typing import Any
+
+from kcli.client.admin import response_values
+from kcli.client.admin.routing import Routing
+from kcli.client.model.tokens import DelegationToken
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+FOR_OTHERS = 3  # the version from which a token can be created for another owner
+
+
+def create_delegation_token(
+    kafka: Routing, owner: str | None, renewers: Collection[str], lifetime_ms: int
+) -> DelegationToken:
+    from kcli_protocol.messages.create_delegation_token import (
+        CreatableRenewers,
+        CreateDelegationTokenRequest,
+        CreateDelegationTokenResponse,
+    )
+
+    kind, name = owner.split(":", 1) if owner else (None, None)
+    rows = [CreatableRenewers(*renewer.split(":", 1)) for renewer in renewers]
+    request = CreateDelegationTokenRequest(kind, name, rows, lifetime_ms)
+
+    def send(broker: int) -> DelegationToken:
+        if owner and 0 <= kafka.version_at(broker, "CreateDelegationToken") < FOR_OTHERS:
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, "The brokers cannot create tokens for other owners")
+        response: CreateDelegationTokenResponse = kafka.change_at(broker, request)
+        response_values.raise_error(response)
+        times = (response.issue_timestamp_ms, response.expiry_timestamp_ms, response.max_timestamp_ms)
+        return _token(response, tuple(renewers), times)
+
+    return kafka.request_at_controller(send)
+
+
+def renew_delegation_token(kafka: Routing, hmac: bytes, period_ms: int) -> int:
+    from kcli_protocol.messages.renew_delegation_token import RenewDelegationTokenRequest
+
+    return _expiry(kafka, RenewDelegationTokenRequest(hmac, period_ms))
+
+
+def expire_delegation_token(kafka: Routing, hmac: bytes, period_ms: int) -> int:
+    from kcli_protocol.messages.expire_delegation_token import ExpireDelegationTokenRequest
+
+    return _expiry(kafka, ExpireDelegationTokenRequest(hmac, period_ms))
+
+
+def describe_delegation_tokens(kafka: Routing, owners: Collection[str] | None = None) -> tuple[DelegationToken, ...]:
+    from kcli_protocol.messages.describe_delegation_token import (
+        DescribeDelegationTokenOwner,
+        DescribeDelegationTokenRequest,
+        DescribeDelegationTokenResponse,
+    )
+
+    requested_owners = (
+        None if owners is None else [DescribeDelegationTokenOwner(*principal.split(":", 1)) for principal in owners]
+    )
+    response: DescribeDelegationTokenResponse = kafka.request(DescribeDelegationTokenRequest(requested_owners))
+    response_values.raise_error(response)
+    return tuple(
+        sorted(
+            _token(
+                row,
+                tuple(f"{principal.principal_type}:{principal.principal_name}" for principal in row.renewers),
+                (row.issue_timestamp, row.expiry_timestamp, row.max_timestamp),
+            )
+            for row in response.tokens
+        )
+    )
+
+
+def _expiry(kafka: Routing, request: Any) -> int:
+    """Send a request that changes when a token expires; returns the new expiry time in ms."""
+
+    def send(broker: int) -> int:
+        response = kafka.change_at(broker, request)
+        response_values.raise_error(response)
+        return int(response.expiry_timestamp_ms)
+
+    return kafka.request_at_controller(send)
+
+
+def _token(row: Any, renewers: tuple[str, ...], times: tuple[int, int, int]) -> DelegationToken:
+    owner = f"{row.principal_type}:{row.principal_name}"
+    requester_name = row.token_requester_principal_name  # missing in older versions, where it is always the owner
+    requester = f"{row.token_requester_principal_type}:{requester_name}" if requester_name else owner
+    return DelegationToken(row.token_id, base64.b64encode(row.hmac).decode(), owner, requester, renewers, *times)

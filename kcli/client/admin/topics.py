@@ -1,0 +1,196 @@
+"""Admin calls about topics."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from kcli.client.admin import response_values
+from kcli.client.admin.admin_interface import PAGE
+from kcli.client.admin.broker_connections import ANY
+from kcli.client.admin.retries import chunks
+from kcli.client.admin.routing import MAX_NAMES, Routing
+from kcli.client.model import CreatedTopic, NewTopic, Topic, TopicListing
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.ids import uuid_of, uuid_text
+from kcli_protocol.messages.metadata import MetadataRequestTopic
+
+TOPIC_IDS_SINCE = 12  # the version of Metadata that can be asked by topic id
+
+
+def list_topics(kafka: Routing) -> tuple[TopicListing, ...]:
+    return tuple(TopicListing(row.name, row.id, row.internal) for row in kafka.cluster_and_topics(None).topics)
+
+
+def describe_topics(kafka: Routing, names: Sequence[str] | None = None, *, page: int = PAGE) -> tuple[Topic, ...]:
+    if names is not None and not names:
+        return ()
+    try:
+        return _describe_by_page(kafka, names, page)
+    except Refused as refused:
+        if refused.code != ErrorCode.UNSUPPORTED_VERSION:
+            raise
+    return kafka.cluster_and_topics(None).topics if names is None else _topics_named(kafka, sorted({*names}))
+
+
+def describe_topics_by_id(kafka: Routing, ids: Sequence[str]) -> tuple[Topic, ...]:
+    if kafka.version_at(ANY, "Metadata") < TOPIC_IDS_SINCE:
+        return tuple(topic for topic in kafka.cluster_and_topics(None).topics if topic.id in ids)
+    return kafka.cluster_and_topics([MetadataRequestTopic(uuid_of(text), None) for text in ids]).topics
+
+
+def create_topics(
+    kafka: Routing, topics: Sequence[NewTopic], *, validate_only: bool = False
+) -> tuple[CreatedTopic | Refused, ...]:
+    from kcli_protocol.messages.create_topics import (
+        CreatableReplicaAssignment,
+        CreatableTopic,
+        CreatableTopicConfig,
+        CreateTopicsRequest,
+        CreateTopicsResponse,
+    )
+
+    new_topics = {topic.name: topic for topic in topics}
+
+    def row(topic: NewTopic) -> CreatableTopic:
+        """The description of a new topic; -1: the broker or the assignment decides the number."""
+        count, factor = (None, None) if topic.assignment else (topic.partitions, topic.replication_factor)
+        return CreatableTopic(
+            topic.name,
+            -1 if count is None else count,
+            -1 if factor is None else factor,
+            [CreatableReplicaAssignment(index, brokers) for index, brokers in enumerate(topic.assignment)],
+            [CreatableTopicConfig(name, value) for name, value in topic.configs.items()],
+        )
+
+    def send(broker: int, topic_names: list[str]) -> dict[str, CreatedTopic | Refused]:
+        request = CreateTopicsRequest([row(new_topics[name]) for name in topic_names], kafka.request_ms, validate_only)
+        response: CreateTopicsResponse = kafka.change_at(broker, request)
+        return {
+            topic.name: response_values.error_of(topic)
+            or CreatedTopic(
+                topic.name,
+                uuid_text(topic.topic_id),
+                topic.num_partitions,
+                topic.replication_factor,
+                {setting.name: setting.value for setting in topic.configs or ()},
+            )
+            for topic in response.topics
+        }
+
+    def find_results(names: list[str]) -> dict[str, CreatedTopic]:
+        """The topics that exist as requested: a request whose response was lost has created them."""
+        return {
+            topic.name: CreatedTopic(topic.name, topic.id, len(topic.partitions), len(topic.partitions[0].replicas))
+            for topic in _topics_named(kafka, names)
+            if topic.partitions and _as_wanted(topic, new_topics[topic.name])
+        }
+
+    answers = kafka.at_controller(
+        new_topics,
+        send,
+        find_results=None if validate_only else find_results,
+        size=lambda name: _records(new_topics[name]),
+    )
+    return tuple(answers[topic.name] for topic in topics)
+
+
+def delete_topics(kafka: Routing, names: Sequence[str]) -> Mapping[str, Refused | None]:
+    from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse, DeleteTopicState
+
+    def send(broker: int, topic_names: list[str]) -> dict[str, Refused | None]:
+        rows = [DeleteTopicState(name) for name in topic_names]  # replaces the plain names from version 6 on
+        response: DeleteTopicsResponse = kafka.change_at(
+            broker, DeleteTopicsRequest(rows, topic_names, kafka.request_ms)
+        )
+        return {row.name or "": response_values.error_of(row) for row in response.responses}
+
+    def find_results(topic_names: list[str]) -> dict[str, None]:
+        return dict.fromkeys({*topic_names} - {topic.name for topic in _topics_named(kafka, topic_names)})
+
+    return kafka.at_controller(names, send, find_results=find_results)
+
+
+def create_partitions(
+    kafka: Routing,
+    counts: Mapping[str, int],
+    assignments: Mapping[str, Sequence[Sequence[int]]] | None = None,
+    *,
+    validate_only: bool = False,
+) -> Mapping[str, Refused | None]:
+    from kcli_protocol.messages.create_partitions import (
+        CreatePartitionsAssignment,
+        CreatePartitionsRequest,
+        CreatePartitionsResponse,
+        CreatePartitionsTopic,
+    )
+
+    def new_assignments(name: str) -> list[CreatePartitionsAssignment] | None:
+        rows = (assignments or {}).get(name)
+        return None if rows is None else [*map(CreatePartitionsAssignment, rows)]
+
+    def send(broker: int, topic_names: list[str]) -> dict[str, Refused | None]:
+        rows = [CreatePartitionsTopic(name, counts[name], new_assignments(name)) for name in topic_names]
+        request = CreatePartitionsRequest(rows, kafka.request_ms, validate_only)
+        response: CreatePartitionsResponse = kafka.change_at(broker, request)
+        return {row.name: response_values.error_of(row) for row in response.results}
+
+    def find_results(topic_names: list[str]) -> dict[str, None]:
+        return {
+            topic.name: None
+            for topic in _topics_named(kafka, topic_names)
+            if len(topic.partitions) == counts[topic.name]
+        }
+
+    return kafka.at_controller(
+        counts, send, find_results=None if validate_only else find_results, size=lambda name: max(counts[name], 1)
+    )
+
+
+def _topics_named(kafka: Routing, names: Iterable[str]) -> tuple[Topic, ...]:
+    """The topics of these names that exist."""
+    pieces = chunks(names, MAX_NAMES)
+    return tuple(
+        topic
+        for some_names in pieces
+        for topic in kafka.cluster_and_topics([MetadataRequestTopic(name=n) for n in some_names]).topics
+    )
+
+
+def _describe_by_page(kafka: Routing, names: Sequence[str] | None, page: int) -> tuple[Topic, ...]:
+    """Request DescribeTopicPartitions page by page. Each request repeats the names, so they are sent in portions."""
+    if names is None:
+        return _pages(kafka, (), page)
+    return tuple(topic for some_names in chunks(sorted({*names}), page) for topic in _pages(kafka, some_names, page))
+
+
+def _pages(kafka: Routing, names: Sequence[str], page: int) -> tuple[Topic, ...]:
+    """Follow the cursor through all pages; a topic may continue on the next page."""
+    from kcli_protocol.messages.describe_topic_partitions import (
+        DescribeTopicPartitionsRequest,
+        DescribeTopicPartitionsResponse,
+        TopicRequest,
+    )
+
+    topics: dict[str, Topic] = {}
+    request = DescribeTopicPartitionsRequest([*map(TopicRequest, names)], page)
+    while True:
+        response: DescribeTopicPartitionsResponse = kafka.request(request)
+        for topic in response_values.described_topics(response.topics):
+            earlier = topics[topic.name].partitions if topic.name in topics else ()
+            topics[topic.name] = topic._replace(partitions=earlier + topic.partitions) if earlier else topic
+        cursor = request.cursor = response.next_cursor
+        if cursor is None:
+            return tuple(topics[name] for name in sorted(topics))
+        # The next request names the topics from the cursor on.
+        request.topics = [topic_request for topic_request in request.topics if topic_request.name >= cursor.topic_name]
+
+
+def _records(topic: NewTopic) -> int:
+    """How many records the controller writes for a new topic. A default number of partitions is counted as one."""
+    return 1 + len(topic.configs) + (len(topic.assignment) or topic.partitions or 1)
+
+
+def _as_wanted(topic: Topic, new_topic: NewTopic) -> bool:
+    """Whether an existing topic has the requested numbers of partitions and replicas."""
+    count = len(new_topic.assignment) or new_topic.partitions
+    factor = len(new_topic.assignment[0]) if new_topic.assignment else new_topic.replication_factor
+    return count in (None, len(topic.partitions)) and factor in (None, len(topic.partitions[0].replicas))

@@ -1,0 +1,142 @@
+"""Admin calls about transactions.
+
+Coordinators know transactional ids; partition leaders know the open transactions. Source: KIP-664, KIP-939.
+"""
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from kcli.client.admin.response_values import error_of
+from kcli.client.admin.routing import TRANSACTION, Routing, partitions_by_topic
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import FailedItem
+from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+ANY = -1
+DURATION_SINCE, PATTERN_SINCE = 1, 2  # the versions of ListTransactions that have these filters
+
+
+def list_transactions(
+    kafka: Routing,
+    missing: dict[FailedItem, Refused] | None = None,
+    *,
+    longer_than_ms: int = ANY,
+    pattern: str | None = None,
+    producers: Collection[int] = (),
+) -> tuple[TransactionListing, ...]:
+    from kcli_protocol.messages.list_transactions import ListTransactionsRequest, ListTransactionsResponse
+
+    request = ListTransactionsRequest((), [*producers], longer_than_ms, pattern)
+    needed = PATTERN_SINCE if pattern is not None else DURATION_SINCE if longer_than_ms >= 0 else 0
+
+    def send(broker: int) -> list[TransactionListing] | Refused:
+        if 0 <= kafka.version_at(broker, "ListTransactions") < needed:
+            return Refused(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this filter")
+        response: ListTransactionsResponse = kafka.request_from(broker, request)
+        return error_of(response) or [
+            TransactionListing(row.transactional_id, broker, row.producer_id, row.transaction_state)
+            for row in response.transaction_states
+        ]
+
+    return tuple(sorted(row for rows in kafka.at_all_brokers(send, TRANSACTION, missing).values() for row in rows))
+
+
+def describe_transactions(kafka: Routing, ids: Collection[str]) -> Mapping[str, Transaction | Refused]:
+    from kcli_protocol.messages.describe_transactions import DescribeTransactionsRequest, DescribeTransactionsResponse
+
+    def send(broker: int, transactional_ids: list[str]) -> dict[str, Transaction | Refused]:
+        response: DescribeTransactionsResponse = kafka.request_from(
+            broker, DescribeTransactionsRequest(transactional_ids)
+        )
+        return {row.transactional_id: error_of(row) or _transaction(row, broker) for row in response.transaction_states}
+
+    return kafka.at_coordinators(ids, send, kind=TRANSACTION)
+
+
+def describe_producers(
+    kafka: Routing, partitions: Collection[TopicPartition], broker: int | None = None
+) -> Mapping[TopicPartition, tuple[ActiveProducer, ...] | Refused]:
+    from kcli_protocol.messages.describe_producers import (
+        DescribeProducersRequest,
+        DescribeProducersResponse,
+        TopicRequest,
+    )
+
+    def send(
+        node: int, partitions_to_describe: list[TopicPartition]
+    ) -> dict[TopicPartition, tuple[ActiveProducer, ...] | Refused]:
+        request = DescribeProducersRequest(
+            [TopicRequest(name, rows) for name, rows in partitions_by_topic(partitions_to_describe).items()]
+        )
+        response: DescribeProducersResponse = kafka.request_from(node, request)
+        return {
+            (topic.name, row.partition_index): error_of(row) or tuple(sorted(map(_producer, row.active_producers)))
+            for topic in response.topics
+            for row in topic.partitions
+        }
+
+    return send(broker, list(partitions)) if broker is not None else kafka.at_leaders(partitions, send)
+
+
+def abort_transaction(
+    kafka: Routing, partition: TopicPartition, producer_id: int, producer_epoch: int, coordinator_epoch: int
+) -> None:
+    from kcli_protocol.messages.write_txn_markers import (
+        WritableTxnMarker,
+        WritableTxnMarkerTopic,
+        WriteTxnMarkersRequest,
+        WriteTxnMarkersResponse,
+    )
+
+    topic = WritableTxnMarkerTopic(partition[0], [partition[1]])
+    marker = WritableTxnMarker(producer_id, producer_epoch, False, [topic], coordinator_epoch)
+
+    def send(broker: int, keys: list[TopicPartition]) -> dict[TopicPartition, Refused | None]:
+        response: WriteTxnMarkersResponse = kafka.change_at(broker, WriteTxnMarkersRequest([marker]))
+        (row,) = (
+            row for marker_result in response.markers for topic in marker_result.topics for row in topic.partitions
+        )
+        return {partition: error_of(row)}
+
+    if no := kafka.at_leaders([partition], send)[partition]:
+        raise no
+
+
+def fence_producers(kafka: Routing, transactional_id: str) -> None:
+    from kcli_protocol.messages.init_producer_id import InitProducerIdRequest
+
+    request = InitProducerIdRequest(transactional_id, kafka.request_ms)
+
+    def send(broker: int, keys: list[str]) -> dict[str, Refused | None]:
+        return {transactional_id: error_of(kafka.change_at(broker, request))}
+
+    if no := kafka.at_coordinators([transactional_id], send, kind=TRANSACTION)[transactional_id]:
+        raise no
+
+
+def _transaction(row: Any, broker: int) -> Transaction:
+    partitions = tuple(sorted((topic.topic, index) for topic in row.topics for index in topic.partitions))
+    start = row.transaction_start_time_ms
+    return Transaction(
+        row.transactional_id,
+        broker,
+        row.producer_id,
+        row.producer_epoch,
+        row.transaction_state,
+        row.transaction_timeout_ms,
+        start if start >= 0 else None,
+        partitions,
+    )
+
+
+def _producer(row: Any) -> ActiveProducer:
+    return ActiveProducer(
+        row.producer_id,
+        row.producer_epoch,
+        row.coordinator_epoch,
+        row.last_sequence,
+        row.last_timestamp,
+        row.current_txn_start_offset if row.current_txn_start_offset >= 0 else None,
+    )

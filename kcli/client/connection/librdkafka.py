@@ -1,0 +1,44 @@
+"""Translates a login from librdkafka's settings, which Confluent Cloud and Aiven show for Python, Go and C.
+
+sasl.mechanisms, sasl.username, sasl.password        a name and a password
+ssl.ca.location                                      the certificate of the authority
+ssl.certificate.location, ssl.key.location           a client certificate and its key
+Source: CONFIGURATION.md of librdkafka.
+"""
+
+from collections.abc import Mapping
+
+from kcli.client.connection import properties
+from kcli.errors import Setup
+
+JAAS = "sasl.jaas.config"
+NAME, PASSWORD = "sasl.username", "sasl.password"  # names of settings
+SAME = {"sasl.mechanisms": "sasl.mechanism", "ssl.ca.location": "ssl.truststore.location"}
+HELD = {"ssl.certificate.location": "ssl.keystore.certificate.chain", "ssl.key.location": "ssl.keystore.key"}
+
+
+def to_kafka_settings(settings: Mapping[str, str]) -> dict[str, str]:
+    """The same settings with Kafka's names. If both names are given, librdkafka's remain, and are refused as unknown.
+
+    Raises Setup: a name or a password is missing, or a file cannot be read.
+    """
+    translated = dict(settings)
+    for their_name, our_name in SAME.items():
+        if their_name in translated and translated.get(our_name, translated[their_name]) == translated[their_name]:
+            translated[our_name] = translated.pop(their_name)
+    for their_name, our_name in HELD.items():
+        if their_name in translated and our_name not in translated:
+            translated[our_name] = properties.read(translated.pop(their_name)).decode(errors="replace")
+    if JAAS in translated or not translated.keys() & {NAME, PASSWORD}:
+        return translated
+    for name in (NAME, PASSWORD):
+        if not translated.get(name):
+            raise Setup(f"{name} is not set", f"{NAME} and {PASSWORD} go together, as in librdkafka.")
+    translated[JAAS] = (
+        f"LoginModule required username={_quoted(translated.pop(NAME))} password={_quoted(translated.pop(PASSWORD))};"
+    )
+    return translated
+
+
+def _quoted(text: str) -> str:
+    return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'

@@ -1,0 +1,169 @@
+"""Reads client settings: properties files, `key=value` texts, and addresses.
+
+kcli_protocol/properties.py parses the format of the files, also for servers.
+"""
+
+import functools
+import os
+import re
+import stat
+import sys
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING
+
+from kcli.client.connection import Address
+from kcli.errors import Setup
+
+if TYPE_CHECKING:
+    from kcli_protocol.config_providers import ValueSources
+
+BACKSLASHES = r"Write a backslash twice, as in C:\\keys, and four digits after \u."
+
+# Settings with secret values contain one of these in their names.
+SECRET = re.compile(r"password|passphrase|secret|jaas\.config|keystore\.key|auth\.(?:user\.info|token)", re.IGNORECASE)
+QUOTES = "\"'\u201c\u201e\u2018"
+HIDDEN = "(hidden)"
+MOST_SHOWN = 200  # characters of an invalid address
+_SHOWN = re.compile(
+    rf"""(.*?(?:{SECRET.pattern})[\w.-]*\s*=  # its name, or a SCRAM mechanism with what is no secret there
+    |.*?SCRAM-SHA-\d+\s*=\s*\[?(?:\s*(?:name|iterations|salt)=[^,\]]*,)*(?:password=)?).""",
+    re.IGNORECASE | re.VERBOSE | re.DOTALL,
+)
+
+
+def load(path: str) -> dict[str, str]:
+    """Read a properties file, and warn of ambiguous lines on standard error. Raises Setup: it cannot be read.
+
+    Values are returned as they are in the file; `resolve_settings` processes them as Kafka's clients do.
+    """
+    try:
+        status = os.stat(path)
+    except OSError as error:
+        raise _unreadable(path, error) from error
+    version = (status.st_size, status.st_mtime_ns) if stat.S_ISREG(status.st_mode) else ()
+    return dict(_loaded(path, (status.st_dev, status.st_ino, *version)))
+
+
+def read(path: str) -> bytes:
+    """The bytes of a properties file. Raises Setup: it cannot be read, or is too large."""
+    from kcli_protocol.properties import MAX_BYTES  # most calls read no file
+
+    try:
+        with open(path, "rb") as file:
+            data = file.read(MAX_BYTES + 1)
+    except OSError as error:
+        raise _unreadable(path, error) from error
+    if len(data) > MAX_BYTES:
+        raise Setup(f"{path} is larger than {MAX_BYTES >> 20} MB", "A settings file has lines like name=value.")
+    return data
+
+
+def resolve_settings(texts: Mapping[str, str]) -> dict[str, str]:
+    """Process settings as Kafka's clients do: resolve config.providers, and strip blanks around values.
+
+    Raises Setup: an unknown provider, or one without this value.
+    """
+    if not texts:
+        return {}
+    from kcli_protocol.properties import trim_value
+
+    if "config.providers" in texts:
+        from kcli_protocol import config_providers
+
+        try:
+            texts = config_providers.resolve_values(texts, provider_sources())
+        except config_providers.BadProvider as error:
+            raise Setup(str(error)) from error
+    return {name: trim_value(value) for name, value in texts.items()}
+
+
+def provider_sources() -> "ValueSources":
+    """The environment and files that config providers read."""
+    from kcli_protocol.config_providers import ValueSources
+
+    return ValueSources(os.environ, read)
+
+
+def parse_pairs(texts: Iterable[str]) -> dict[str, str]:
+    """Parse `key=value` texts: they are split at the first `=`; without one the value is empty.
+
+    A secret may be in a file, `ssl.key.password=@/run/secrets/key`: all users of a machine can see its command lines.
+    Raises Setup: there is no such file.
+    """
+    split = (text.partition("=") for text in texts)
+    return {key.strip(): read_secret(value) if SECRET.search(key.strip()) else value for key, _, value in split}
+
+
+def read_secret(value: str) -> str:
+    """A password as it was typed, or the contents of the file that it names: @/run/secrets/key. Raises Setup."""
+    if not value.startswith("@") or "/" not in value:
+        return value
+    import json  # for its look at the encoding: Windows' shells write UTF-16, and marks before UTF-8
+
+    data = read(os.path.expanduser(value[1:]))
+    return data.decode(json.detect_encoding(data), "surrogateescape").rstrip("\r\n")
+
+
+def advice_on_value(value: str) -> str | None:
+    """What to do about an invalid value that is written as in other formats than a properties file."""
+    if value.strip().startswith(tuple(QUOTES)):
+        return "Write values without quotes."
+    if "#" in value:
+        return "A comment needs a line of its own."
+    return (
+        "Write one setting on each line, with nothing after its value." if value.strip().endswith((";", ",")) else None
+    )
+
+
+def hide_url_passwords(text: str) -> str:
+    """Hide the passwords in addresses such as https://ann:secret@registry."""
+    return re.sub(r"(?<=://)([^/:@]*):[^/]*@", r"\1:...@", text)
+
+
+def hide_secrets(word: str) -> str:
+    """A word of a command line without its secrets: everything after the first one is left out, too."""
+    word = hide_url_passwords(word)
+    match = _SHOWN.match(word)
+    return f"{match[1]}***{']' * word.endswith(']')}" if match else word
+
+
+def parse_addresses(text: str, setting: str = "bootstrap.servers") -> tuple[Address, ...]:
+    """Parse `host:port,host:port`; IPv6 addresses are in brackets. Raises Setup with Kafka's message."""
+    addresses = []
+    for entry in filter(None, (part.strip() for part in text.split(","))):
+        match = re.fullmatch(r"(?:[A-Za-z_]\w*://)?(\[[0-9a-fA-F:.%]+\]|[^\s:/\[\]]+):([0-9]+)", entry)
+        if not match:
+            advice = ("Write it as HOST:PORT, e.g. localhost:9092.", advice_on_value(entry))
+            raise Setup(f"Invalid url in {setting}: {_cut(entry)}", " ".join(filter(None, advice)))
+        host, digits = match[1].strip("[]"), match[2].lstrip("0") or "0"
+        port = int(digits[:6])  # more than six are too many in any case, and Python reads no more than 4,300
+        if not 0 < port < 65536:
+            raise Setup(f"Invalid port in {setting}: {_cut(entry)}", "A port is a number from 1 to 65535.")
+        addresses.append((host, port))
+    if not addresses:
+        raise Setup(f"No resolvable bootstrap urls given in {setting}", "Write it as HOST:PORT, e.g. localhost:9092.")
+    return tuple(addresses)
+
+
+def _cut(text: str) -> str:
+    """The beginning of a text that is too long to be shown."""
+    return text if len(text) <= MOST_SHOWN else f"{text[:MOST_SHOWN]}..."
+
+
+@functools.lru_cache(maxsize=8)
+def _loaded(path: str, version: tuple[int, ...]) -> dict[str, str]:
+    """Read a file once: a pipe, as `<(...)` makes one, has nothing left for a second reader."""
+    from kcli_protocol import properties
+
+    try:
+        rows = properties.parse(read(path))
+    except properties.BadProperties as error:
+        raise Setup(f"{path}:{error.line}: {error}", BACKSLASHES if "\\" in str(error) else None) from error
+    said = properties.encoding_note(rows, path)
+    if said:
+        sys.stderr.write(f"{said}\n")
+    return {row.name: row.value for row in rows}
+
+
+def _unreadable(path: str, error: OSError) -> Setup:
+    return Setup(f"Cannot read {path or 'the file of settings'}: {error.strerror if path else 'its name is empty'}")

@@ -1,0 +1,66 @@
+"""Chooses the SASL mechanism from a client's settings, and starts its conversation."""
+
+import os
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kcli.client.connection.properties import advice_on_value
+from kcli.errors import Setup
+from kcli_security import jaas, login, oauthbearer, scram
+from kcli_security.scram import Conversation
+
+SCRAM = scram.MECHANISMS
+MSK = "AWS_MSK_IAM"
+HANDLER = "sasl.login.callback.handler.class"
+KEYS = "ssl.keystore."
+PLUGINS = ("sasl.client.callback.handler.class", "sasl.login.class", HANDLER)
+
+
+class LogIn(NamedTuple):
+    """The mechanism as the broker knows it, and the client's side of the conversation: see `login.conversation`."""
+
+    mechanism: str
+    talk: Conversation
+
+
+def principal(settings: Mapping[str, str]) -> str | None:
+    """The principal of this client; None: only the brokers can derive it from the certificate, token or ticket."""
+    protocol, mechanism = settings.get("security.protocol", "PLAINTEXT").upper(), settings.get("sasl.mechanism")
+    if protocol == "PLAINTEXT" or (protocol == "SSL" and not any(name.startswith(KEYS) for name in settings)):
+        return "User:ANONYMOUS"
+    if protocol == "SSL" or mechanism not in ("PLAIN", *SCRAM):
+        return None
+    options = _options(settings, mechanism)
+    return None if options.get("tokenauth", "").lower() == "true" else f"User:{options.get('username', '')}"
+
+
+def _options(settings: Mapping[str, str], mechanism: str) -> dict[str, str]:
+    """The options of the JAAS entry."""
+    return jaas.options(
+        settings.get("sasl.jaas.config") or jaas.entry_in_file(os.environ, mechanism, "KafkaClient") or ""
+    )
+
+
+def log_in(settings: Mapping[str, str], host: str) -> LogIn:
+    """The mechanism and conversation that the settings choose for a broker. Raises Setup."""
+    mechanism = settings.get("sasl.mechanism", "GSSAPI")
+    options = _options(settings, mechanism)
+    if mechanism == MSK or settings.get(HANDLER, "").startswith("software.amazon.msk."):
+        # Amazon's brokers take the same proof by OAUTHBEARER, which is what its own library for Python makes.
+        msk_settings = {HANDLER: settings.get(HANDLER) or "IAMClientCallbackHandler", "bootstrap.servers": host}
+        return LogIn(
+            oauthbearer.MECHANISM,
+            login.conversation(oauthbearer.MECHANISM, options, {**settings, **msk_settings}, host),
+        )
+    if "sasl.mechanism" not in settings and "sasl.kerberos.service.name" not in settings:
+        raise Setup(
+            "sasl.mechanism is not set, and Kafka's default is GSSAPI, which needs sasl.kerberos.service.name",
+            f"Set sasl.mechanism to one of {', '.join((*login.MECHANISMS, MSK))}.",
+        )
+    if mechanism not in login.MECHANISMS:
+        advice = advice_on_value(mechanism) or f"Choose from {', '.join((*login.MECHANISMS, MSK))}."
+        raise Setup(f"sasl.mechanism: {mechanism} is not supported", advice)
+    for key in PLUGINS:
+        if settings.get(key) and not (key == HANDLER and mechanism == oauthbearer.MECHANISM):
+            raise Setup(f"{key} is not supported", "Write name and password into sasl.jaas.config.")
+    return LogIn(mechanism, login.conversation(mechanism, options, settings, host))

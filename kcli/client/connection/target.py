@@ -1,0 +1,114 @@
+"""Chooses the cluster and its settings: the address and the login always come from the same source.
+
+The first of these that names a cluster is used: --bootstrap-server, or bootstrap.servers among the given settings;
+--context; $KCLI_BOOTSTRAP_SERVER or $KCLI_CONTEXT; the current context; localhost:9092. Settings on the command line
+override those of a context, and a login on the command line replaces the context's completely. docs/connecting.md
+describes it for users.
+"""
+
+import os
+from collections.abc import Iterable, Mapping
+
+from kcli.client.connection import Connection, contexts, properties, registry_settings
+from kcli.errors import Setup
+
+BOOTSTRAP = "bootstrap.servers"
+LOGIN = ("security.", "sasl.", "ssl.")
+STORES = (
+    *("ssl.truststore.location", "ssl.keystore.location"),
+    *("ssl.ca.location", "ssl.certificate.location", "ssl.key.location"),  # librdkafka's
+)
+RELATIVE_TO_CONTEXT = (*STORES, *(registry_settings.PREFIX + name for name in STORES))
+
+
+def connection(
+    bootstrap: str | None, config: str | None, overrides: Iterable[str] = (), context: str | None = None
+) -> Connection:
+    """Choose the cluster and read the settings. Raises Setup.
+
+    An empty address, from a variable that is not set, is an error: it must not lead to another cluster.
+
+    bootstrap  as it was typed
+    overrides  key=value texts, which take precedence over the file `config`
+    context    the value of --context
+    """
+    file = {} if config is None else properties.load(config)
+    given = registry_settings.override(file, properties.parse_pairs(overrides))
+    settings = _in_kafkas_words(properties.resolve_settings(given))
+    address = bootstrap if bootstrap is not None else settings.get(BOOTSTRAP)
+    if address is not None and context is not None:
+        source_of_address = "--bootstrap-server" if bootstrap is not None else BOOTSTRAP
+        raise Setup(
+            f"--context {context} and {source_of_address} {address} each name a cluster", "Leave one of them out."
+        )
+    if address is None:
+        source = contexts.cluster_source(context)
+        context_settings = _of_context(source.config) if source.config else {}
+        if source.schema_registry:
+            context_settings = registry_settings.override(
+                context_settings, {registry_settings.URL: source.schema_registry}
+            )
+        if _logs_in(file) and _logs_in(context_settings):
+            if context is None:
+                other = f"{source.description} is of a cluster with another login"
+                raise Setup(
+                    f"{config} has a login and no {BOOTSTRAP}, and {other}",
+                    "Choose the cluster: --bootstrap-server HOST:PORT, or --context NAME.",
+                )
+            context_settings = {name: value for name, value in context_settings.items() if not name.startswith(LOGIN)}
+        address = source.bootstrap or context_settings.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
+        settings = registry_settings.override(context_settings, settings)
+    return Connection(properties.parse_addresses(address), settings)
+
+
+def options(
+    bootstrap: str | None,
+    config: str | None,
+    overrides: Iterable[str] = (),
+    context: str | None = None,
+    *,
+    controllers: bool = False,
+) -> tuple[str, ...]:
+    """The options that lead to the same cluster from any shell and folder, whatever its variables and contexts are.
+
+    The arguments are those of `connection`. controllers: whether `bootstrap` is the address of controllers.
+    """
+    prefixes = (BOOTSTRAP, *LOGIN, *registry_settings.LOGIN)
+    relevant = [pair for pair in overrides if pair.partition("=")[0].strip().startswith(prefixes)]
+    result: list[str] = []
+    if bootstrap is not None:
+        result = ["--bootstrap-controller" if controllers else "--bootstrap-server", bootstrap]
+    elif config is not None and BOOTSTRAP in properties.load(config):
+        config = os.path.abspath(config)  # another folder may have a file of this name, for another cluster
+    elif BOOTSTRAP not in properties.parse_pairs(relevant):
+        context_name = contexts.chosen_context(context)
+        result = (
+            ["--context", context_name]
+            if context_name
+            else ["--bootstrap-server", str(contexts.cluster_source().bootstrap)]
+        )
+    if config is not None:
+        result += ["--command-config", config]
+    return (*result, *(word for pair in relevant for word in ("--command-property", pair)))
+
+
+def _of_context(path: str) -> dict[str, str]:
+    """The settings of a context's file. Relative paths of stores are also resolved next to that file."""
+    settings = properties.resolve_settings(properties.load(path))
+    for name in RELATIVE_TO_CONTEXT:
+        store_path = os.path.join(os.path.dirname(path), settings.get(name, ""))
+        if settings.get(name) and os.path.exists(store_path):
+            settings[name] = store_path
+    return _in_kafkas_words(settings)
+
+
+def _in_kafkas_words(settings: dict[str, str]) -> dict[str, str]:
+    if not settings:
+        return settings
+    from kcli.client.connection import librdkafka  # most calls have no settings
+
+    return librdkafka.to_kafka_settings(settings)
+
+
+def _logs_in(settings: Mapping[str, str]) -> bool:
+    return any(name.startswith(LOGIN) for name in settings)

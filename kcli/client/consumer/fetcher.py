@@ -1,0 +1,549 @@
+"""A pipelined fetcher: reads partitions from their leaders, and requests the next data before it returns the last.
+
+Single-threaded, as the producer: data is sent and received only within `poll` and the look-ups. The next request to a
+leader is sent when its last response is returned, so that it works while the caller does. Each leader needs memory for
+two responses.
+
+With a client.rack, a leader may name a replica nearby (KIP-392). The fetcher reads from it until `metadata.max.age.ms`
+have passed or an error occurs. While there is no connection to it, it reads from the leader.
+
+A new leader is first asked whether it has the records before the position. If it has lost some, or the topic was
+created again, reading continues at the first offset that may have another record; with auto.offset.reset=none it fails.
+Source: KIP-98 (read_committed), KIP-320 (leader epochs), KIP-516.
+"""
+
+import time
+from collections import Counter, deque
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from kcli.client.consumer import fetch_request, message_sets, truncation
+from kcli.client.consumer.fetch_request import NO_REPLICA, FetchedPartition, FetchLimits, FetchPosition
+from kcli.client.consumer.fetched_counts import FetchedCount, Receive, count_partition
+from kcli.client.consumer.offset_lookup import RETRIABLE, FoundOffset, OffsetLookup, OffsetRequests, partition_failure
+from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
+from kcli.client.consumer.visible_batches import VisibleBatches
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.api_versions import BY_DURATION, EARLIEST, FETCH, LATEST, RESETS, TOPIC_IDS
+from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat, last_header, split_batches
+from kcli.client.pipeline.meter import CLIENT
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.topology import STALE_METADATA, Topic
+from kcli.errors import Failure, Refused, error_message
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.ids import ZERO_UUID
+from kcli_protocol.messages.fetch import FetchResponse
+from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
+
+
+class OffsetOutOfRange(Failure):
+    """A partition does not have the offset that was requested, and auto.offset.reset is none."""
+
+    def __init__(self, key: TopicPartition, offset: int) -> None:
+        super().__init__(f"Offset {offset} of {key[0]}-{key[1]} is out of range, and auto.offset.reset is none")
+        self.key, self.offset = key, offset
+
+
+class _PartitionState:
+    """The position in a partition; negative offsets are those of RESETS and have to be looked up."""
+
+    __slots__ = (
+        "end_before_lookup",
+        "epoch_starts",
+        "fetched_epoch",
+        "key",
+        "leader_epoch",
+        "misses",
+        "next_fetch",
+        "position",
+        "position_epoch",
+        "preferred_replica",
+        "preferred_until_ms",
+        "reported_error",
+        "topic",
+        "wait_until_ms",
+    )
+
+    def __init__(self, key: TopicPartition, start: int) -> None:
+        self.key = key
+        self.position = start  # after the last returned record
+        self.next_fetch = start  # after the data that has been fetched but not returned
+        self.wait_until_ms = 0.0  # not requested before this time
+        self.misses = 0  # failures in a row
+        self.reported_error = 0  # the error that has been reported to the user
+        self.preferred_replica = NO_REPLICA  # the replica that the leader has named, valid until `preferred_until_ms`
+        self.preferred_until_ms = 0.0
+        self.topic: Topic | None = None
+        # The leader epochs of the batches before `position` and before `next_fetch`
+        self.position_epoch = self.fetched_epoch = NO_EPOCH
+        # The last epoch whose leader is known to have the records before `next_fetch`
+        self.leader_epoch = NO_EPOCH
+        # For each epoch, the offset of the first fetch that has ended in it
+        self.epoch_starts: dict[int, int] = {}
+        # For BY_DURATION: where to start if no record is new enough. It is looked up first, so that none is missed
+        self.end_before_lookup: int | None = None
+
+    def is_valid_for(self, topic: Topic, leader_epoch: int) -> bool:
+        """Whether `next_fetch` may be requested from this leader. The topic is kept, unless it is another one."""
+        if topic is not self.topic:
+            if self.topic and self.topic.id != topic.id and ZERO_UUID not in (self.topic.id, topic.id):
+                return False
+            self.topic = topic
+        return self.leader_epoch == NO_EPOCH or leader_epoch <= self.leader_epoch
+
+    @property
+    def fetch_position(self) -> LogPosition:
+        is_exact = self.fetched_epoch != NO_EPOCH
+        return LogPosition(self.next_fetch, self.fetched_epoch if is_exact else self.leader_epoch, is_exact)
+
+
+class _FetchedData(NamedTuple):
+    node: int
+    rows: Sequence[tuple[_PartitionState, FetchedPartition]]
+
+
+class Fetcher:
+    """`network` must be started, and keep the metadata of the topics that are read; others may use it, too."""
+
+    def __init__(self, network: Network, settings: FetchSettings) -> None:
+        self._network, self._settings = network, settings
+        self._partitions: dict[TopicPartition, _PartitionState] = {}
+        self._responses: deque[_FetchedData] = deque()
+        self._nodes_in_flight: set[int] = set()  # nodes with a request in flight
+        self._nodes_with_data: set[int] = set()  # nodes with a response that has not been returned
+        self._knows_offsets = False  # no partition had to look up its offset when they were last gone through
+        self._offset_requests = OffsetRequests(network, settings.committed)
+        self._failures: deque[Failure] = deque()
+        self.skipped_offsets = Counter[TopicPartition]()  # by auto.offset.reset, since a position was out of range
+        # If this is a list, batches with a wrong CRC are added to it and passed over.
+        self.damaged: list[tuple[FetchedBatch, Corrupt]] | None = None
+
+    # --- assignment
+
+    def assign(self, starts: Mapping[TopicPartition, int]) -> None:
+        """Read these partitions, too: from an offset, EARLIEST, LATEST or BY_DURATION."""
+        for key, start in starts.items():
+            self._partitions[key] = _PartitionState(key, start)
+        self._knows_offsets = False
+
+    def continue_at(self, key: TopicPartition, position: LogPosition) -> None:
+        """Read a partition from a position that was found earlier; a newer leader has to confirm it."""
+        self.assign({key: position.offset})
+        state = self._partitions[key]
+        state.leader_epoch = position.epoch
+        state.position_epoch = state.fetched_epoch = position.epoch if position.is_exact else NO_EPOCH
+
+    def drop(self, keys: Iterable[TopicPartition]) -> None:
+        """Stop reading these partitions."""
+        for key in keys:
+            self._partitions.pop(key, None)
+
+    def position(self, key: TopicPartition) -> int:
+        """The offset after the last returned record; negative: not known yet."""
+        return self._partitions[key].position
+
+    def position_epoch(self, key: TopicPartition) -> int:
+        """The leader epoch of the batch before the position; NO_EPOCH: `poll` has not passed one."""
+        return self._partitions[key].position_epoch
+
+    @property
+    def has_positions(self) -> bool:
+        """Whether the start offset of any partition is known."""
+        return any(state.next_fetch >= 0 for state in self._partitions.values())
+
+    def leaderless(self) -> list[TopicPartition]:
+        """The partitions that cannot be read now, since they have no leader."""
+        return sorted(key for key in self._partitions if self._network.topology.leader(*key) is None)
+
+    # --- looking up
+
+    def start_lookup(self, times: Mapping[TopicPartition, int], *, committed: bool | None = None) -> OffsetLookup:
+        """Look up offsets by timestamp, EARLIEST or LATEST, while reading continues.
+
+        committed  whether to ignore open transactions, as read_committed does; None: as this fetcher
+        """
+        same_isolation = committed in (None, self._settings.committed)
+        return OffsetLookup(
+            self._network,
+            self._offset_requests if same_isolation else OffsetRequests(self._network, bool(committed)),
+            times,
+        )
+
+    def look_up_offsets(
+        self, times: Mapping[TopicPartition, int], timeout_ms: float | None = None
+    ) -> dict[TopicPartition, FoundOffset]:
+        """As `start_lookup`, and wait for all offsets. Raises Failure: no response in time, or an error."""
+        timeout_ms = self._settings.api_ms if timeout_ms is None else timeout_ms
+        deadline_ms = self._network.now_ms() + timeout_ms
+        lookup = self.start_lookup(times)
+        while lookup.missing:
+            now_ms = self._network.now_ms()
+            if now_ms >= deadline_ms:
+                topic, partition = min(lookup.missing)
+                raise Failure(f"The offsets of {topic}-{partition} could not be looked up within {timeout_ms:g} ms.")
+            self._network.poll(min(deadline_ms - now_ms, lookup.request_missing()))
+        return lookup.found
+
+    def look_up_positions(self) -> None:
+        """Look up the start offsets of partitions that have none yet; fetch nothing."""
+        now_ms = self._network.now_ms()
+        unknown = {
+            key: state.next_fetch
+            for key, state in self._partitions.items()
+            if state.next_fetch < 0 and state.wait_until_ms <= now_ms
+        }
+        self._request_positions(unknown, now_ms)
+
+    def _request_positions(self, unknown: Mapping[TopicPartition, int], now_ms: float) -> None:
+        times = {key: self._duration_lookup(key) if start == BY_DURATION else start for key, start in unknown.items()}
+        for key in self._offset_requests.request(times, self._on_positions):
+            self._partitions[key].wait_until_ms = now_ms + self._network.settings.request_timeout_ms
+
+    def _duration_lookup(self, key: TopicPartition) -> int:
+        """The next timestamp to look up for a start at BY_DURATION."""
+        if self._partitions[key].end_before_lookup is None:
+            return LATEST
+        return max(0, time.time_ns() // 1_000_000 - self._settings.reset_duration_ms)
+
+    # --- reading
+
+    def poll(self, timeout_ms: float) -> tuple[list[FetchedBatch], set[int]]:
+        """Wait for data, at most for this time. Returns batches in order, and the watched files that are ready.
+
+        The batches hold the records that the isolation level allows. Raises Failure: a partition cannot be read.
+        """
+        ready = self._wait_for_data(timeout_ms)
+        blocks: list[FetchedBatch] = []
+        while self._responses and not blocks:
+            for state, data in self._next_response():
+                blocks += self._visible_batches(state, data)
+        return blocks, ready
+
+    def count_records(
+        self, timeout_ms: float, enough: int, receive: Receive | None = None
+    ) -> tuple[FetchedCount, set[int]]:
+        """Wait for data as `poll` does, and count its records up to the batch that completes `enough` of them.
+
+        receive  gets every record; None: they are counted without being created
+        """
+        if self._network.meter:
+            self._network.meter.repeated("poll")
+        ready = self._wait_for_data(timeout_ms)
+        records = size = batches = encoded_bytes = 0
+        committed, check, meter = self._settings.committed, self._settings.check_crcs, self._network.meter
+        while self._responses and not batches:
+            sizes: dict[str, int] = {}
+            for state, data in self._next_response():
+                remaining = enough - records
+                count, state.position = count_partition(
+                    data, state.position, remaining, committed=committed, check=check, receive=receive
+                )
+                records, size, batches = records + count.records, size + count.bytes, batches + count.batches
+                encoded_bytes += count.encoded_bytes
+                if meter:
+                    sizes[data.topic] = sizes.get(data.topic, 0) + count.encoded_bytes
+                    lag, lead = data.high_watermark - state.position, state.position - data.log_start
+                    meter.consumed(
+                        data.topic,
+                        data.partition,
+                        count.records,
+                        count.encoded_bytes,
+                        lag,
+                        lead,
+                        state.preferred_replica,
+                    )
+            if meter:
+                meter.fetched(sizes)
+        return FetchedCount(records, size, batches, encoded_bytes), ready
+
+    def _wait_for_data(self, timeout_ms: float) -> set[int]:
+        """Wait for a response, unless there is one. Returns the watched files that are ready. Raises Failure."""
+        self._send_requests()
+        ready: set[int] = set()
+        if not self._responses:
+            now_ms = self._network.now_ms()
+            waits_ms = [
+                state.wait_until_ms - now_ms for state in self._partitions.values() if state.wait_until_ms > now_ms
+            ]
+            ready = self._network.poll(min([timeout_ms, *waits_ms]))
+            if not self._responses:
+                self._send_requests()
+        self._raise_failure()
+        return ready
+
+    def _next_response(self) -> Iterator[tuple[_PartitionState, FetchedPartition]]:
+        """The oldest response: the data of its partitions that are still assigned."""
+        response = self._responses.popleft()
+        self._nodes_with_data.discard(response.node)
+        self._send_requests()
+        self._network.flush()  # the broker prepares the next response while this one is read
+        for state, data in response.rows:
+            if self._partitions.get(state.key) is state:
+                # Partitions with data come last in the next request, so that each is first at some time: brokers return
+                # a large batch completely only for the first partition.
+                self._partitions[state.key] = self._partitions.pop(state.key)
+                yield state, data
+
+    def _raise_failure(self) -> None:
+        if self._failures:
+            raise self._failures.popleft()
+
+    def _send_requests(self) -> None:
+        """Send a request to every idle leader with partitions to read."""
+        now_ms, topology = self._network.now_ms(), self._network.topology
+        if self._knows_offsets and self._nodes_in_flight.issuperset(topology.nodes) and topology.nodes:
+            return  # a large response takes many polls, and there may be thousands of partitions
+        self._knows_offsets = True
+        unknown: dict[TopicPartition, int] = {}
+        unconfirmed: list[_PartitionState] = []
+        positions_by_node: dict[int, dict[Topic, list[FetchPosition]]] = {}
+        for key, state in self._partitions.items():
+            if state.next_fetch < 0:
+                self._knows_offsets = False
+            if state.wait_until_ms > now_ms:
+                continue
+            leader = topology.leader(*key)
+            if leader is None:
+                self._network.refresh_metadata()
+                self._back_off(state)
+            elif state.next_fetch < 0:
+                unknown[key] = state.next_fetch
+            elif not state.is_valid_for(topic := topology.topics[key[0]].topic, leader.epoch):
+                unconfirmed.append(state)
+            else:
+                node = (
+                    leader.node
+                    if state.preferred_replica == NO_REPLICA
+                    else self._node_to_fetch_from(state, leader.node, now_ms)
+                )
+                if node not in self._nodes_in_flight and node not in self._nodes_with_data:
+                    positions = positions_by_node.setdefault(node, {}).setdefault(topic, [])
+                    positions.append(FetchPosition(key[1], leader.epoch, state.next_fetch))
+        for node, topics in positions_by_node.items():
+            self._send_fetch(node, topics, now_ms)
+        if unknown:
+            self._request_positions(unknown, now_ms)
+        if unconfirmed:
+            self._validate_positions(unconfirmed, now_ms)
+
+    def _validate_positions(self, states: Sequence[_PartitionState], now_ms: float) -> None:
+        """Ask new leaders whether they have the records that were fetched."""
+        questions = {}
+        for state in states:
+            name, partition = state.key
+            view = self._network.topology.topics[name]
+            if state.topic != view.topic:
+                self._start_again(state, EARLIEST, Failure(f"Topic {name} was deleted and created again."))
+            else:
+                questions[state.key] = state, state.fetch_position, view.leaders[partition].epoch
+                state.wait_until_ms = now_ms + self._network.settings.request_timeout_ms
+        epochs = {key: position.epoch for key, (_, position, _) in questions.items()}
+        requested = truncation.request_epoch_ends(self._network, epochs, partial(self._on_epoch_ends, questions))
+        for key in questions.keys() - requested:
+            questions[key][0].wait_until_ms = 0
+
+    def _on_epoch_ends(
+        self,
+        questions: Mapping[TopicPartition, tuple[_PartitionState, LogPosition, int]],
+        ends: Mapping[TopicPartition, EpochEnd],
+    ) -> None:
+        """questions: each partition's state, the position that was asked about, and the epoch of its leader"""
+        for key, end in ends.items():
+            state, position, leader_epoch = questions[key]
+            state.wait_until_ms = 0
+            if self._partitions.get(key) is not state or state.next_fetch != position.offset:
+                continue
+            if end.error:
+                self._on_error(state, end.error)
+            elif truncation.is_truncated(position, end):
+                unknown_to_leader = (start for epoch, start in state.epoch_starts.items() if epoch > end.epoch)
+                offset = min(end.offset, state.position, *unknown_to_leader)
+                self._start_again(state, offset, LogTruncated(key, truncation.first_lost_offset(position, end)))
+            else:
+                state.leader_epoch, state.preferred_replica = leader_epoch, NO_REPLICA
+
+    def _start_again(self, state: _PartitionState, start: int, reason: Failure) -> None:
+        """Forget what was fetched of a log that has other records now."""
+        if self._settings.reset not in RESETS:
+            self._failures.append(reason)
+            self._back_off(state)
+            return
+        where = "its first offset" if start == EARLIEST else f"offset {start}"
+        self._network.notice(f"{reason.message} Reading of {state.key[0]}-{state.key[1]} continues at {where}.")
+        self.assign({state.key: start})
+
+    def _node_to_fetch_from(self, state: _PartitionState, leader: int, now_ms: float) -> int:
+        """The preferred replica of a partition if it can be reached, or else the leader."""
+        if now_ms >= state.preferred_until_ms or state.preferred_replica not in self._network.topology.nodes:
+            state.preferred_replica = NO_REPLICA
+        return (
+            state.preferred_replica
+            if state.preferred_replica != NO_REPLICA and self._network.connection_to(state.preferred_replica)
+            else leader
+        )
+
+    def _on_positions(self, offsets: Mapping[TopicPartition, FoundOffset]) -> None:
+        """Start offsets have been looked up."""
+        for key, offset in offsets.items():
+            state = self._partitions.get(key)
+            if state is None or state.next_fetch >= 0:
+                continue
+            state.wait_until_ms = 0
+            if offset.error in RETRIABLE:
+                self._back_off(state)
+            elif offset.error:
+                self._failures.append(partition_failure(offset.error, key))
+            elif state.next_fetch == BY_DURATION and state.end_before_lookup is None:
+                state.end_before_lookup = offset.offset
+            else:
+                start = (
+                    offset.offset if offset.offset >= 0 or state.end_before_lookup is None else state.end_before_lookup
+                )
+                if 0 <= state.position < start:
+                    self.skipped_offsets[key] += start - state.position
+                state.next_fetch = state.position = start
+                state.misses, state.end_before_lookup = 0, None
+
+    def _back_off(self, state: _PartitionState) -> None:
+        """Wait before the next attempt for this partition."""
+        settings = self._network.settings
+        wait_ms = min(settings.retry_backoff_ms << min(state.misses, 20), settings.retry_backoff_max_ms)
+        state.misses += 1
+        state.wait_until_ms = self._network.now_ms() + wait_ms
+
+    def _send_fetch(self, node: int, topics: Mapping[Topic, Sequence[FetchPosition]], now_ms: float) -> None:
+        connection = self._network.connection_to(node)
+        if connection is None:
+            return
+        max_version = TOPIC_IDS - 1 if any(topic.id == ZERO_UUID for topic in topics) else None
+        settings, names = self._settings, {topic.id: topic.name for topic in topics}
+        requested = {
+            (topic.name, position.partition): position for topic, positions in topics.items() for position in positions
+        }
+        # With the rack, the leader would name the unreachable replica again and again.
+        replica_is_unreachable = settings.rack and any(
+            self._partitions[key].preferred_replica not in (NO_REPLICA, node) for key in requested
+        )
+        rack = "" if replica_is_unreachable else settings.rack
+        limits = FetchLimits(
+            settings.max_wait_ms, settings.min_bytes, settings.max_bytes, settings.partition_bytes, rack
+        )
+        self._nodes_in_flight.add(node)
+
+        def on_response(answer: FetchResponse | None) -> None:
+            self._nodes_in_flight.discard(node)
+            if answer is None:
+                return
+            if self._network.meter:
+                self._network.meter.add(CLIENT, "fetch throttle", answer.throttle_time_ms)
+            if answer.error_code:
+                self._failures.append(Refused(answer.error_code))
+                return
+            self._on_fetched(node, fetch_request.fetched_partitions(answer, names), requested)
+
+        deadline_ms = now_ms + settings.max_wait_ms + self._network.settings.request_timeout_ms
+        connection.request(
+            FETCH,
+            fetch_request.build_request(limits, settings.committed, topics),
+            deadline_ms,
+            on_response,
+            newest=max_version,
+        )
+
+    def _on_fetched(
+        self, node: int, rows: Iterable[FetchedPartition], requested: Mapping[TopicPartition, FetchPosition]
+    ) -> None:
+        """Keep the data of a response, and move on to the next offsets to request."""
+        with_data = []
+        for data in rows:
+            key = data.topic, data.partition
+            state, request = self._partitions.get(key), requested.get(key)
+            if state is None or request is None or state.next_fetch != request.offset:
+                continue  # dropped, or assigned again, since the request
+            if not data.error and NO_EPOCH < request.epoch < state.leader_epoch:
+                # This is a former leader: its successor may lack the records.
+                self._on_error(state, ErrorCode.FENCED_LEADER_EPOCH)
+                continue
+            if data.error and node == state.preferred_replica:
+                self._leave_replica(state)
+                continue
+            if data.error:
+                self._on_error(state, data.error)
+                continue
+            state.misses = state.reported_error = 0
+            state.leader_epoch = request.epoch
+            if data.preferred_replica not in (NO_REPLICA, node):
+                settings = self._network.settings
+                # A fetcher that returned to the leader earlier would be sent away again, and never read anything.
+                preferred_ms = max(settings.metadata_age_ms, settings.retry_backoff_max_ms)
+                state.preferred_replica, state.preferred_until_ms = (
+                    data.preferred_replica,
+                    self._network.now_ms() + preferred_ms,
+                )
+            try:
+                last = last_header(data.records)
+            except OldMessageFormat:
+                data = data._replace(records=message_sets.batches_of(data.records, f"{data.topic}-{data.partition}"))
+                last = last_header(data.records)
+            if last is not None and last.next_offset > state.next_fetch:
+                if last.partition_leader_epoch != state.fetched_epoch:
+                    state.fetched_epoch = last.partition_leader_epoch
+                    state.epoch_starts[state.fetched_epoch] = state.next_fetch
+                state.next_fetch = last.next_offset
+                with_data.append((state, data))
+        if with_data:
+            self._responses.append(_FetchedData(node, with_data))
+            self._nodes_with_data.add(node)
+
+    def _leave_replica(self, state: _PartitionState) -> None:
+        """The preferred replica lacks data or is none any more: continue at the leader."""
+        state.preferred_replica = NO_REPLICA
+        self._network.refresh_metadata()
+        self._back_off(state)
+
+    def _on_error(self, state: _PartitionState, error: int) -> None:
+        topic, partition = state.key
+        if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._settings.reset in RESETS:
+            message = f"Offset {state.next_fetch} of {topic}-{partition} is out of range"
+            start = (
+                "first one of the duration" if self._settings.reset == "by_duration" else f"{self._settings.reset} one"
+            )
+            self._network.notice(f"{message}; continuing at the {start}")
+            state.next_fetch, self._knows_offsets = RESETS[self._settings.reset], False
+            state.leader_epoch = state.fetched_epoch = NO_EPOCH
+        elif error == ErrorCode.OFFSET_OUT_OF_RANGE:
+            self._failures.append(OffsetOutOfRange(state.key, state.next_fetch))
+        elif error not in RETRIABLE:
+            self._failures.append(partition_failure(error, state.key))
+        else:
+            if error in STALE_METADATA:
+                self._network.refresh_metadata()
+            elif state.reported_error != error:
+                self._network.notice(f"{topic}-{partition} cannot be read: {error_message(error)} Trying again")
+                state.reported_error = error
+            self._back_off(state)
+
+    def _visible_batches(self, state: _PartitionState, row: FetchedPartition) -> list[FetchedBatch]:
+        """The visible batches of a partition in a response; moves the position behind them."""
+        visible_batches = []
+        visibility = VisibleBatches(row.aborted if self._settings.committed else ())
+        topic, partition, position, check = row.topic, row.partition, state.position, self._settings.check_crcs
+        for head, data in split_batches(row.records):
+            batch = FetchedBatch(topic, partition, head, data, position)
+            is_visible = not head.attributes & (CONTROL | TRANSACTIONAL) or visibility.is_visible(batch)
+            try:
+                if check:
+                    batch.verify()
+            except Corrupt as damage:
+                if self.damaged is None:
+                    raise
+                self.damaged.append((batch, damage))
+                is_visible = False
+            if batch.end > position:
+                position, state.position_epoch = batch.end, head.partition_leader_epoch
+                if is_visible or (self._settings.markers and head.is_control):
+                    visible_batches.append(batch)
+        state.position = position
+        return visible_batches

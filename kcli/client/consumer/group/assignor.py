@@ -1,0 +1,108 @@
+"""Partition assignment by the leader of a classic group.
+
+range               for each topic, every member gets consecutive partitions
+roundrobin          members take the partitions of all topics in turn
+sticky              members keep their partitions as long as the numbers are balanced
+cooperative-sticky  as sticky, but a partition that another member still has is not assigned before it is revoked
+
+Members are sorted by group.instance.id, then by member id. Source: Kafka's RangeAssignor without racks, its
+RoundRobinAssignor; KIP-54 and KIP-429 for the guarantees of the sticky ones, which may move other partitions than
+Kafka's.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+
+Assignments = dict[str, list[TopicPartition]]
+
+
+class GroupMember(NamedTuple):
+    """A member and its subscription. `owned` is what it had in `generation`."""
+
+    member_id: str
+    instance: str | None
+    topics: tuple[str, ...]
+    owned: frozenset[TopicPartition] = frozenset()
+    generation: int = -1
+
+
+def assign_partitions(assignor: str, members: Sequence[GroupMember], counts: Mapping[str, int]) -> Assignments:
+    """The partitions of each member. `counts` has the number of partitions of each topic; others are not assigned."""
+    sorted_members = sorted(members, key=lambda member: (member.instance is None, member.instance or member.member_id))
+    if assignor == "range":
+        return _range(sorted_members, counts)
+    if assignor == "roundrobin":
+        return _round_robin(sorted_members, counts)
+    owners = _current_owners(sorted_members, counts)
+    shares = _sticky(sorted_members, counts, owners)
+    if assignor == "sticky":
+        return shares
+    return {name: [key for key in keys if owners.get(key, name) == name] for name, keys in shares.items()}
+
+
+def _range(members: Sequence[GroupMember], counts: Mapping[str, int]) -> Assignments:
+    assignments: Assignments = {member.member_id: [] for member in members}
+    for topic in sorted({topic for member in members for topic in member.topics}):
+        subscribers = [member for member in members if topic in member.topics]
+        share, remainder = divmod(counts.get(topic, 0), len(subscribers))
+        first = 0
+        for index, member in enumerate(subscribers):
+            end = first + share + (index < remainder)
+            assignments[member.member_id] += [(topic, partition) for partition in range(first, end)]
+            first = end
+    return assignments
+
+
+def _round_robin(members: Sequence[GroupMember], counts: Mapping[str, int]) -> Assignments:
+    assignments: Assignments = {member.member_id: [] for member in members}
+    next_member = 0
+    for topic in sorted({topic for member in members for topic in member.topics}):
+        for partition in range(counts.get(topic, 0)):
+            while topic not in members[next_member % len(members)].topics:
+                next_member += 1
+            assignments[members[next_member % len(members)].member_id].append((topic, partition))
+            next_member += 1
+    return assignments
+
+
+def _current_owners(members: Sequence[GroupMember], counts: Mapping[str, int]) -> dict[TopicPartition, str]:
+    """The member that has each partition. Of two claims the later generation wins; in the same one, neither."""
+    owners: dict[TopicPartition, str] = {}
+    generations: dict[TopicPartition, int] = {}
+    for member in members:
+        for key in member.owned:
+            if key[0] not in member.topics or key[1] >= counts.get(key[0], 0):
+                continue
+            if member.generation > generations.get(key, -2):
+                owners[key], generations[key] = member.member_id, member.generation
+            elif member.generation == generations[key]:
+                owners.pop(key, None)
+    return owners
+
+
+def _sticky(
+    members: Sequence[GroupMember], counts: Mapping[str, int], owners: Mapping[TopicPartition, str]
+) -> Assignments:
+    assignments: Assignments = {member.member_id: [] for member in members}
+    for key, name in sorted(owners.items()):
+        assignments[name].append(key)
+    topics = {topic for member in members for topic in member.topics}
+    subscribers = {topic: [member.member_id for member in members if topic in member.topics] for topic in topics}
+    for topic in sorted(subscribers):
+        for partition in range(counts.get(topic, 0)):
+            if (topic, partition) not in owners:
+                least_loaded = min(subscribers[topic], key=lambda name: len(assignments[name]))
+                assignments[least_loaded].append((topic, partition))
+    moved = True
+    while moved:  # ends, since each move makes the numbers more equal
+        moved = False
+        for name in sorted(assignments, key=lambda name: -len(assignments[name])):
+            for key in reversed(assignments[name]):
+                least_loaded = min(subscribers[key[0]], key=lambda other: len(assignments[other]))
+                if len(assignments[name]) > len(assignments[least_loaded]) + 1:
+                    assignments[name].remove(key)
+                    assignments[least_loaded].append(key)
+                    moved = True
+    return {name: sorted(keys) for name, keys in assignments.items()}

@@ -1,0 +1,411 @@
+"""A member of a consumer group by the classic protocol, as a pure state machine.
+
+Every event method returns effects: requests to send, partitions to read. The response to a request is passed to the
+next event method, unless `request_epoch` has changed since: then it is obsolete.
+
+Rebalances are eager: the member commits what it has read while it still has the partitions, gives all of them up, and
+joins the group again. So no other member reads committed records again, and none are missed. The application stops
+reading partitions as soon as they are `losing`.
+Source: KIP-62 (heartbeats, rebalance time-out), KIP-345 (group.instance.id), KIP-394 (a member id before joining).
+"""
+
+from collections.abc import Mapping, Sequence
+from enum import Enum, auto
+
+from kcli.client.consumer.group.assignor import GroupMember, assign_partitions
+from kcli.client.consumer.group.effects import (
+    CommitOffsets,
+    Effect,
+    ExplainDelay,
+    Fail,
+    FetchMetadata,
+    FetchOffsets,
+    FindCoordinator,
+    Heartbeat,
+    JoinGroup,
+    LeaveGroup,
+    Notify,
+    StartReading,
+    StopReading,
+    SyncGroup,
+)
+from kcli.client.consumer.group.group_requests import UNSTABLE, JoinResult, MemberEpoch
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.member_metadata import STICKY, encode_assignment, read_assignment, read_subscription
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.api_versions import RESETS, partitions_by_topic
+from kcli.errors import Failure, Refused
+from kcli_protocol.errors import ErrorCode
+
+COORDINATOR_MOVED = frozenset({ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR})
+RETRIABLE = frozenset(
+    {ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, UNSTABLE}
+)
+COMMIT_SUCCEEDED = frozenset({ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION})  # a deleted topic has no offsets
+EXPELLED = frozenset({ErrorCode.ILLEGAL_GENERATION, ErrorCode.UNKNOWN_MEMBER_ID})
+NEVER = float("inf")
+BUSY_MS = 20.0  # how often to check whether the application has finished what it is reading
+EXPLAIN_MS = 2_000.0  # how long joining may take before it is explained
+
+
+class Phase(Enum):
+    COMMITTING = auto()  # before the partitions are given up
+    JOINING = auto()
+    ASSIGNING = auto()  # as the leader: waiting for the metadata of all topics
+    SYNCING = auto()
+    RESTORING = auto()  # requesting the committed offsets
+    STABLE = auto()
+    LEAVING = auto()
+    LEFT = auto()
+
+
+HEARTBEAT_PHASES = frozenset({Phase.COMMITTING, Phase.RESTORING, Phase.STABLE})
+
+
+class ClassicMember:
+    """`topics` are those that it wants to read. Times are in ms."""
+
+    def __init__(self, settings: GroupSettings, topics: Sequence[str]) -> None:
+        self._settings, self._topics = settings, tuple(topics)
+        self.phase = Phase.JOINING
+        self.coordinator: int | None = None
+        self.request_epoch = 0
+        self.epoch = MemberEpoch()
+        self.assigned: frozenset[TopicPartition] = frozenset()
+        self._read: dict[TopicPartition, int] = {}
+        self._being_read: frozenset[TopicPartition] = frozenset()
+        # When the coordinator first asked to retry; NEVER: that has been explained
+        self._delayed_since_ms: float | None = None
+        self._committed: dict[TopicPartition, int] = {}
+        self._request_pending = self._heartbeat_pending = False
+        self._next_step_ms = self._next_heartbeat_ms = self._commit_deadline_ms = 0.0
+        self._must_commit_all = False  # the phase starts with a commit of all offsets: the next chance may be late
+        self._heartbeat_interval_ms: float = settings.heartbeat_ms
+        self._members: list[GroupMember] = []
+        # The basis of the assignment; None: another member is the leader
+        self._partition_counts: dict[str, int] | None = None
+        self._assignments: dict[str, bytes] = {}
+        self._assignor = settings.assignors[0]
+        self._previous: tuple[frozenset[TopicPartition], int] = (
+            frozenset(),
+            -1,
+        )  # the former partitions, and their generation
+        self._generation = -1
+
+    @property
+    def has_left(self) -> bool:
+        """Whether it has left the group."""
+        return self.phase is Phase.LEFT
+
+    @property
+    def next_ms(self) -> float:
+        """When `on_time` must be called if no other event happens before."""
+        if self.phase is Phase.LEFT:
+            return NEVER
+        times_ms = [NEVER if self._request_pending else self._next_step_ms]
+        if self._may_send_heartbeat:
+            times_ms.append(self._next_heartbeat_ms)
+        return min(times_ms)
+
+    @property
+    def uncommitted(self) -> dict[TopicPartition, int]:
+        """The offsets that have been read but not committed."""
+        if not self._settings.auto_commit:
+            return {}
+        return {key: offset for key, offset in self._read.items() if self._committed.get(key) != offset}
+
+    @property
+    def losing(self) -> frozenset[TopicPartition]:
+        """The partitions that are given up as soon as their offsets are committed."""
+        return self.assigned if self.phase in (Phase.COMMITTING, Phase.LEAVING) else frozenset()
+
+    # --- calls of the application
+
+    def mark_read(
+        self, offsets: Mapping[TopicPartition, int], being_read: frozenset[TopicPartition] = frozenset()
+    ) -> None:
+        """All records before these offsets have been read. `being_read`: partitions whose position will change soon."""
+        self._read |= {key: offset for key, offset in offsets.items() if key in self.assigned}
+        self._being_read = being_read
+
+    def on_time(self, now_ms: float) -> list[Effect]:
+        """Do what is due at this time."""
+        if self.phase is Phase.LEFT:
+            return []
+        effects: list[Effect] = []
+        if not self._request_pending and now_ms >= self._next_step_ms:
+            effects += self._next_step(now_ms)
+        if self._may_send_heartbeat and now_ms >= self._next_heartbeat_ms:
+            self._heartbeat_pending, self._next_heartbeat_ms = True, now_ms + self._heartbeat_interval_ms
+            effects.append(self._heartbeat())
+        return effects
+
+    def commit_now(self, now_ms: float) -> list[Effect]:
+        """Commit what has been read without waiting for the next interval."""
+        if self.phase is Phase.STABLE and self.uncommitted:
+            self._next_step_ms = min(self._next_step_ms, now_ms)
+        return self.on_time(now_ms)
+
+    def on_metadata(self, now_ms: float, topics: Sequence[str], counts: Mapping[str, int]) -> list[Effect]:
+        """Handle new metadata: the topics to read, and the number of partitions of every topic."""
+        changed = tuple(topics) != self._topics
+        self._topics = tuple(topics)
+        if self._partition_counts is not None:
+            changed = changed or any(counts.get(topic, 0) != count for topic, count in self._partition_counts.items())
+        return self._rebalance(now_ms) if changed and self.phase is Phase.STABLE else []
+
+    def leave(self, now_ms: float) -> list[Effect]:
+        """Commit what has been read, and leave the group; it ends in the phase LEFT."""
+        if self.phase is Phase.LEFT:
+            return []
+        self._forget_requests()
+        self.phase, self._next_step_ms = Phase.LEAVING, now_ms
+        self._commit_deadline_ms, self._must_commit_all = NEVER, True
+        return self.on_time(now_ms)
+
+    def _last_commit(self, now_ms: float) -> list[Effect] | None:
+        """What to do before partitions are given up; None: everything is done, or there is no time left."""
+        revoked = self.losing
+        if now_ms >= self._commit_deadline_ms:
+            return None
+        if self.uncommitted and (self._must_commit_all or any(key in revoked for key in self.uncommitted)):
+            self._request_pending, self._must_commit_all = True, False
+            return [CommitOffsets(self.epoch, self.uncommitted)]
+        if self._being_read & revoked:
+            self._next_step_ms = now_ms + BUSY_MS
+            return []
+        return None
+
+    # --- answers
+
+    def on_no_response(self, now_ms: float) -> list[Effect]:
+        """The coordinator does not respond: look it up again."""
+        self._forget_requests()
+        self.coordinator = None
+        self._request_pending = self.phase is Phase.ASSIGNING  # this phase does not wait for the coordinator
+        self._next_step_ms = now_ms + self._settings.backoff_ms
+        return []
+
+    def on_coordinator(self, now_ms: float, error: int, node: int, message: str | None = None) -> list[Effect]:
+        self._request_pending = False
+        if error in COORDINATOR_MOVED or error in RETRIABLE:
+            return [*self._explain_delay(now_ms, error, message), *self.on_no_response(now_ms)]
+        if error:
+            return [self._failure(error)]
+        self.coordinator, self._next_step_ms = node, now_ms
+        return self.on_time(now_ms)
+
+    def on_joined(self, now_ms: float, result: JoinResult) -> list[Effect]:
+        self._request_pending = False
+        if result.error == ErrorCode.MEMBER_ID_REQUIRED:
+            self.epoch = MemberEpoch(result.member.member_id)
+            return self.on_time(now_ms)
+        if result.error:
+            return self._on_error(now_ms, result.error)
+        self._delayed_since_ms = None
+        self.epoch, self._partition_counts, self._assignor = result.member, None, result.assignor
+        self._generation = result.member.generation
+        if result.is_leader:
+            self.phase, self._request_pending = Phase.ASSIGNING, True
+            self._members = [
+                GroupMember(name, instance, *read_subscription(data, result.assignor))
+                for name, instance, data in result.members
+            ]
+            return [FetchMetadata(frozenset(topic for member in self._members for topic in member.topics))]
+        self.phase, self._assignments = Phase.SYNCING, {}
+        return self.on_time(now_ms)
+
+    def on_partition_counts(self, now_ms: float, counts: Mapping[str, int]) -> list[Effect]:
+        """The leader now knows the number of partitions of all topics, and assigns them."""
+        if self.phase is not Phase.ASSIGNING:
+            return []
+        self._partition_counts = {topic: counts.get(topic, 0) for member in self._members for topic in member.topics}
+        assignments = assign_partitions(self._assignor, self._members, self._partition_counts)
+        self._assignments = {member_id: encode_assignment(keys) for member_id, keys in assignments.items()}
+        self.phase, self._request_pending = Phase.SYNCING, False
+        self._next_step_ms = now_ms
+        return self.on_time(now_ms)
+
+    def on_synced(self, now_ms: float, error: int, data: bytes) -> list[Effect]:
+        self._request_pending = False
+        if error:
+            return self._on_error(now_ms, error)
+        self.assigned = frozenset(read_assignment(data))
+        self._read, self._committed = {}, {}
+        self.phase, self._next_heartbeat_ms = Phase.RESTORING, now_ms + self._settings.heartbeat_ms
+        return self.on_time(now_ms)
+
+    def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:
+        self._request_pending = False
+        if error:
+            return self._on_error(now_ms, error)
+        if self.phase is not Phase.RESTORING:  # the next rebalance has already begun
+            return self.on_time(now_ms)
+        self.phase = Phase.STABLE
+        self._next_step_ms = now_ms + self._settings.commit_ms
+        return [self._start_reading(self.assigned, offsets)]
+
+    def on_heartbeat(self, now_ms: float, error: int) -> list[Effect]:
+        self._heartbeat_pending = False
+        if error == ErrorCode.REBALANCE_IN_PROGRESS:
+            return self._rebalance(now_ms)
+        if not error or error in RETRIABLE:
+            return []
+        return self._on_error(now_ms, error)
+
+    def on_commit(
+        self, now_ms: float, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]
+    ) -> list[Effect]:
+        error = self._record_commit(errors, offsets)
+        if not error:
+            if self.phase is Phase.STABLE:
+                self._next_step_ms = now_ms + self._settings.commit_ms
+                return []
+            return self.on_time(now_ms)
+        if error == ErrorCode.REBALANCE_IN_PROGRESS and self.phase is not Phase.LEAVING:
+            return self._rejoin(now_ms)
+        if self.phase is Phase.LEAVING and (error in EXPELLED or error == ErrorCode.REBALANCE_IN_PROGRESS):
+            self._commit_deadline_ms = now_ms  # another member has the partitions, and starts at the committed offsets
+            self._next_step_ms = now_ms
+            return [Notify(f"The last offsets were not committed: {Refused(error).message}"), *self.on_time(now_ms)]
+        return self._on_error(now_ms, error)
+
+    def on_left(self, now_ms: float, error: int) -> list[Effect]:
+        self._request_pending = False
+        if error in COORDINATOR_MOVED or error in RETRIABLE:
+            return self.on_no_response(now_ms)
+        self.phase = Phase.LEFT
+        return []
+
+    # --- inside
+
+    @property
+    def _may_send_heartbeat(self) -> bool:
+        """Whether the next heartbeat may be sent."""
+        return self.coordinator is not None and self.phase in HEARTBEAT_PHASES and not self._heartbeat_pending
+
+    def _record_commit(self, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> int:
+        """Remember the committed offsets; returns the first relevant error, or 0."""
+        self._request_pending = False
+        committed = {key for key, error in errors.items() if error in COMMIT_SUCCEEDED}
+        self._committed |= {key: offset for key, offset in offsets.items() if key in committed}
+        return next((error for key, error in sorted(errors.items()) if key not in committed), 0)
+
+    def _drop(self, keys: frozenset[TopicPartition]) -> None:
+        """Forget partitions that no longer belong to this member."""
+        self.assigned -= keys
+        for key in keys:
+            self._read.pop(key, None)
+            self._committed.pop(key, None)
+
+    def _next_step(self, now_ms: float) -> list[Effect]:
+        """Start the next step of the current phase."""
+        if self.phase is Phase.LEAVING and not self.epoch.member_id:
+            self.phase = Phase.LEFT
+            return []
+        if self.coordinator is None:
+            self._request_pending = True
+            return [FindCoordinator()]
+        if self.phase in (Phase.COMMITTING, Phase.LEAVING):
+            if (effects := self._last_commit(now_ms)) is not None:
+                return effects
+            return self._rejoin(now_ms) if self.phase is Phase.COMMITTING else self._leave_group()
+        if self.phase is Phase.STABLE:
+            self._next_step_ms = now_ms + self._settings.commit_ms
+            self._request_pending = bool(self.uncommitted)
+            return [CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else []
+        self._request_pending = True
+        if self.phase is Phase.SYNCING:
+            return [SyncGroup(self.epoch, self._assignments, self._assignor)]
+        if self.phase is Phase.JOINING:
+            return [self._join_request()]
+        if self.assigned:
+            return [FetchOffsets(tuple(sorted(self.assigned)))]
+        return self.on_committed_offsets(now_ms, 0, {})
+
+    def _join_request(self) -> JoinGroup:
+        return JoinGroup(self.epoch.member_id, self._topics, *self._previous)
+
+    def _heartbeat(self) -> Effect:
+        return Heartbeat(self.epoch)
+
+    def _start_reading(self, keys: frozenset[TopicPartition], offsets: Mapping[TopicPartition, int]) -> Effect:
+        """Choose where to start reading, given the committed offsets."""
+        committed = {key: offset for key, offset in offsets.items() if offset >= 0 and key in keys}
+        without_offset, start = sorted(keys - set(committed)), RESETS.get(self._settings.reset)
+        if without_offset and start is None:
+            partitions = ", ".join(f"{topic}-{partition}" for topic, partition in without_offset)
+            message = f"The group has no offsets of {partitions}, and auto.offset.reset is none"
+            topics = [
+                word
+                for topic, indexes in partitions_by_topic(without_offset).items()
+                for word in ("--topic", f"{topic}:{','.join(map(str, indexes))}")
+            ]
+            command = ("consumer-groups", "--group", self._settings.group, "--reset-offsets", *topics)
+            advice = "To start at their earliest records:"
+            return Fail(Failure(message, advice, command=(*command, "--to-earliest", "--execute")), keys)
+        self._committed |= committed
+        return StartReading({key: committed.get(key, start or 0) for key in sorted(keys)})
+
+    def _leave_group(self) -> list[Effect]:
+        if self._settings.instance is not None:  # a member that returns with this id keeps its partitions
+            self.phase = Phase.LEFT
+            return []
+        self._request_pending = True
+        return [LeaveGroup(self.epoch)]
+
+    def _rebalance(self, now_ms: float) -> list[Effect]:
+        """The group rebalances: commit, give up the partitions, join again."""
+        if self.phase not in (Phase.STABLE, Phase.RESTORING):
+            return []
+        self.phase, self._next_step_ms = Phase.COMMITTING, now_ms
+        self._commit_deadline_ms, self._must_commit_all = now_ms + self._settings.session_ms, True
+        return self.on_time(now_ms)
+
+    def _rejoin(self, now_ms: float) -> list[Effect]:
+        """Give up all partitions, and join again."""
+        self._forget_requests()
+        revocation = [StopReading(self.assigned)] if self.assigned else []
+        if self.assigned and STICKY in self._settings.assignors:
+            self._previous = self.assigned, self._generation
+        self.assigned, self._read, self._committed = frozenset(), {}, {}
+        self.phase, self._next_step_ms = Phase.JOINING, now_ms
+        return [*revocation, *self.on_time(now_ms)]
+
+    def _on_error(self, now_ms: float, error: int) -> list[Effect]:
+        """Handle an error of the coordinator."""
+        if error in COORDINATOR_MOVED:
+            return [*self._explain_delay(now_ms, error), *self.on_no_response(now_ms)]
+        if error in RETRIABLE:
+            self._next_step_ms = now_ms + self._settings.backoff_ms
+            return self._explain_delay(now_ms, error)
+        if self.phase is Phase.LEAVING:
+            self.phase = Phase.LEFT
+            return [self._failure(error)]
+        if error in EXPELLED:
+            self.epoch = MemberEpoch("" if error == ErrorCode.UNKNOWN_MEMBER_ID else self.epoch.member_id)
+            notice = [Notify(f"The group {self._settings.group} has removed this member; joining again")]
+            return [*(notice if self.assigned else []), *self._rejoin(now_ms)]
+        if error == ErrorCode.REBALANCE_IN_PROGRESS:
+            return self._rejoin(now_ms)
+        return [self._failure(error)]
+
+    def _explain_delay(self, now_ms: float, error: int, message: str | None = None) -> list[Effect]:
+        """The coordinator asks to retry: explain that to the user, once, if it takes long."""
+        if self._delayed_since_ms is None:
+            self._delayed_since_ms = now_ms
+        if now_ms < self._delayed_since_ms + EXPLAIN_MS or (
+            self.phase in (Phase.STABLE, Phase.LEAVING) and self.assigned
+        ):
+            return []
+        self._delayed_since_ms = NEVER
+        return [ExplainDelay(error, message)]
+
+    def _forget_requests(self) -> None:
+        self.request_epoch += 1
+        self._request_pending = self._heartbeat_pending = False
+
+    def _failure(self, error: int) -> Fail:
+        if error == ErrorCode.GROUP_AUTHORIZATION_FAILED:
+            return Fail(Refused(error, f"Not authorized to access group: {self._settings.group}"))
+        return Fail(Refused(error))

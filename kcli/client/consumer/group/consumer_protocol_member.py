@@ -1,0 +1,159 @@
+"""A member of a consumer group by the consumer protocol (KIP-848): the coordinator assigns the partitions.
+
+The interface is that of classic_member.py, with the same rules for commits. The difference: a heartbeat contains the
+wanted topics and the owned partitions, and its response the target assignment. The member commits and gives up
+partitions that are not in the target, reports that in the next heartbeat, and then gets new ones. It keeps reading all
+others.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from kcli.client.consumer.group.classic_member import COORDINATOR_MOVED, EXPELLED, RETRIABLE, ClassicMember, Phase
+from kcli.client.consumer.group.effects import (
+    CommitOffsets,
+    ConsumerHeartbeat,
+    Effect,
+    Fail,
+    FetchOffsets,
+    FindCoordinator,
+    Notify,
+    StopReading,
+)
+from kcli.client.consumer.group.group_requests import MemberEpoch
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.model import TopicPartition
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+FENCED = EXPELLED | {ErrorCode.FENCED_MEMBER_EPOCH}
+JOIN, LEAVE, LEAVE_FOR_NOW = 0, -1, -2  # special values of the epoch
+
+
+class ConsumerProtocolMember(ClassicMember):
+    """`member_id` must be unique."""
+
+    def __init__(self, settings: GroupSettings, topics: Sequence[str], member_id: str) -> None:
+        super().__init__(settings, topics)
+        self.epoch, self.phase = MemberEpoch(member_id, JOIN), Phase.STABLE
+        self._target: frozenset[TopicPartition] = frozenset()
+        self._epoch_is_stale = False  # a commit was refused, since a heartbeat has changed the epoch, or is about to
+
+    @property
+    def losing(self) -> frozenset[TopicPartition]:
+        return self.assigned if self.phase is Phase.LEAVING else self.assigned - self._target
+
+    # --- calls of the application
+
+    def on_metadata(self, now_ms: float, topics: Sequence[str], counts: Mapping[str, int]) -> list[Effect]:
+        if tuple(topics) != self._topics:
+            self._topics, self._next_heartbeat_ms = tuple(topics), now_ms
+        return self.on_time(now_ms)
+
+    # --- answers
+
+    def on_consumer_heartbeat(
+        self,
+        now_ms: float,
+        error: int,
+        message: str | None,
+        epoch: int,
+        interval_ms: int,
+        target: frozenset[TopicPartition] | None,
+    ) -> list[Effect]:
+        """Handle the response to a heartbeat. `target`: the new assignment; None: unchanged."""
+        self._heartbeat_pending = False
+        if error in RETRIABLE:
+            self._next_heartbeat_ms = now_ms + self._settings.backoff_ms
+            return self._explain_delay(now_ms, error, message)
+        if error:
+            return self._on_error(now_ms, error, message)
+        self._delayed_since_ms, self._epoch_is_stale = None, False
+        self.epoch, self._heartbeat_interval_ms = MemberEpoch(self.epoch.member_id, epoch), interval_ms
+        if target is None:
+            self._next_heartbeat_ms = min(self._next_heartbeat_ms, now_ms + self._settings.backoff_ms)
+        elif target != self._target and self.phase is Phase.STABLE:
+            self._target, self._next_step_ms = target, now_ms
+            self._commit_deadline_ms = now_ms + self._settings.session_ms
+        return self.on_time(now_ms)
+
+    def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:
+        self._request_pending = False
+        if error:
+            return self._on_error(now_ms, error)
+        added = frozenset(offsets) & self._target - self.assigned  # the target may have changed since
+        self._next_step_ms = now_ms
+        if not added or self.phase is not Phase.STABLE:
+            return self.on_time(now_ms)
+        self.assigned |= added
+        self._next_heartbeat_ms = now_ms
+        return [self._start_reading(added, offsets), *self.on_time(now_ms)]
+
+    def on_commit(
+        self, now_ms: float, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]
+    ) -> list[Effect]:
+        error = self._record_commit(errors, offsets)
+        if error == ErrorCode.STALE_MEMBER_EPOCH:  # the next heartbeat returns the new epoch, also while leaving
+            self._epoch_is_stale = True
+            self._next_heartbeat_ms, self._next_step_ms = now_ms, now_ms + self._settings.backoff_ms
+            return self.on_time(now_ms)
+        if error:
+            return self._on_error(now_ms, error)
+        is_settled = self.phase is Phase.STABLE and self.assigned == self._target
+        self._next_step_ms = now_ms + self._settings.commit_ms if is_settled else now_ms
+        return self.on_time(now_ms)
+
+    # --- inside
+
+    @property
+    def _may_send_heartbeat(self) -> bool:
+        return super()._may_send_heartbeat or (
+            self._epoch_is_stale and self.coordinator is not None and not self._heartbeat_pending
+        )
+
+    def _next_step(self, now_ms: float) -> list[Effect]:
+        if self.phase is Phase.LEAVING and self.epoch.generation == JOIN:  # the group does not know this member
+            self.phase = Phase.LEFT
+            return []
+        if self.coordinator is None:
+            self._request_pending = True
+            return [FindCoordinator()]
+        if self.phase is Phase.LEAVING or self.losing:
+            if (effects := self._last_commit(now_ms)) is not None:
+                return effects
+            return self._leave_group() if self.phase is Phase.LEAVING else self._give_up(now_ms, self.losing)
+        if added := self._target - self.assigned:
+            self._request_pending = True
+            return [FetchOffsets(tuple(sorted(added)))]
+        self._next_step_ms = now_ms + self._settings.commit_ms
+        self._request_pending = bool(self.uncommitted)
+        return [CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else []
+
+    def _heartbeat(self) -> Effect:
+        return ConsumerHeartbeat(self.epoch, self._topics, self.assigned)
+
+    def _leave_group(self) -> list[Effect]:
+        self._request_pending = True
+        epoch = LEAVE if self._settings.instance is None else LEAVE_FOR_NOW
+        return [ConsumerHeartbeat(MemberEpoch(self.epoch.member_id, epoch), (), frozenset())]
+
+    def _give_up(self, now_ms: float, keys: frozenset[TopicPartition]) -> list[Effect]:
+        self._drop(keys)
+        self._next_step_ms = self._next_heartbeat_ms = now_ms
+        return [StopReading(keys), *self.on_time(now_ms)]
+
+    def _on_error(self, now_ms: float, error: int, message: str | None = None) -> list[Effect]:
+        if error in COORDINATOR_MOVED:
+            return [*self._explain_delay(now_ms, error, message), *self.on_no_response(now_ms)]
+        if error in RETRIABLE:
+            self._next_step_ms = now_ms + self._settings.backoff_ms
+            return self._explain_delay(now_ms, error, message)
+        if self.phase is Phase.LEAVING:
+            self.phase = Phase.LEFT
+            return [Notify(f"The last offsets were not committed: {Refused(error).message}")]
+        if error not in FENCED:
+            return [Fail(Refused(error, message)) if message else self._failure(error)]
+        notice = [Notify(f"The group {self._settings.group} has removed this member; joining again")]
+        self._forget_requests()
+        self.epoch, self._target = MemberEpoch(self.epoch.member_id, JOIN), frozenset()
+        former_partitions = self.assigned
+        return [*notice, *self._give_up(now_ms, former_partitions)] if former_partitions else self.on_time(now_ms)

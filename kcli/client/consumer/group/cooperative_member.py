@@ -1,0 +1,97 @@
+"""A member of a classic group with the cooperative-sticky assignor: it keeps reading during a rebalance.
+
+It joins with its partitions and gives up only those that the new assignment lacks: it commits them first, and then
+joins again, so that other members get them. Source: KIP-429.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from kcli.client.consumer.group.classic_member import ClassicMember, Phase
+from kcli.client.consumer.group.effects import Effect, FetchOffsets, JoinGroup, StopReading
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.member_metadata import read_assignment
+from kcli.client.model import TopicPartition
+
+LEAVE_MS = 5_000  # how long leaving waits for the end of a rebalance
+REBALANCING = frozenset(
+    {Phase.JOINING, Phase.ASSIGNING, Phase.SYNCING}
+)  # between generations: the coordinator accepts no commit
+
+
+class CooperativeMember(ClassicMember):
+    def __init__(self, settings: GroupSettings, topics: Sequence[str]) -> None:
+        super().__init__(settings, topics)
+        self._new_assignment: frozenset[TopicPartition] = frozenset()  # the last assignment by the leader
+        self._leave_deadline_ms: float | None = None
+
+    @property
+    def losing(self) -> frozenset[TopicPartition]:
+        if self._leave_deadline_ms is not None:
+            return self.assigned
+        return self.assigned - self._new_assignment if self.phase is Phase.COMMITTING else super().losing
+
+    @property
+    def next_ms(self) -> float:
+        return super().next_ms if self._leave_deadline_ms is None else min(super().next_ms, self._leave_deadline_ms)
+
+    def on_time(self, now_ms: float) -> list[Effect]:
+        if self._leave_deadline_ms is not None and (now_ms >= self._leave_deadline_ms or not self.assigned):
+            return self._leave(now_ms)
+        return super().on_time(now_ms)
+
+    def leave(self, now_ms: float) -> list[Effect]:
+        """During a rebalance no commit is possible, so leaving waits for its end."""
+        if not self.assigned or self.phase not in REBALANCING:
+            return super().leave(now_ms)
+        self._leave_deadline_ms = now_ms + LEAVE_MS
+        return self.on_time(now_ms)
+
+    def _leave(self, now_ms: float) -> list[Effect]:
+        self._leave_deadline_ms = None
+        return super().leave(now_ms)
+
+    def on_synced(self, now_ms: float, error: int, data: bytes) -> list[Effect]:
+        self._request_pending = False
+        if error:
+            return self._on_error(now_ms, error)
+        if self._leave_deadline_ms is not None:
+            return self._leave(now_ms)
+        self._new_assignment = frozenset(read_assignment(data))
+        self._next_heartbeat_ms = now_ms + self._settings.heartbeat_ms
+        if self.assigned - self._new_assignment:
+            self.phase, self._commit_deadline_ms = Phase.COMMITTING, now_ms + self._settings.session_ms
+        else:
+            self.phase = Phase.RESTORING
+        return self.on_time(now_ms)
+
+    def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:
+        self._request_pending = False
+        if error:
+            return self._on_error(now_ms, error)
+        if self.phase is not Phase.RESTORING:  # the next rebalance has already begun
+            return self.on_time(now_ms)
+        added = self._new_assignment - self.assigned
+        self.assigned |= added
+        self.phase, self._next_step_ms = Phase.STABLE, now_ms + self._settings.commit_ms
+        return [self._start_reading(added, offsets)]
+
+    def _next_step(self, now_ms: float) -> list[Effect]:
+        if self.phase is Phase.RESTORING and self.coordinator is not None:
+            if added := self._new_assignment - self.assigned:
+                self._request_pending = True
+                return [FetchOffsets(tuple(sorted(added)))]
+            return self.on_committed_offsets(now_ms, 0, {})
+        return super()._next_step(now_ms)
+
+    def _join_request(self) -> JoinGroup:
+        return JoinGroup(self.epoch.member_id, self._topics, self.assigned, self._generation)
+
+    def _rejoin(self, now_ms: float) -> list[Effect]:
+        if self.epoch.generation < 0:  # the group has assigned all partitions to others
+            self._new_assignment = frozenset()
+            return super()._rejoin(now_ms)
+        self._forget_requests()
+        revoked = self.assigned - self._new_assignment
+        self._drop(revoked)
+        self.phase, self._next_step_ms = Phase.JOINING, now_ms
+        return [*([StopReading(revoked)] if revoked else []), *self.on_time(now_ms)]

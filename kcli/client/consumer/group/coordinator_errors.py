@@ -1,0 +1,37 @@
+"""Explains why a group cannot start: by the broker's message, or by the state of the offsets topic."""
+
+from kcli.client.pipeline.topology import Topology
+from kcli.errors import error_code, error_message
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.hashing import partition_for
+
+OFFSETS_TOPIC = "__consumer_offsets"
+
+
+def coordinator_message(error: int, message: str | None) -> str | None:
+    """The coordinator's message, if it says more than its error code."""
+    known_error = error_code(error)
+    return (
+        message
+        if message
+        and message not in (error_message(error), *((known_error.name, known_error.exception) if known_error else ()))
+        else None
+    )
+
+
+def explain(group: str, error: int, topology: Topology) -> str:
+    """The reason as far as the metadata shows it, which must include the offsets topic."""
+    if error != ErrorCode.COORDINATOR_NOT_AVAILABLE:
+        return error_message(error)
+    offsets_topic = topology.topics.get(OFFSETS_TOPIC)
+    if offsets_topic is None or not offsets_topic.leaders:
+        count = len(topology.nodes)
+        live_brokers = "1 broker is" if count == 1 else f"{count} brokers are"
+        return (
+            f"the topic {OFFSETS_TOPIC} does not exist. It is created when the cluster has as many brokers as "
+            f"offsets.topic.replication.factor says (3 unless it is set): {live_brokers} alive"
+        )
+    partition = partition_for(group, len(offsets_topic.leaders))
+    if topology.leader(OFFSETS_TOPIC, partition) is None:
+        return f"{OFFSETS_TOPIC}-{partition}, which stores this group, has no leader"
+    return error_message(error)

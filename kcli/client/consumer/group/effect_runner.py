@@ -1,0 +1,241 @@
+"""Sends the requests of a group member to its coordinator, and passes the responses back to it as events.
+
+Responses arrive within the polls of the network.
+"""
+
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+
+from kcli.client.consumer.group import group_requests
+from kcli.client.consumer.group.classic_member import ClassicMember
+from kcli.client.consumer.group.consumer_protocol_member import ConsumerProtocolMember
+from kcli.client.consumer.group.effects import (
+    CommitOffsets,
+    ConsumerHeartbeat,
+    Effect,
+    FetchOffsets,
+    FindCoordinator,
+    Heartbeat,
+    JoinGroup,
+    LeaveGroup,
+    Request,
+    SyncGroup,
+)
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_subscription
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.api_versions import (
+    CONSUMER_GROUP_HEARTBEAT,
+    FIND_COORDINATOR,
+    HEARTBEAT,
+    JOIN_GROUP,
+    LEAVE_GROUP,
+    OFFSET_COMMIT,
+    OFFSET_FETCH,
+    SYNC_GROUP,
+    partitions_by_topic,
+)
+from kcli.client.pipeline.broker_connection import BrokerConnection
+from kcli.client.pipeline.network import Network
+from kcli_protocol.consumer_protocol import PROTOCOL_TYPE
+from kcli_protocol.messages.consumer_group_heartbeat import (
+    ConsumerGroupHeartbeatRequest,
+    ConsumerGroupHeartbeatResponse,
+    TopicPartitions,
+)
+from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
+from kcli_protocol.messages.heartbeat import HeartbeatRequest
+from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment, SyncGroupResponse
+
+LINK_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
+JOIN_MORE_MS = 5_000  # added to the time-out of a JoinGroup, which takes as long as a rebalance
+APIS: dict[type[Request], int] = {
+    FindCoordinator: FIND_COORDINATOR,
+    JoinGroup: JOIN_GROUP,
+    SyncGroup: SYNC_GROUP,
+    FetchOffsets: OFFSET_FETCH,
+    Heartbeat: HEARTBEAT,
+    CommitOffsets: OFFSET_COMMIT,
+    LeaveGroup: LEAVE_GROUP,
+    ConsumerHeartbeat: CONSUMER_GROUP_HEARTBEAT,
+}
+Event = Callable[[float], list[Effect]]  # an event that a member handles, given the time
+
+
+class _DelayedRequest(NamedTuple):
+    """A request that waits for a connection."""
+
+    request: Request
+    turn: int
+    since_ms: float
+
+
+class CoordinatorRequests:
+    """For one member. `happens` lets it handle an event; `committed` is called with the result of each commit."""
+
+    def __init__(
+        self,
+        network: Network,
+        settings: GroupSettings,
+        member: ClassicMember,
+        happens: Callable[[Event], None],
+        committed: Callable[[Mapping[TopicPartition, int], int], None],
+    ) -> None:
+        self._network, self._settings, self._member = network, settings, member
+        self._dispatch, self._on_commit = happens, committed
+        self._delayed: list[_DelayedRequest] = []
+        self._rebalance_since_ms: float | None = None  # when the current rebalance began
+
+    @property
+    def has_delayed(self) -> bool:
+        """Whether `send_delayed` has to be called again."""
+        return bool(self._delayed)
+
+    def send_delayed(self) -> None:
+        """Send the requests that had no connection."""
+        delayed, self._delayed = self._delayed, []
+        for request, request_epoch, since_ms in delayed:
+            if request_epoch == self._member.request_epoch:
+                self._send(request, since_ms)
+
+    def send(self, request: Request) -> None:
+        self._send(request, self._network.now_ms())
+
+    def _send(self, request: Request, since_ms: float) -> None:
+        now_ms, member = self._network.now_ms(), self._member
+        connection = self._connection(request)
+        if connection is None:
+            if now_ms >= since_ms + LINK_MS:
+                self._dispatch(member.on_no_response)
+            else:
+                self._delayed.append(_DelayedRequest(request, member.request_epoch, since_ms))
+            return
+        if isinstance(request, JoinGroup) and self._rebalance_since_ms is None:
+            self._rebalance_since_ms = now_ms
+        request_epoch, handle = member.request_epoch, self._response_handler(request)
+
+        def on_response(response: Any) -> None:
+            if request_epoch == member.request_epoch:
+                self._dispatch(member.on_no_response if response is None else lambda now: handle(response, now))
+
+        timeout_ms = self._network.settings.request_timeout_ms
+        if isinstance(request, JoinGroup):
+            timeout_ms = max(timeout_ms, self._settings.poll_ms + JOIN_MORE_MS)
+        elif isinstance(request, Heartbeat | ConsumerHeartbeat):
+            timeout_ms = min(timeout_ms, self._settings.session_ms)
+        connection.request(APIS[type(request)], self._message(request), now_ms + timeout_ms, on_response)
+
+    def _connection(self, request: Request) -> BrokerConnection | None:
+        node = self._member.coordinator
+        if isinstance(request, FindCoordinator) or node is None:
+            return self._network.any_connection()
+        if node not in self._network.topology.nodes:  # it was offline when the metadata was requested
+            self._network.refresh_metadata()
+        connection = self._network.coordinator_connection(node)
+        if isinstance(request, LeaveGroup) and connection and connection.in_flight:
+            return self._network.connection_to(node)  # a broker reads no further request while a JoinGroup waits
+        return connection
+
+    def _message(self, request: Request) -> Any:
+        settings = self._settings
+        match request:
+            case FindCoordinator():
+                return FindCoordinatorRequest(settings.group)
+            case JoinGroup(member_id, topics, owned, generation):
+                subscription = MemberSubscription(topics, owned, generation)
+                subscriptions = {
+                    name: encode_subscription(subscription, name, settings.rack) for name in settings.assignors
+                }
+                return group_requests.join_request(settings, member_id, subscriptions)
+            case SyncGroup(epoch, assignments, assignor):
+                rows = [SyncGroupRequestAssignment(*row) for row in assignments.items()]
+                identity = epoch.generation, epoch.member_id, settings.instance
+                return SyncGroupRequest(settings.group, *identity, PROTOCOL_TYPE, assignor, rows)
+            case FetchOffsets(keys):
+                return group_requests.offset_fetch_request(settings, keys)
+            case Heartbeat(epoch):
+                return HeartbeatRequest(settings.group, epoch.generation, epoch.member_id, settings.instance)
+            case CommitOffsets(epoch, offsets):
+                return group_requests.offset_commit_request(settings, epoch, offsets)
+            case LeaveGroup(epoch):
+                return group_requests.leave_request(settings, epoch)
+            case ConsumerHeartbeat():
+                return self._consumer_heartbeat(request)
+
+    def _consumer_heartbeat(self, heartbeat: ConsumerHeartbeat) -> ConsumerGroupHeartbeatRequest:
+        """A full heartbeat each time, so that a lost response does no harm."""
+        settings, topics = self._settings, self._network.topology.topics
+        owned = [(topics[topic].topic.id, partition) for topic, partition in heartbeat.owned if topic in topics]
+        return ConsumerGroupHeartbeatRequest(
+            settings.group,
+            heartbeat.standing.member_id,
+            heartbeat.standing.generation,
+            settings.instance,
+            settings.rack,
+            settings.poll_ms,
+            heartbeat.topics,
+            server_assignor=settings.remote_assignor,
+            topic_partitions=[TopicPartitions(*row) for row in partitions_by_topic(owned).items()],
+        )
+
+    def _response_handler(self, request: Request) -> Callable[[Any, float], list[Effect]]:
+        """The event for the response to a request."""
+        member = self._member
+        match request:
+            case FindCoordinator():
+                return lambda response, now_ms: member.on_coordinator(
+                    now_ms, response.error_code, response.node_id, response.error_message
+                )
+            case JoinGroup():
+                return lambda response, now_ms: member.on_joined(now_ms, group_requests.read_join(response))
+            case SyncGroup():
+                return lambda response, now_ms: self._on_sync(now_ms, response)
+            case FetchOffsets():
+                return lambda response, now_ms: member.on_committed_offsets(
+                    now_ms, *group_requests.read_committed_offsets(response)
+                )
+            case Heartbeat():
+                return lambda response, now_ms: member.on_heartbeat(now_ms, response.error_code)
+            case CommitOffsets(_, offsets):
+                return lambda response, now_ms: self._on_committed(
+                    now_ms, group_requests.commit_errors(response), offsets
+                )
+            case ConsumerHeartbeat(epoch) if epoch.generation >= 0:
+                return lambda response, now_ms: self._on_consumer_heartbeat(now_ms, response)
+            case ConsumerHeartbeat() | LeaveGroup():
+                return lambda response, now_ms: member.on_left(now_ms, response.error_code)
+
+    # --- responses that need more than an event
+
+    def _on_sync(self, now_ms: float, response: SyncGroupResponse) -> list[Effect]:
+        if not response.error_code:
+            if self._network.meter and self._rebalance_since_ms is not None:
+                self._network.meter.rebalanced(self._rebalance_since_ms)
+            self._rebalance_since_ms = None
+        return self._member.on_synced(now_ms, response.error_code, response.assignment)
+
+    def _on_committed(
+        self, now_ms: float, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]
+    ) -> list[Effect]:
+        self._on_commit(offsets, next((error for error in errors.values() if error), 0))
+        return self._member.on_commit(now_ms, errors, offsets)
+
+    def _on_consumer_heartbeat(self, now_ms: float, response: ConsumerGroupHeartbeatResponse) -> list[Effect]:
+        """The response identifies topics by their ids."""
+        assert isinstance(self._member, ConsumerProtocolMember), "only it reports"
+        names = {view.topic.id: name for name, view in self._network.topology.topics.items()}
+        target: frozenset[TopicPartition] | None = None
+        if response.assignment is not None:
+            rows = response.assignment.topic_partitions
+            if all(row.topic_id in names for row in rows):
+                target = frozenset((names[row.topic_id], partition) for row in rows for partition in row.partitions)
+            else:
+                self._network.refresh_metadata()
+        return self._member.on_consumer_heartbeat(
+            now_ms,
+            response.error_code,
+            response.error_message,
+            response.member_epoch,
+            response.heartbeat_interval_ms,
+            target,
+        )

@@ -1,0 +1,357 @@
+"""Reads as a member of a consumer group: assigns its partitions to a fetcher, and commits what has been processed.
+
+It can replace a Subscription: `discover` assigns and revokes partitions before each poll of the fetcher. An application
+that processes records gets them by `poll`, reports them by `mark_read`, and calls `keep_membership` while its output is
+blocked: it stays in the group for up to `max.poll.interval.ms`.
+"""
+
+import os
+from base64 import urlsafe_b64encode
+from collections.abc import Callable, Collection, Mapping, Sequence
+
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group import coordinator_errors
+from kcli.client.consumer.group.classic_member import ClassicMember
+from kcli.client.consumer.group.consumer_protocol_member import ConsumerProtocolMember
+from kcli.client.consumer.group.cooperative_member import CooperativeMember
+from kcli.client.consumer.group.effect_runner import CoordinatorRequests, Event
+from kcli.client.consumer.group.effects import (
+    Effect,
+    ExplainDelay,
+    Fail,
+    FetchMetadata,
+    Notify,
+    StartReading,
+    StopReading,
+)
+from kcli.client.consumer.group.group_settings import CLASSIC, GroupSettings
+from kcli.client.consumer.group.member_metadata import COOPERATIVE
+from kcli.client.consumer.group.read_positions import ReadPositions
+from kcli.client.consumer.topic_subscription import NEVER, REFRESH_MS, TopicSelection
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline import topic_suggestions
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.pipeline.network import Network
+from kcli.errors import Failure
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records.batch import Record
+
+CLOSE_MS = 10_000  # how long the last commit and leaving the group may take
+ID_BYTES = 16  # of a member id
+LOCATE_MS = 2_000  # how long to wait for the start offsets of partitions before the last commit
+NOWHERE = -1  # the fetcher does not have the partition
+
+
+class GroupListener:
+    """Is informed about a member's partitions and commits. `busy`: partitions of which a record is being processed."""
+
+    busy: Collection[TopicPartition] = ()
+
+    def assigned(self, keys: Collection[TopicPartition]) -> None: ...
+    def revoked(self, keys: Collection[TopicPartition]) -> None: ...
+    def committed(self, offsets: Mapping[TopicPartition, int], error: int) -> None: ...
+    def stop(self, keys: Collection[TopicPartition]) -> None:
+        """Start to process no more records of these partitions: they will be assigned to another member."""
+
+
+class GroupReader:
+    """Assigns the member's partitions to `fetcher`. `network` must be started."""
+
+    def __init__(
+        self,
+        network: Network,
+        fetcher: Fetcher,
+        selection: TopicSelection,
+        settings: GroupSettings,
+        listener: GroupListener | None = None,
+        random_bytes: Callable[[int], bytes] = os.urandom,
+    ) -> None:
+        """random_bytes: returns this number of random bytes."""
+        self._network, self._fetcher, self._selection, self._settings = network, fetcher, selection, settings
+        self._listener, self._random_bytes = listener or GroupListener(), random_bytes
+        self._member: ClassicMember | None = None  # None: there is no metadata yet
+        self._requests: CoordinatorRequests
+        self._positions = ReadPositions()
+        self._assigned: set[TopicPartition] = set()  # the partitions of the member
+        self._stopped: set[TopicPartition] = set()  # those that will be revoked
+        self._losing_since: float | None = None
+        self.seen: set[TopicPartition] = set()  # all partitions that it has had at any time
+        self.resumed = False  # whether it started after records that the group has already committed
+        self._metadata_wanted_since: float | None = None  # since when the leader waits for new metadata
+        self._explain: ExplainDelay | None = None
+        self.refusal: str | None = None  # why joining the group takes long
+        self._refreshed_ms, self._metadata_at = NEVER, NEVER
+        self._missing_reported = False
+        self._last_progress_ms = network.now_ms()  # when the application last polled or processed anything
+        self._has_left = False  # it has left, since the application is blocked
+        self._keep_metadata(frozenset())
+
+    @property
+    def partition_count(self) -> int:
+        """How many partitions the member has."""
+        return len(self._assigned)
+
+    @property
+    def has_left(self) -> bool:
+        """Whether the member has left the group until the application continues by calling `poll`."""
+        return self._has_left
+
+    @property
+    def wait_ms(self) -> float:
+        """How long a poll may last before `discover` has something to do."""
+        if self._member is None:
+            return REFRESH_MS
+        waits_ms = [REFRESH_MS] if self._missing or self._requests.has_delayed else []
+        return max(0.0, min([*waits_ms, self._member.next_ms - self._network.now_ms()]))
+
+    def discover(self) -> None:
+        """Do what is due. Raises Failure: the group or a topic cannot be read."""
+        network, now_ms = self._network, self._network.now_ms()
+        if self._missing and now_ms >= self._refreshed_ms + REFRESH_MS:
+            self._refreshed_ms = now_ms
+            network.refresh_metadata()
+        if network.metadata_at != self._metadata_at:
+            self._metadata_at = network.metadata_at
+            self._on_metadata()
+        if self._member is None:
+            return
+        self._requests.send_delayed()
+        if now_ms >= self._member.next_ms:
+            self._dispatch(self._member.on_time)
+
+    # --- reading
+
+    def poll(self, timeout_ms: float) -> bool:
+        """Wait for records; returns whether there are any for `next_batch` or `next_records`. Raises Failure."""
+        self._last_progress_ms = self._network.now_ms()
+        if self._has_left:
+            self._rejoin(timeout_ms)
+            return False
+        self.discover()
+        blocks, _ = self._fetcher.poll(max(min(timeout_ms, self.wait_ms), 0))
+        self._positions.add(blocks)
+        return bool(blocks)
+
+    def next_batch(self) -> FetchedBatch | None:
+        """The next fetched batch."""
+        return self._positions.next_batch()
+
+    def next_records(self) -> list[tuple[TopicPartition, Record]]:
+        """The next fetched records, at most `max.poll.records`."""
+        return self._positions.next_records(self._settings.poll_records)
+
+    def mark_read(self, offsets: Mapping[TopicPartition, int]) -> None:
+        """All records before these offsets have been processed."""
+        self._last_progress_ms = self._network.now_ms()
+        self._positions.mark_read(offsets)
+
+    def keep_membership(self) -> None:
+        """Stay in the group while the application is blocked; to be called several times a second. Raises Failure."""
+        self._network.poll(0)
+        self.discover()
+        max_interval_ms = self._settings.poll_ms
+        if self._member and not self._has_left and self._network.now_ms() - self._last_progress_ms >= max_interval_ms:
+            self._has_left = True
+            self._network.notice(
+                f"No records have been processed for {max_interval_ms} ms (max.poll.interval.ms): leaving the group "
+                f"{self._settings.group}"
+            )
+            self._dispatch(self._member.leave)
+
+    def _rejoin(self, timeout_ms: float) -> None:
+        """The application continues: join again, once the former member has left."""
+        assert self._member, "it was there, or could not have left"
+        if self._member.has_left:
+            self._has_left = False
+            self._network.notice(f"Joining the group {self._settings.group} again")
+            self._join(self._selected_topics())
+        else:
+            self._network.poll(max(min(timeout_ms, self.wait_ms), 0))
+            self.discover()
+
+    # --- committing, leaving
+
+    def commit(self, timeout_ms: float) -> None:
+        """Commit what has been processed, and wait for it. Raises Failure."""
+        deadline_ms = self._network.now_ms() + timeout_ms
+        while self._member:
+            # In each round, since further start offsets may have become known.
+            self._dispatch(self._member.commit_now)
+            remaining_ms = deadline_ms - self._network.now_ms()
+            if not self._member.uncommitted:
+                return
+            if remaining_ms <= 0:
+                raise Failure(f"Timeout of {timeout_ms:g}ms expired before successfully committing offsets")
+            self._network.poll(min(remaining_ms, self.wait_ms))
+            self.discover()
+
+    def leave(self, timeout_ms: float = CLOSE_MS) -> None:
+        """Commit what has been processed, and leave the group. Raises Failure: that took longer than this time."""
+        if self._member is None:
+            return
+        member, network = self._member, self._network
+        deadline_ms = network.now_ms() + timeout_ms
+        if not self._has_left:
+            self._dispatch(member.leave)
+        while not member.has_left:
+            if network.now_ms() >= deadline_ms:
+                raise Failure(
+                    f"Could not leave the group {self._settings.group}: its coordinator does not respond",
+                    "The last records may be read again.",
+                )
+            network.poll(min(deadline_ms - network.now_ms(), self.wait_ms))
+            self.discover()
+
+    # --- topics
+
+    @property
+    def _missing(self) -> bool:
+        return self._selection.topic is not None and not self._partition_counts().get(self._selection.topic)
+
+    def _partition_counts(self) -> dict[str, int]:
+        return {name: len(view.leaders) for name, view in self._network.topology.topics.items()}
+
+    def _keep_metadata(self, further_topics: frozenset[str]) -> None:
+        selection = self._selection
+        self._network.keep_metadata_of(
+            None if selection.topic is None else {selection.topic, *further_topics}, create=selection.create
+        )
+
+    def _on_metadata(self) -> None:
+        """Handle new metadata."""
+        topics = self._selected_topics()
+        if self._missing and not self._missing_reported:
+            self._missing_reported = True
+            name = self._selection.topic or ""
+            suggestion = topic_suggestions.did_you_mean(name, topic_suggestions.other_topics(self._network))
+            self._keep_metadata(frozenset())
+            message = f"Topic {name} does not exist; waiting for it"
+            self._network.notice(". ".join(filter(None, (message, suggestion))))
+        if self._explain and (
+            self._selection.topic is None or coordinator_errors.OFFSETS_TOPIC in self._network.topology.topics
+        ):
+            error, self._explain = self._explain.error, None
+            self._say_why(coordinator_errors.explain(self._settings.group, error, self._network.topology))
+            self._keep_metadata(frozenset())
+        member = self._member
+        if member is None:
+            self._join(topics)
+            return
+        self._dispatch(lambda now: member.on_metadata(now, topics, self._partition_counts()))
+        if self._metadata_wanted_since is not None and self._metadata_at > self._metadata_wanted_since:
+            self._metadata_wanted_since = None
+            self._dispatch(lambda now: member.on_partition_counts(now, self._partition_counts()))
+
+    def _join(self, topics: Sequence[str]) -> None:
+        self._member = member = self._new_member(topics)
+        self._requests = CoordinatorRequests(
+            self._network, self._settings, member, self._dispatch, self._listener.committed
+        )
+
+    def _new_member(self, topics: Sequence[str]) -> ClassicMember:
+        if self._settings.protocol == CLASSIC:
+            cooperative = self._settings.assignors == (COOPERATIVE,)
+            return CooperativeMember(self._settings, topics) if cooperative else ClassicMember(self._settings, topics)
+        return ConsumerProtocolMember(
+            self._settings, topics, urlsafe_b64encode(self._random_bytes(ID_BYTES)).decode().rstrip("=")
+        )
+
+    def _selected_topics(self) -> Sequence[str]:
+        topics, selection = self._network.topology.topics, self._selection
+        if selection.topic is None:
+            assert selection.include, "one of the two is given"
+            names = [name for name in sorted(topics) if selection.include.fullmatch(name)]
+            return [name for name in names if selection.internal or not topics[name].internal]
+        error = topics[selection.topic].error if selection.topic in topics else 0
+        if error == ErrorCode.INVALID_TOPIC_EXCEPTION:
+            raise Failure(f"Invalid topics: [{selection.topic}]")
+        if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+            raise Failure(f"Not authorized to access topics: [{selection.topic}]")
+        return [selection.topic]
+
+    # --- what the member does
+
+    def _dispatch(self, event: Event) -> None:
+        """Let the member handle an event, after updating how far its partitions have been processed."""
+        assert self._member, "it has asked"
+        now_ms, member = self._network.now_ms(), self._member
+        positions = {key: self._position(key) for key in self._assigned}
+        busy = set() if self._has_left else {*self._listener.busy}
+        if self._losing_since is not None and now_ms < self._losing_since + LOCATE_MS:
+            busy |= {key for key, position in positions.items() if position < 0}
+        member.mark_read({key: offset for key, offset in positions.items() if offset >= 0}, frozenset(busy))
+        self._do(event(now_ms))
+        if member is self._member:
+            self._hold_back(now_ms)
+
+    def _position(self, key: TopicPartition) -> int:
+        return self._positions.position(key, NOWHERE if key in self._stopped else self._fetcher.position(key))
+
+    def _hold_back(self, now_ms: float) -> None:
+        """Stop reading partitions that the member is about to lose, and resume those that it keeps after all."""
+        assert self._member, "it has reacted"
+        losing = self._member.losing & self._assigned
+        if not losing and not self._stopped:
+            self._losing_since = None
+            return
+        if self._losing_since is None:
+            self._losing_since = now_ms
+        positions = {key: self._fetcher.position(key) for key in losing - self._stopped}
+        located = {key: position for key, position in positions.items() if position >= 0}
+        for key, position in located.items():
+            self._positions.stop_partition(key, position)
+        self._fetcher.drop(located)
+        self._stopped |= located.keys()
+        if located:
+            self._listener.stop(located.keys())
+        if len(located) < len(positions):
+            self._fetcher.look_up_positions()
+        resumed = self._stopped - losing - {*self._listener.busy}
+        starts = {key: self._position(key) for key in resumed}
+        self._positions.forget(resumed)
+        self._fetcher.assign(starts)
+        self._stopped -= resumed
+
+    def _do(self, effects: Sequence[Effect]) -> None:
+        for effect in effects:
+            match effect:
+                case StartReading(starts):
+                    self.refusal = None
+                    self._fetcher.assign(starts)
+                    self._assigned |= starts.keys()
+                    self.seen.update(starts)
+                    self.resumed = self.resumed or any(offset > 0 for offset in starts.values())
+                    self._listener.assigned(starts.keys())
+                case StopReading(keys):
+                    self._give_up(keys)
+                case FetchMetadata(topics):
+                    self._metadata_wanted_since, self._explain = self._network.now_ms(), None
+                    self._keep_metadata(topics)
+                case Notify(text):
+                    self._network.notice(text)
+                case ExplainDelay(error, message):
+                    if reason := coordinator_errors.coordinator_message(error, message):
+                        self._say_why(reason)
+                    else:
+                        self._explain = effect
+                        self._keep_metadata(frozenset({coordinator_errors.OFFSETS_TOPIC}))
+                case Fail(failure, unreadable):
+                    if unreadable:
+                        self._listener.assigned(unreadable)
+                        self._listener.revoked(unreadable)
+                    raise failure
+                case _:
+                    self._requests.send(effect)
+        if self._member and self._member.has_left and self._assigned:
+            self._give_up(frozenset(self._assigned))
+
+    def _say_why(self, reason: str) -> None:
+        self.refusal = f"The group {self._settings.group} cannot start yet: {reason}"
+        self._network.notice(self.refusal)
+
+    def _give_up(self, keys: frozenset[TopicPartition]) -> None:
+        self._fetcher.drop(keys)
+        self._positions.forget(keys)
+        self._assigned -= keys
+        self._stopped -= keys
+        self._listener.revoked(keys)

@@ -1,0 +1,93 @@
+"""Requests and responses of group members that need more than filling in a message."""
+
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
+
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.api_versions import group_by_topic, partitions_by_topic
+from kcli_protocol.consumer_protocol import PROTOCOL_TYPE
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol, JoinGroupResponse
+from kcli_protocol.messages.leave_group import LeaveGroupRequest, MemberIdentity
+from kcli_protocol.messages.offset_commit import (
+    OffsetCommitRequest,
+    OffsetCommitRequestPartition,
+    OffsetCommitRequestTopic,
+    OffsetCommitResponse,
+)
+from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestTopic, OffsetFetchResponse
+
+UNSTABLE = ErrorCode.UNSTABLE_OFFSET_COMMIT  # an open transaction has committed an offset (KIP-447)
+
+
+class MemberEpoch(NamedTuple):
+    """The identity of a member for its coordinator."""
+
+    member_id: str = ""
+    generation: int = -1
+
+
+class JoinResult(NamedTuple):
+    """The response to JoinGroup."""
+
+    error: int
+    member: MemberEpoch
+    is_leader: bool  # and has to assign the partitions
+    members: tuple[tuple[str, str | None, bytes], ...]  # id, group.instance.id, subscription; only sent to the leader
+    assignor: str = "range"  # the assignor that the group uses
+
+
+def join_request(settings: GroupSettings, member_id: str, subscriptions: Mapping[str, bytes]) -> JoinGroupRequest:
+    """`subscriptions`: the member's metadata for the leader, by assignor, preferred one first."""
+    protocols = [JoinGroupRequestProtocol(assignor, data) for assignor, data in subscriptions.items()]
+    return JoinGroupRequest(
+        settings.group, settings.session_ms, settings.poll_ms, member_id, settings.instance, PROTOCOL_TYPE, protocols
+    )
+
+
+def read_join(response: JoinGroupResponse) -> JoinResult:
+    return JoinResult(
+        response.error_code,
+        MemberEpoch(response.member_id, response.generation_id),
+        response.leader == response.member_id and not response.skip_assignment,
+        tuple([(member.member_id, member.group_instance_id, member.metadata) for member in response.members]),
+        response.protocol_name or "",
+    )
+
+
+def leave_request(settings: GroupSettings, standing: MemberEpoch) -> LeaveGroupRequest:
+    """Only for members without a group.instance.id."""
+    return LeaveGroupRequest(settings.group, standing.member_id, [MemberIdentity(standing.member_id)])
+
+
+def offset_fetch_request(settings: GroupSettings, keys: Iterable[TopicPartition]) -> OffsetFetchRequest:
+    topics = [OffsetFetchRequestTopic(topic, rows) for topic, rows in partitions_by_topic(keys).items()]
+    return OffsetFetchRequest(settings.group, topics, require_stable=settings.stable)
+
+
+def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[TopicPartition, int]]:
+    """The error, and the committed offsets; -1: none.
+
+    Partitions have separate errors. UNSTABLE, which only needs a retry, is returned if there is no other one.
+    """
+    rows = {(topic.name, row.partition_index): row for topic in response.topics for row in topic.partitions}
+    errors = {row.error_code for row in rows.values()}
+    error = min(errors, key=lambda error: (not error, error == UNSTABLE), default=0)
+    return response.error_code or error, {key: row.committed_offset for key, row in rows.items()}
+
+
+def offset_commit_request(
+    settings: GroupSettings, standing: MemberEpoch, offsets: Mapping[TopicPartition, int]
+) -> OffsetCommitRequest:
+    topics = [
+        OffsetCommitRequestTopic(topic, partitions=[OffsetCommitRequestPartition(*row) for row in rows.items()])
+        for topic, rows in group_by_topic(offsets).items()
+    ]
+    return OffsetCommitRequest(
+        settings.group, standing.generation, standing.member_id, group_instance_id=settings.instance, topics=topics
+    )
+
+
+def commit_errors(response: OffsetCommitResponse) -> dict[TopicPartition, int]:
+    return {(topic.name, row.partition_index): row.error_code for topic in response.topics for row in topic.partitions}

@@ -1,0 +1,89 @@
+"""The settings of group members: Kafka's names and defaults, checked when they are read."""
+
+from collections.abc import Mapping
+from typing import NamedTuple, Self
+
+from kcli.client.pipeline.client_settings import LONG, TypedSettings, offset_reset
+from kcli.errors import Failure
+
+CLASSIC, CONSUMER = "classic", "consumer"  # group protocols; the second is that of KIP-848
+PACKAGE = "org.apache.kafka.clients.consumer."
+ASSIGNORS = {  # class: name in the protocol
+    "RangeAssignor": "range",
+    "RoundRobinAssignor": "roundrobin",
+    "StickyAssignor": "sticky",
+    "CooperativeStickyAssignor": "cooperative-sticky",
+}
+DEFAULT_ASSIGNORS = ("range", "cooperative-sticky")  # so that a member can join groups that support only one of them
+# Settings that only exist for one of the protocols.
+CLASSIC_ONLY = ("heartbeat.interval.ms", "session.timeout.ms", "partition.assignment.strategy")
+CONSUMER_ONLY = ("group.remote.assignor",)
+
+
+class GroupSettings(NamedTuple):
+    """The settings of a group member."""
+
+    group: str
+    instance: str | None = None
+    session_ms: int = 45_000
+    heartbeat_ms: int = 3_000
+    poll_ms: int = 300_000  # max.poll.interval.ms; also the time that a rebalance waits for the member
+    poll_records: int = 500
+    auto_commit: bool = True
+    commit_ms: int = 5_000
+    reset: str = "latest"
+    stable: bool = False  # whether to wait for offsets of open transactions
+    backoff_ms: int = 100
+    protocol: str = CLASSIC
+    assignors: tuple[str, ...] = DEFAULT_ASSIGNORS  # supported as the leader, preferred one first
+    remote_assignor: str | None = None  # None: the coordinator's default
+    rack: str | None = None  # client.rack, for the assignor (KIP-881)
+
+    @classmethod
+    def of(cls, texts: Mapping[str, str], group: str) -> Self:
+        """Raises Failure: an invalid setting, or an unsupported one."""
+        properties, d = TypedSettings(texts), cls(group)
+        protocol = texts.get("group.protocol", CLASSIC).strip().lower()
+        if protocol not in (CLASSIC, CONSUMER):
+            raise Failure(
+                f"Invalid value {texts['group.protocol']} for configuration group.protocol: String must be one of "
+                "(case insensitive): CONSUMER, CLASSIC"
+            )
+        for name in CLASSIC_ONLY if protocol == CONSUMER else CONSUMER_ONLY:
+            if name in texts:
+                raise Failure(f"{name} cannot be set when group.protocol={protocol.upper()}")
+        if texts.get("group.instance.id") == "":
+            raise Failure("Invalid value  for configuration group.instance.id: String must be non-empty")
+        session_ms = properties.number("session.timeout.ms", d.session_ms)
+        heartbeat_ms = properties.number("heartbeat.interval.ms", d.heartbeat_ms)
+        if heartbeat_ms >= session_ms:
+            raise Failure("Heartbeat must be set lower than the session timeout")
+        return cls(
+            group,
+            texts.get("group.instance.id"),
+            session_ms,
+            heartbeat_ms,
+            properties.number("max.poll.interval.ms", d.poll_ms, 1),
+            properties.number("max.poll.records", d.poll_records, 1),
+            properties.flag("enable.auto.commit", d.auto_commit),
+            properties.number("auto.commit.interval.ms", d.commit_ms),
+            offset_reset(properties),
+            texts.get("isolation.level") == "read_committed",
+            properties.number("retry.backoff.ms", d.backoff_ms, bits=LONG),
+            protocol,
+            _assignors(texts.get("partition.assignment.strategy")),
+            texts.get("group.remote.assignor"),
+            texts.get("client.rack", "").strip() or None,
+        )
+
+
+def _assignors(classes: str | None) -> tuple[str, ...]:
+    """Raises Failure: none of them is supported."""
+    if classes is None:
+        return DEFAULT_ASSIGNORS
+    names = [name.strip().removeprefix(PACKAGE) for name in classes.split(",")]
+    assignors = tuple(ASSIGNORS[name] for name in names if name in ASSIGNORS)
+    if not assignors:
+        advice = f"This client has {', '.join(ASSIGNORS)}."
+        raise Failure(f"partition.assignment.strategy={classes} is not supported", advice)
+    return assignors

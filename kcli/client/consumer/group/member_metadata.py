@@ -1,0 +1,100 @@
+"""The metadata that members of a classic group send each other: subscriptions and assignments. Brokers do not read it.
+
+A member sends the leader the partitions that it had: in the subscription (KIP-429, cooperative-sticky) or as user data
+(KIP-54, sticky). Its rack (KIP-881) is for leaders that use it; this one does not.
+"""
+
+from collections.abc import Iterable, Sequence
+from functools import cache
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.api_versions import partitions_by_topic
+from kcli.errors import Failure
+from kcli_protocol import consumer_protocol
+from kcli_protocol.codec import Malformed, decoder, encoder
+from kcli_protocol.consumer_protocol import Assignment, Subscription
+from kcli_protocol.consumer_protocol import TopicPartition as TopicPartitions
+from kcli_protocol.schema import Struct
+from kcli_protocol.schema_text import parse
+
+STICKY, COOPERATIVE = "sticky", "cooperative-sticky"
+NO_GENERATION = -1
+
+
+class MemberSubscription(NamedTuple):
+    """The topics of a member, and the partitions that it had in which generation."""
+
+    topics: tuple[str, ...]
+    owned: frozenset[TopicPartition] = frozenset()
+    generation: int = NO_GENERATION
+
+
+class StickyUserData(NamedTuple):
+    """The partitions that a member of the sticky assignor had. Newer members append the generation."""
+
+    previous_assignment: Sequence[TopicPartitions]
+
+
+@cache
+def _sticky() -> Struct:
+    text = "previous_assignment []{topic string, partitions []int32}"
+    return parse("StickyAssignorUserData", text, StickyUserData, {"previous_assignment": TopicPartitions})
+
+
+def encode_subscription(subscription: MemberSubscription, assignor: str = "range", rack: str | None = None) -> bytes:
+    """A member's subscription for the leader."""
+    generation = subscription.generation.to_bytes(4, "big", signed=True)
+    if assignor == COOPERATIVE:
+        data = Subscription(subscription.topics, generation, _rows(subscription.owned), subscription.generation, rack)
+        return consumer_protocol.encode(data, 3 if rack else 2)
+    user_data = bytearray()
+    if assignor == STICKY:
+        encoder(_sticky())(StickyUserData(_rows(subscription.owned)), user_data)
+        user_data += generation
+    return consumer_protocol.encode(
+        Subscription(subscription.topics, bytes(user_data) or None, rack_id=rack), 3 if rack else 0
+    )
+
+
+def read_subscription(data: bytes, assignor: str = "range") -> MemberSubscription:
+    """Raises Failure."""
+    try:
+        subscription = consumer_protocol.read_subscription(data)
+        topics = tuple(subscription.topics)
+        if assignor == COOPERATIVE:
+            return MemberSubscription(
+                topics, frozenset(_keys(subscription.owned_partitions)), subscription.generation_id
+            )
+        if assignor != STICKY or not subscription.user_data:
+            return MemberSubscription(topics)
+        previous_data, data_end = decoder(_sticky())(subscription.user_data, 0)
+    except Malformed as error:
+        raise Failure(f"The subscription of a group member is invalid: {error.message}") from error
+    generation = subscription.user_data[data_end : data_end + 4]
+    return MemberSubscription(
+        topics,
+        frozenset(_keys(previous_data.previous_assignment)),
+        int.from_bytes(generation, "big", signed=True) if generation else NO_GENERATION,
+    )
+
+
+def encode_assignment(keys: Iterable[TopicPartition]) -> bytes:
+    """The partitions that the leader assigns to a member."""
+    return consumer_protocol.encode(Assignment(_rows(keys)), 0)
+
+
+def read_assignment(data: bytes) -> list[TopicPartition]:
+    """Raises Failure."""
+    try:
+        return _keys(consumer_protocol.read_assignment(data).assigned_partitions)
+    except Malformed as error:
+        raise Failure(f"The assignment by the group leader is invalid: {error.message}") from error
+
+
+def _rows(keys: Iterable[TopicPartition]) -> list[TopicPartitions]:
+    return [TopicPartitions(topic, partitions) for topic, partitions in partitions_by_topic(keys).items()]
+
+
+def _keys(rows: Iterable[TopicPartitions]) -> list[TopicPartition]:
+    return [(row.topic, partition) for row in rows for partition in row.partitions]

@@ -1,0 +1,143 @@
+"""Looks up offsets by timestamp, EARLIEST or LATEST, at the partition leaders, while other work continues."""
+
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.api_versions import LIST_OFFSETS
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.topology import STALE_METADATA
+from kcli.errors import Failure, Refused, error_message
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.list_offsets import (
+    ListOffsetsPartition,
+    ListOffsetsRequest,
+    ListOffsetsResponse,
+    ListOffsetsTopic,
+)
+from kcli_protocol.records.compression import MAX_DECOMPRESSED_BYTES
+
+NO_REPLICA = -1  # the replica id of consumers
+# Errors after which another broker, or a retry, may succeed.
+RETRIABLE = STALE_METADATA | {
+    ErrorCode.UNKNOWN_SERVER_ERROR,
+    ErrorCode.REQUEST_TIMED_OUT,
+    ErrorCode.OFFSET_NOT_AVAILABLE,
+}
+
+
+class FoundOffset(NamedTuple):
+    """An offset of a partition; -1 without an error: there is no such record."""
+
+    error: int
+    timestamp: int
+    offset: int
+
+
+NO_RESPONSE = FoundOffset(ErrorCode.REQUEST_TIMED_OUT, -1, -1)
+
+
+def partition_failure(error: int, key: TopicPartition) -> Failure:
+    """The error of a partition that cannot be read."""
+    if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+        return Refused(error, f"Not authorized to access topics: [{key[0]}]")
+    return Refused(error, f"{key[0]}-{key[1]}: {error_message(error)}")
+
+
+def _not_searchable(key: TopicPartition) -> Failure:
+    return Refused(
+        ErrorCode.CORRUPT_MESSAGE,
+        f"{key[0]}-{key[1]} cannot be searched by time: one of its batches is damaged, or holds more than its broker "
+        f"decompresses ({MAX_DECOMPRESSED_BYTES} bytes at kcli's).",
+        "Choose the records by their offsets instead.",
+    )
+
+
+class OffsetRequests:
+    """Requests offsets from leaders, one request per leader at a time. `committed`: ignore open transactions."""
+
+    def __init__(self, network: Network, committed: bool) -> None:
+        self._network, self._committed = network, committed
+        self._nodes_in_flight: set[int] = set()
+
+    def request(
+        self, times: Mapping[TopicPartition, int], on_offsets: Callable[[Mapping[TopicPartition, FoundOffset]], None]
+    ) -> list[TopicPartition]:
+        """Request offsets; returns the partitions that are included. The leaders of the others cannot be asked now.
+
+        `on_offsets` gets the offsets; without a response, an error that allows a retry.
+        """
+        topics_by_node: dict[int, dict[str, list[ListOffsetsPartition]]] = {}
+        for (topic, partition), time_ms in times.items():
+            leader = self._network.topology.leader(topic, partition)
+            if leader is None:
+                self._network.refresh_metadata()
+            elif leader.node not in self._nodes_in_flight:
+                topics_by_node.setdefault(leader.node, {}).setdefault(topic, []).append(
+                    ListOffsetsPartition(partition, leader.epoch, time_ms)
+                )
+        requested: list[TopicPartition] = []
+        for node, topics in topics_by_node.items():
+            connection = self._network.connection_to(node)
+            if connection is None:
+                continue
+            self._nodes_in_flight.add(node)
+            timeout_ms = self._network.settings.request_timeout_ms
+            request = ListOffsetsRequest(
+                replica_id=NO_REPLICA,
+                isolation_level=int(self._committed),
+                topics=[ListOffsetsTopic(topic, partitions) for topic, partitions in topics.items()],
+                timeout_ms=timeout_ms,
+            )
+            keys = [(topic, row.partition_index) for topic, partitions in topics.items() for row in partitions]
+
+            def on_response(
+                response: ListOffsetsResponse | None, node: int = node, keys: list[TopicPartition] = keys
+            ) -> None:
+                self._nodes_in_flight.discard(node)
+                offsets = dict.fromkeys(keys, NO_RESPONSE) if response is None else _read_offsets(response)
+                if any(row.error in STALE_METADATA for row in offsets.values()):
+                    self._network.refresh_metadata()
+                on_offsets(offsets)
+
+            connection.request(LIST_OFFSETS, request, self._network.now_ms() + timeout_ms, on_response)
+            requested += keys
+        return requested
+
+
+def _read_offsets(response: ListOffsetsResponse) -> dict[TopicPartition, FoundOffset]:
+    return {
+        (topic.name, row.partition_index): FoundOffset(row.error_code, row.timestamp, row.offset)
+        for topic in response.topics
+        for row in topic.partitions
+    }
+
+
+class OffsetLookup:
+    """A look-up of several partitions; `found` grows while the network is polled."""
+
+    def __init__(self, network: Network, requests: OffsetRequests, times: Mapping[TopicPartition, int]) -> None:
+        self._network, self._requests = network, requests
+        self.missing = dict(times)
+        self.found: dict[TopicPartition, FoundOffset] = {}
+        self._failure: Failure | None = None
+        self._retry_at_ms: dict[TopicPartition, float] = {}
+
+    def request_missing(self) -> float:
+        """Send requests where possible; returns the time until the next call. Raises Failure."""
+        if self._failure:
+            raise self._failure
+        now_ms = self._network.now_ms()
+        due_times = {key: time_ms for key, time_ms in self.missing.items() if self._retry_at_ms.get(key, 0) <= now_ms}
+        requested = self._requests.request(due_times, self._on_offsets) if due_times else []
+        self._retry_at_ms |= dict.fromkeys(requested, now_ms + self._network.settings.retry_backoff_ms)
+        return float(self._network.settings.retry_backoff_ms)
+
+    def _on_offsets(self, offsets: Mapping[TopicPartition, FoundOffset]) -> None:
+        for key, offset in offsets.items():
+            if offset.error == ErrorCode.CORRUPT_MESSAGE:
+                self._failure = _not_searchable(key)
+            elif offset.error and offset.error not in RETRIABLE:
+                self._failure = partition_failure(offset.error, key)
+            elif not offset.error and self.missing.pop(key, None) is not None:
+                self.found[key] = offset

@@ -1,0 +1,88 @@
+"""Requests and responses of share group members that need more than filling in a message.
+
+Source: KIP-932, KIP-1206 (acquire mode), KIP-1222 (renewal).
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+from typing import TypeVar
+
+from kcli.client.consumer.shares.acquired_records import Acknowledgement, TopicIdPartition
+from kcli.client.consumer.shares.share_session import ShareAcknowledge, ShareFetch
+from kcli.client.consumer.shares.share_settings import ShareSettings
+from kcli.client.pipeline.api_versions import group_by_topic, partitions_by_topic
+from kcli_protocol.messages import share_acknowledge as acknowledging
+from kcli_protocol.messages import share_fetch as fetching
+from kcli_protocol.messages.share_acknowledge import ShareAcknowledgeRequest, ShareAcknowledgeResponse
+from kcli_protocol.messages.share_fetch import ShareFetchRequest
+from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatResponse
+
+Row = TypeVar("Row")
+RENEWAL_VERSION = 2  # the version of ShareFetch and ShareAcknowledge that supports renewal
+
+
+def read_assignment(response: ShareGroupHeartbeatResponse) -> frozenset[TopicIdPartition] | None:
+    """The partitions assigned to a member; None: unchanged."""
+    if response.assignment is None:
+        return None
+    rows = response.assignment.topic_partitions
+    return frozenset((row.topic_id, partition) for row in rows for partition in row.partitions)
+
+
+def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) -> ShareFetchRequest:
+    """Renewals are sent by ShareAcknowledge, never here."""
+    new_partition, new_acknowledgement = fetching.FetchPartition, fetching.AcknowledgementBatch
+    acknowledgements = {partition: fetch.marks.get(partition, ()) for partition in (*fetch.added, *fetch.marks)}
+    return ShareFetchRequest(
+        settings.group,
+        member_id,
+        fetch.epoch,
+        settings.max_wait_ms,
+        settings.min_bytes,
+        settings.max_bytes,
+        max_records=settings.records,
+        batch_size=settings.records,
+        share_acquire_mode=int(settings.strict),
+        topics=[
+            fetching.FetchTopic(
+                topic,
+                [
+                    new_partition(index, _encode_acknowledgements(new_acknowledgement, rows))
+                    for index, rows in partitions.items()
+                ],
+            )
+            for topic, partitions in group_by_topic(acknowledgements).items()
+        ],
+        forgotten_topics_data=[fetching.ForgottenTopic(*row) for row in partitions_by_topic(fetch.removed).items()],
+    )
+
+
+def acknowledge_request(settings: ShareSettings, member_id: str, request: ShareAcknowledge) -> ShareAcknowledgeRequest:
+    new_partition, new_acknowledgement = acknowledging.AcknowledgePartition, acknowledging.AcknowledgementBatch
+    topics = [
+        acknowledging.AcknowledgeTopic(
+            topic,
+            [
+                new_partition(index, _encode_acknowledgements(new_acknowledgement, rows))
+                for index, rows in partitions.items()
+            ],
+        )
+        for topic, partitions in group_by_topic(request.marks).items()
+    ]
+    return ShareAcknowledgeRequest(settings.group, member_id, request.epoch, request.renewal, topics)
+
+
+def _encode_acknowledgements(
+    make: Callable[[int, int, tuple[int]], Row], acknowledgements: Iterable[Acknowledgement]
+) -> list[Row]:
+    """One acknowledgement type for all records of a range."""
+    return [make(first, last, (acknowledge_type,)) for first, last, acknowledge_type in acknowledgements]
+
+
+def partition_errors(response: ShareAcknowledgeResponse) -> Mapping[TopicIdPartition, int]:
+    """The errors of partitions; those without an error are left out."""
+    return {
+        (topic.topic_id, row.partition_index): row.error_code
+        for topic in response.responses
+        for row in topic.partitions
+        if row.error_code
+    }

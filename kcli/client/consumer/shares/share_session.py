@@ -1,0 +1,132 @@
+"""A share session: the next request of a member to one broker. Pure.
+
+The broker remembers the partitions of a session and the acquired records, by an epoch that rises with each request.
+There is one request at a time. Acknowledgements are sent with the next fetch, or alone if no records are wanted.
+When a session ends, by its last epoch or with its connection, all records without an acknowledgement are released.
+Source: KIP-932 (share sessions), KIP-1222 (renewal).
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kcli.client.consumer.shares.acquired_records import RENEW, Acknowledgement, AcquiredRecords, TopicIdPartition
+
+NEW, FINAL, LAST = 0, -1, (1 << 31) - 1
+RENEW_AT = 0.5  # of the time for which records are acquired: then more is requested
+
+
+class ShareFetch(NamedTuple):
+    epoch: int
+    added: tuple[TopicIdPartition, ...]
+    removed: tuple[TopicIdPartition, ...]
+    marks: Mapping[TopicIdPartition, tuple[Acknowledgement, ...]]
+
+
+class ShareAcknowledge(NamedTuple):
+    """epoch FINAL: this ends the session.
+
+    renewal    whether this extends the time of any records
+    automatic  the application has not asked for this
+    """
+
+    epoch: int
+    marks: Mapping[TopicIdPartition, tuple[Acknowledgement, ...]]
+    renewal: bool = False
+    automatic: bool = False
+
+
+class ShareSession:
+    def __init__(self) -> None:
+        self.epoch = NEW
+        self.request_pending = False  # a request is pending
+        self.closed = False
+        self.pause_ms = 0.0  # when to fetch again after an error
+        self.wanted: frozenset[TopicIdPartition] = frozenset()
+        self._known_partitions: frozenset[TopicIdPartition] = frozenset()  # partitions that the broker knows
+        self._records: dict[TopicIdPartition, AcquiredRecords] = {}
+        self._renew_ms = float("inf")  # when to request more time for acquired records
+
+    @property
+    def renew_ms(self) -> float:
+        """When to request more time, if records are still acquired then."""
+        return self._renew_ms if any(self._records.values()) else float("inf")
+
+    @property
+    def has_unacknowledged(self) -> bool:
+        """Whether records have no acknowledgement yet, or one that has not been sent."""
+        return any(records or records.has_acknowledgements for records in self._records.values())
+
+    def records_of(self, place: TopicIdPartition) -> AcquiredRecords:
+        return self._records.setdefault(place, AcquiredRecords())
+
+    def acquired(self, now_ms: float, lock_ms: int) -> None:
+        """Records have been acquired for this time."""
+        self._renew_ms = min(self.renew_ms, now_ms + RENEW_AT * lock_ms)
+
+    def next_request(
+        self, now_ms: float, *, wants_records: bool, renewal_is_supported: bool
+    ) -> ShareFetch | ShareAcknowledge | None:
+        """The request to send now.
+
+        wants_records         whether more records are wanted
+        renewal_is_supported  whether the broker can extend the time of acquired records
+        """
+        if self.request_pending or self.closed:
+            return None
+        if renewal_is_supported and now_ms >= self.renew_ms:
+            acknowledgements = {partition: records.renewal() for partition, records in self._records.items() if records}
+            self._renew_ms = float("inf")
+            return self._begun(ShareAcknowledge(self.epoch, acknowledgements, renewal=True, automatic=True))
+        has_renewals = any(records.has_renewals for records in self._records.values())
+        if wants_records and self.wanted and now_ms >= self.pause_ms and not has_renewals:
+            added = tuple(sorted(self.wanted - self._known_partitions))
+            removed = tuple(sorted(self._known_partitions - self.wanted))
+            self._known_partitions = self.wanted
+            return self._begun(ShareFetch(self.epoch, added, removed, self._take_acknowledgements()))
+        acknowledgements = self._take_acknowledgements() if self.epoch != NEW else {}
+        if not acknowledgements:
+            return None
+        return self._begun(ShareAcknowledge(self.epoch, acknowledgements, renewal=has_renewals))
+
+    def final_request(self) -> ShareAcknowledge | None:
+        """Send the remaining acknowledgements, and end the session; None: nothing can be sent now."""
+        if self.request_pending or self.closed:
+            return None
+        if self.epoch == NEW:
+            self.closed = True
+            return None
+        self.closed = True
+        self.request_pending = True
+        acknowledgements = {
+            partition: tuple(row for row in rows if row.kind != RENEW)
+            for partition, rows in self._take_acknowledgements().items()
+        }
+        return ShareAcknowledge(FINAL, {partition: rows for partition, rows in acknowledgements.items() if rows})
+
+    def on_response(self, error: int = 0) -> bool:
+        """The request has been answered. Returns whether the session continues; if not, its records are lost."""
+        self.request_pending = False
+        if error:
+            self.reset()
+            return False
+        self.epoch = 1 if self.epoch == LAST else self.epoch + 1
+        return True
+
+    def reset(self) -> bool:
+        """The broker no longer knows the session. Returns whether acquired records are lost by that."""
+        has_lost = self.has_unacknowledged
+        self.epoch, self.request_pending, self._known_partitions, self._records = NEW, False, frozenset(), {}
+        return has_lost
+
+    def _begun(self, request: ShareFetch | ShareAcknowledge) -> ShareFetch | ShareAcknowledge:
+        self.request_pending = True
+        return request
+
+    def _take_acknowledgements(self) -> dict[TopicIdPartition, tuple[Acknowledgement, ...]]:
+        acknowledgements = {
+            partition: records.take_acknowledgements()
+            for partition, records in self._records.items()
+            if records.has_acknowledgements
+        }
+        self._records = {partition: records for partition, records in self._records.items() if records}
+        return acknowledgements

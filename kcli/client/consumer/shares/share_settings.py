@@ -1,0 +1,49 @@
+"""The settings of share consumers: Kafka's names and defaults, checked when they are read."""
+
+from collections.abc import Mapping
+from typing import NamedTuple, Self
+
+from kcli.client.pipeline.client_settings import LONG, TypedSettings, refuse_unsupported
+from kcli.errors import Failure
+
+# Settings of other consumers, which Kafka does not allow here.
+NOT_HERE = (
+    "auto.offset.reset", "enable.auto.commit", "group.instance.id", "isolation.level", "partition.assignment.strategy",
+    "interceptor.classes", "session.timeout.ms", "heartbeat.interval.ms", "group.protocol", "group.remote.assignor",
+)  # fmt: skip
+MODES = ("batch_optimized", "record_limit")
+
+
+class ShareSettings(NamedTuple):
+    """strict: acquire at most `records` at a time, not whole batches."""
+
+    group: str
+    records: int = 500
+    max_wait_ms: int = 500
+    min_bytes: int = 1
+    max_bytes: int = 50 << 20
+    strict: bool = False
+    check_crcs: bool = True
+    rack: str | None = None
+    backoff_ms: int = 100
+
+    @classmethod
+    def of(cls, texts: Mapping[str, str], group: str) -> Self:
+        """Raises Failure: an invalid setting, or one that share consumers do not have."""
+        refuse_unsupported(texts)
+        for name in NOT_HERE:
+            if name in texts:
+                raise Failure(f"{name} cannot be set when using a share group.")
+        properties, d = TypedSettings(texts), cls(group)
+        mode = TypedSettings({"share.acquire.mode": texts.get("share.acquire.mode", MODES[0]).lower()})
+        return cls(
+            group,
+            properties.number("max.poll.records", d.records, 1),
+            properties.number("fetch.max.wait.ms", d.max_wait_ms),
+            properties.number("fetch.min.bytes", d.min_bytes),
+            properties.number("fetch.max.bytes", d.max_bytes),
+            mode.choice("share.acquire.mode", MODES[0], MODES) == MODES[1],
+            properties.flag("check.crcs", d.check_crcs),
+            texts.get("client.rack", "").strip() or None,
+            properties.number("retry.backoff.ms", d.backoff_ms, bits=LONG),
+        )

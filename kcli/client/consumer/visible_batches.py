@@ -1,0 +1,30 @@
+"""Which fetched batches a consumer may see: never transaction markers, and with read_committed no aborted records.
+
+A broker lists the aborted transactions that overlap its response; each ends at its marker.
+Source: KIP-98.
+"""
+
+from collections import deque
+from collections.abc import Iterable
+
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
+
+
+class VisibleBatches:
+    """Filters the batches of one partition in one response, which must be passed in order."""
+
+    def __init__(self, aborted: Iterable[tuple[int, int]]) -> None:
+        """`aborted`: (producer id, first offset)."""
+        self._aborted = deque(sorted(aborted, key=lambda row: row[1]))
+        self._aborted_producers: set[int] = set()
+
+    def is_visible(self, block: FetchedBatch) -> bool:
+        """Whether the batch may be seen. Must be called for every transactional batch and every marker."""
+        head = block.head
+        while self._aborted and self._aborted[0][1] < head.next_offset:
+            self._aborted_producers.add(self._aborted.popleft()[0])
+        if head.attributes & CONTROL:
+            self._aborted_producers.discard(head.producer_id)  # the next marker of a producer ends its transaction
+            return False
+        return not (head.attributes & TRANSACTIONAL and head.producer_id in self._aborted_producers)

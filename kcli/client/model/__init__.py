@@ -1,0 +1,255 @@
+"""Immutable values that most tools share: topics, partitions, brokers, settings, the quorum.
+
+The other modules of this package hold the values of one subject each. All are named tuples, because defining a
+dataclass takes 0.7 ms, and a command runs for 80 ms. Ids of topics and directories are strings as Kafka prints them:
+22 characters of URL-safe base64.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+TopicPartition = tuple[str, int]
+ZERO_ID = "AAAAAAAAAAAAAAAAAAAAAA"
+INTERNAL_TOPICS = frozenset({"__consumer_offsets", "__transaction_state", "__share_group_state"})
+
+
+class Broker(NamedTuple):
+    id: int
+    host: str
+    port: int
+    rack: str | None = None
+    fenced: bool = False
+
+
+class Cluster(NamedTuple):
+    """controller: a broker that accepts requests for the controller; None if there is none"""
+
+    id: str | None
+    controller: int | None
+    brokers: tuple[Broker, ...]
+
+
+class Partition(NamedTuple):
+    """leader: None if there is none. elr, last_known_elr: None if the broker is too old to report them"""
+
+    id: int
+    leader: int | None
+    replicas: tuple[int, ...]
+    isr: tuple[int, ...]
+    elr: tuple[int, ...] | None = None
+    last_known_elr: tuple[int, ...] | None = None
+    leader_epoch: int = -1
+    offline: tuple[int, ...] = ()
+
+
+class Topic(NamedTuple):
+    """partitions: sorted by id. id: ZERO_ID if the broker does not support topic ids"""
+
+    name: str
+    id: str
+    partitions: tuple[Partition, ...]
+    internal: bool = False
+
+
+class TopicListing(NamedTuple):
+    """A topic without its partitions."""
+
+    name: str
+    id: str
+    internal: bool
+
+
+class NewTopic(NamedTuple):
+    """A topic to create. None: the broker's default. assignment: the replicas of each partition, instead of numbers"""
+
+    name: str
+    partitions: int | None = None
+    replication_factor: int | None = None
+    assignment: tuple[tuple[int, ...], ...] = ()
+    configs: Mapping[str, str] = {}
+
+
+class CreatedTopic(NamedTuple):
+    """A topic that was created or validated. If this user may not describe it: -1 partitions, and no settings."""
+
+    name: str
+    id: str
+    partitions: int
+    replication_factor: int
+    settings: Mapping[str, str | None] = {}
+
+
+class Reassignment(NamedTuple):
+    """A reassignment in progress. replicas: all current ones, including those being added and removed"""
+
+    topic: str
+    partition: int
+    replicas: tuple[int, ...]
+    adding: tuple[int, ...]
+    removing: tuple[int, ...]
+
+
+class ConfigResource(NamedTuple):
+    """A resource with settings. kind: topic, broker, broker-logger, client-metrics or group"""
+
+    kind: str
+    name: str
+
+
+class Synonym(NamedTuple):
+    name: str
+    value: str | None
+    source: str
+
+
+class Setting(NamedTuple):
+    """A setting of a resource. value: None if it is sensitive. source: Kafka's name, such as DYNAMIC_TOPIC_CONFIG"""
+
+    name: str
+    value: str | None
+    source: str
+    sensitive: bool = False
+    read_only: bool = False
+    synonyms: tuple[Synonym, ...] = ()
+
+    @property
+    def default(self) -> bool:
+        """Whether it is not set at any level."""
+        return self.source == "DEFAULT_CONFIG"
+
+
+class TopicDescription(NamedTuple):
+    """A topic with its own settings, its effective min.insync.replicas, and reassignments by partition."""
+
+    topic: Topic
+    settings: tuple[Setting, ...]
+    min_isr: int
+    moves: Mapping[int, Reassignment]
+
+    @property
+    def replication_factor(self) -> int:
+        """The replication factor of the first partition."""
+        partitions = self.topic.partitions
+        return self.factor(partitions[0]) if partitions else 0
+
+    def factor(self, partition: Partition) -> int:
+        """The number of replicas of a partition, without those that a reassignment is adding."""
+        move = self.moves.get(partition.id)
+        if move is None or set(partition.replicas).isdisjoint(move.adding + move.removing):
+            return len(partition.replicas)
+        return len(partition.replicas) - len(move.adding)
+
+
+class SettingManual(NamedTuple):
+    """What a setting means. choices: all its values, if they are few
+
+    factors  the broker settings that it takes its default from, each with the factor from their unit to its own
+    """
+
+    about: str | None
+    default: str | None
+    choices: tuple[str, ...] = ()
+    factors: Mapping[str, int] = {}
+
+
+class SettingChange(NamedTuple):
+    """A change of a setting. operation: set, delete, append or subtract"""
+
+    name: str
+    value: str | None
+    operation: str = "set"
+
+
+class QuorumReplica(NamedTuple):
+    """A voter or observer of the controller quorum. Timestamps: -1 if unknown"""
+
+    id: int
+    directory_id: str
+    log_end_offset: int
+    last_fetch_timestamp_ms: int
+    last_caught_up_timestamp_ms: int
+
+
+class QuorumNode(NamedTuple):
+    """The addresses of a controller. listeners: (listener name, host, port)"""
+
+    id: int
+    listeners: tuple[tuple[str, str, int], ...]
+
+
+class Quorum(NamedTuple):
+    leader: int
+    leader_epoch: int
+    high_watermark: int
+    voters: tuple[QuorumReplica, ...]
+    observers: tuple[QuorumReplica, ...]
+    nodes: tuple[QuorumNode, ...]
+
+
+class FeatureLevel(NamedTuple):
+    """A feature at a level. release: the release name of a metadata.version, such as 4.4-IV2"""
+
+    name: str
+    level: int
+    release: str | None = None
+
+
+class FirstVoter(NamedTuple):
+    """A controller of a new dynamic quorum."""
+
+    id: int
+    host: str
+    port: int
+    directory_id: str
+
+
+class DirectoryMeta(NamedTuple):
+    """The content of a log directory's meta.properties. None: the file does not contain this key"""
+
+    cluster_id: str | None
+    node_id: int | None
+    directory_id: str | None
+    version: int = 1
+
+
+class ScramCredential(NamedTuple):
+    """A user's SCRAM credential as brokers store it. mechanism: 1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512"""
+
+    user: str
+    mechanism: int
+    salt: bytes
+    stored_key: bytes
+    server_key: bytes
+    iterations: int
+
+
+class LogDir(NamedTuple):
+    """The state of a log directory. kind: missing, file, empty (not formatted), formatted or broken
+
+    meta   for a formatted one: its meta.properties
+    error  for a broken one: what is wrong with its meta.properties
+    """
+
+    path: str
+    kind: str
+    meta: DirectoryMeta | None = None
+    error: str = ""
+
+
+class LocalNode(NamedTuple):
+    """A node of a local cluster. The port of a role that the node does not have is None.
+
+    host           the address on which it listens; 0.0.0.0: all addresses of this machine
+    advertised     the host name for clients, if it differs from `host`
+    login          client settings to authenticate as the cluster itself; empty: no authentication is required
+    registry_port  of the broker's schema registry; None: it serves none
+    """
+
+    id: int
+    roles: tuple[str, ...]
+    port: int | None
+    controller_port: int | None
+    host: str = "localhost"
+    advertised: str | None = None
+    login: Mapping[str, str] = {}
+    registry_port: int | None = None

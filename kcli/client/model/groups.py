@@ -1,0 +1,206 @@
+"""Consumer groups as their coordinators describe them, their committed offsets, and their lag."""
+
+from collections.abc import Callable, Iterable, Mapping
+from typing import NamedTuple
+
+from kcli.client.model import Broker, TopicPartition
+
+CONSUMER_TYPE, CLASSIC_TYPE, SHARE_TYPE, STREAMS_TYPE = "Consumer", "Classic", "Share", "Streams"
+CONSUMER_PROTOCOL = "consumer"  # the protocol type of classic consumers; empty for groups that only commit offsets
+EMPTY, STABLE, DEAD = "Empty", "Stable", "Dead"
+CLOSE_MS = 10_000  # a normal delay, because consumers commit only every 5 s by default
+FailedItem = TopicPartition | str | int  # a partition, group or broker for which a request failed
+
+
+class GroupListing(NamedTuple):
+    """A group without its members. type, state: Kafka's names; "Unknown" if the broker is too old to report them"""
+
+    id: str
+    type: str
+    protocol: str
+    state: str
+
+
+class GroupMember(NamedTuple):
+    """A member. epoch, target: not for classic groups. upgraded: whether it uses KIP-848; None: unknown"""
+
+    id: str
+    instance_id: str | None
+    client_id: str
+    host: str
+    assignment: tuple[TopicPartition, ...]
+    epoch: int | None = None
+    target: tuple[TopicPartition, ...] = ()
+    upgraded: bool | None = None
+
+
+class Group(NamedTuple):
+    """A group with its members. assignor: may be empty. epoch, target_epoch: not for classic groups"""
+
+    id: str
+    type: str
+    state: str
+    assignor: str
+    members: tuple[GroupMember, ...]
+    coordinator: Broker
+    epoch: int | None = None
+    target_epoch: int | None = None
+
+
+class CommittedOffset(NamedTuple):
+    """The committed offset of a group for a partition. leader_epoch: -1 if unknown"""
+
+    offset: int
+    leader_epoch: int = -1
+    metadata: str = ""
+
+
+class ShareStart(NamedTuple):
+    """The share-partition start offset: the first record that a share group has not finished.
+
+    lag  the number of records that are not acknowledged; None: the broker does not report it
+    """
+
+    offset: int
+    leader_epoch: int
+    lag: int | None
+
+
+class PartitionProgress(NamedTuple):
+    """A group's position in a partition. None: no committed offset, unknown end, no assigned member"""
+
+    topic: str
+    partition: int
+    committed: CommittedOffset | None
+    end: int | None
+    member: GroupMember | None
+
+    @property
+    def lag(self) -> int | None:
+        """The number of offsets between the committed one and the end; None if one of them is unknown."""
+        if self.committed is None or self.end is None:
+            return None
+        return self.end - self.committed.offset
+
+
+class OffsetReset(NamedTuple):
+    """A planned change of a committed offset. current: None if there is none"""
+
+    topic: str
+    partition: int
+    current: CommittedOffset | None
+    new_offset: int
+    note: str = ""
+
+    @property
+    def skipped(self) -> int:
+        """The number of records that the group would not read; 0 without a committed offset."""
+        return max(0, self.new_offset - self.current.offset) if self.current else 0
+
+    @property
+    def repeated(self) -> int:
+        """The number of records that the group would read again."""
+        return max(0, self.current.offset - self.new_offset) if self.current else 0
+
+
+class OffsetChange(NamedTuple):
+    """An entry of the journal of offset changes.
+
+    former  the committed offsets before the change, by group and partition; None: there was none
+    new     the offsets after the change; empty in entries from older versions
+    undoes  the entry that this change reverted
+    """
+
+    id: str
+    cluster_id: str | None
+    when: str
+    what: str
+    former: Mapping[str, Mapping[TopicPartition, CommittedOffset | None]]
+    new: Mapping[str, Mapping[TopicPartition, CommittedOffset | None]] = {}
+    undoes: str | None = None
+
+
+class PartitionLag(NamedTuple):
+    """A group's lag in a partition.
+
+    committed  None: there is no committed offset, though a member is assigned to the partition
+    end        None: unknown, because the partition or its leader is missing
+    lag        the number of unread records; None: unknown
+    exact      whether `lag` counts records; otherwise it counts offsets, including markers and gaps
+    lag_ms     the age of the oldest unread record; None: unknown
+    since_ms   the timestamp of that record; None: there is none, or it is unknown
+    """
+
+    topic: str
+    partition: int
+    committed: int | None
+    end: int | None
+    lag: int | None
+    lag_ms: int | None
+    since_ms: int | None = None
+    exact: bool = True
+
+
+class GroupLag(NamedTuple):
+    """The lag of a group. Rates are in records per second; None if there was only one measurement, or no result.
+
+    members     the number of members; None: its coordinator did not report them
+    partitions  None: its coordinator did not report the committed offsets
+    is_losing   whether it reads more slowly than records are written
+    """
+
+    group: str
+    state: str
+    members: int | None
+    partitions: tuple[PartitionLag, ...] | None
+    rate_in: float | None = None
+    rate_out: float | None = None
+    is_losing: bool = False
+
+    @property
+    def lag(self) -> int | None:
+        """The sum of all known lags; None if none is known."""
+        return _reduce_known(sum, [partition.lag for partition in self.partitions or ()])
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the lag of every partition is known; otherwise the real lag can be larger."""
+        return self.partitions is not None and all(partition.lag is not None for partition in self.partitions)
+
+    @property
+    def lag_ms(self) -> int | None:
+        """The longest delay of all partitions; None if it is unknown, or if only delays of 0 are known."""
+        delays = [partition.lag_ms for partition in self.partitions or ()]
+        longest = _reduce_known(max, delays)
+        return None if not longest and None in delays else longest
+
+    @property
+    def since_ms(self) -> int | None:
+        """The timestamp of the oldest unread record."""
+        return _reduce_known(min, [partition.since_ms for partition in self.partitions or ()])
+
+    @property
+    def catch_up_s(self) -> float | None:
+        """Seconds until the lag is 0 at the current rates; None: never, or unknown."""
+        if not self.is_complete or self.lag is None:
+            return None
+        if self.lag == 0:
+            return 0.0
+        if self.rate_in is None or self.rate_out is None or self.rate_out <= self.rate_in:
+            return None
+        return self.lag / (self.rate_out - self.rate_in)
+
+    @property
+    def keeps_up(self) -> bool:
+        """Whether the group is working and its delay is normal."""
+        return bool(self.members) and not self.is_stuck and self.lag_ms is not None and self.lag_ms < CLOSE_MS
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether it will never catch up at the current rates."""
+        return self.is_losing and bool(self.lag)
+
+
+def _reduce_known(function: Callable[[list[int]], int], values: Iterable[int | None]) -> int | None:
+    known = [value for value in values if value is not None]
+    return function(known) if known else None

@@ -1,0 +1,186 @@
+"""Elections and reassignments: plans, progress and history; and replicas on disk."""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+
+ANY = "any"
+ReplicaKey = tuple[str, int, int]
+
+
+class LeaderChange(NamedTuple):
+    """A partition whose leader an election would change. leader: None if it has none"""
+
+    topic: str
+    partition: int
+    leader: int | None
+    elected: int
+
+
+class SkippedElection(NamedTuple):
+    """A partition for which an election would fail, and why."""
+
+    topic: str
+    partition: int
+    why: str
+
+
+class ElectionPreview(NamedTuple):
+    """The effects of an election. Partitions that already have the right leader are in neither list."""
+
+    turns: tuple[LeaderChange, ...]
+    skipped: tuple[SkippedElection, ...]
+
+
+class StoredReplica(NamedTuple):
+    """A replica on a broker's disk. lag: missing records. future: a copy that will replace the current replica"""
+
+    topic: str
+    partition: int
+    size: int
+    lag: int
+    future: bool
+
+
+class LogDirectory(NamedTuple):
+    """A log directory of a broker. error_code: 0, or why it is offline. Bytes: -1 if unknown."""
+
+    path: str
+    error_code: int
+    replicas: tuple[StoredReplica, ...]
+    total_bytes: int = -1
+    usable_bytes: int = -1
+
+
+class TargetReplicas(NamedTuple):
+    """The planned replicas of a partition. log_dirs: the log directory of each replica; ANY: the broker chooses"""
+
+    topic: str
+    partition: int
+    replicas: tuple[int, ...]
+    log_dirs: tuple[str, ...] = ()
+
+    @property
+    def key(self) -> TopicPartition:
+        return self.topic, self.partition
+
+
+class ReassignmentPlan(NamedTuple):
+    """The content of a reassignment file. cluster_id, former (the old replicas): only in files that kcli has written"""
+
+    targets: tuple[TargetReplicas, ...]
+    cluster_id: str | None = None
+    former: Mapping[TopicPartition, tuple[int, ...]] = {}
+
+    @property
+    def directories(self) -> dict["ReplicaKey", str]:
+        """The log directories that the plan requires, by replica."""
+        return {
+            (target.topic, target.partition, broker): path
+            for target in self.targets
+            for broker, path in zip(target.replicas, target.log_dirs, strict=False)
+            if path != ANY
+        }
+
+
+class MoveStatus(NamedTuple):
+    """The progress of a partition. replicas: the current ones; empty if unknown"""
+
+    topic: str
+    partition: int
+    replicas: tuple[int, ...]
+    target: tuple[int, ...]
+    moving: bool
+
+    @property
+    def done(self) -> bool:
+        return not self.moving and self.replicas == self.target
+
+
+class DirectoryMoveStatus(NamedTuple):
+    """The progress of a replica that moves to another log directory of its broker.
+
+    known    whether the broker has answered
+    current  its log directory; None: it is in none that is online
+    future   the directory that it is moving to
+    """
+
+    topic: str
+    partition: int
+    broker: int
+    target: str
+    known: bool = True
+    current: str | None = None
+    future: str | None = None
+
+    @property
+    def moving(self) -> bool:
+        return self.current is not None and self.future is not None
+
+    @property
+    def state(self) -> str:
+        """One of: completed, in progress, elsewhere, cancelled, no directory, no answer."""
+        if not self.known:
+            return "no answer"
+        if self.current is None:
+            return "no directory"
+        if self.future is not None:
+            return "in progress" if self.future == self.target else "elsewhere"
+        return "completed" if self.current == self.target else "cancelled"
+
+    @property
+    def settled(self) -> bool:
+        """Whether the move has ended."""
+        return self.state in ("completed", "cancelled")
+
+
+class CopyProgress(NamedTuple):
+    """How many bytes have been copied to new replicas, out of how many."""
+
+    copied: int
+    total: int
+    replicas: int
+
+
+class PlanProgress(NamedTuple):
+    """The progress of a plan. rate: bytes per second. seconds: remaining time; None: unknown"""
+
+    partitions: int
+    of_partitions: int
+    copied: int
+    total: int
+    rate: int | None
+    seconds: int | None
+
+
+class LeftoverThrottles(NamedTuple):
+    """Brokers and topics on which a replication throttle is set."""
+
+    brokers: tuple[int, ...]
+    topics: tuple[str, ...]
+
+
+class RecordedReassignment(NamedTuple):
+    """An entry of `kcli reassign history`, with the old replicas for a rollback.
+
+    began    start time (ISO 8601)
+    action   execute, apply or rollback; None: from an older version
+    undoes   the entry that a rollback reverts
+    outcome  done, failed, stopped (also by --cancel) or interrupted; None: it is in progress, was killed, or no command
+             waited for it
+    """
+
+    id: str
+    cluster_id: str | None
+    began: str
+    plan: tuple[TargetReplicas, ...]
+    former: tuple[TargetReplicas, ...]
+    action: str | None = None
+    undoes: str | None = None
+    outcome: str | None = None
+
+    @property
+    def what(self) -> str | None:
+        """The action, as other kinds of history name it: a rollback is an undo."""
+        return "undo" if self.action == "rollback" else self.action

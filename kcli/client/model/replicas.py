@@ -1,0 +1,56 @@
+"""Record batches of replicas, and the results of comparing them."""
+
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+
+
+class ReplicaData(NamedTuple):
+    """A part of a replica's log (record batches as stored), and the replica's high watermark."""
+
+    high_watermark: int
+    data: bytes
+
+
+class BatchSummary(NamedTuple):
+    """The fields of a batch that must be equal on all replicas. next_offset: the offset after the batch"""
+
+    last_offset: int
+    next_offset: int
+    checksum: int
+
+
+class ReplicaBatches(NamedTuple):
+    """The decoded batches of ReplicaData. replica: the broker's id"""
+
+    replica: int
+    high_watermark: int
+    batches: tuple[BatchSummary, ...]
+
+
+class BatchDifference(NamedTuple):
+    """Two batches that should be equal. If their offsets are equal, their checksums differ."""
+
+    partition: TopicPartition
+    replicas: tuple[int, int]
+    batches: tuple[BatchSummary, BatchSummary]
+
+    @property
+    def of_offsets(self) -> bool:
+        """Whether the offsets differ. Then later batches cannot be compared."""
+        return self.batches[0].last_offset != self.batches[1].last_offset
+
+
+class BatchComparison(NamedTuple):
+    """next_offset: where to continue; None: the replicas have no more batches in common"""
+
+    next_offset: int | None
+    differences: tuple[BatchDifference, ...]
+
+
+class LargestLag(NamedTuple):
+    """The partition with the most records that have not been compared yet."""
+
+    records: int
+    partition: TopicPartition
+    offset: int

@@ -1,0 +1,122 @@
+"""Groups of Kafka Streams (KIP-1071): the topology of the application, and the tasks of each member."""
+
+from typing import NamedTuple
+
+from kcli.client.model import Broker, TopicPartition
+from kcli.client.model.groups import CommittedOffset
+
+SOURCE, PROCESSOR, SINK = "source", "processor", "sink"
+# Whether the brokers returned a description; the order is that of Kafka's numbers.
+NOT_REQUESTED, NOT_STORED, ERROR, AVAILABLE = "NOT_REQUESTED", "NOT_STORED", "ERROR", "AVAILABLE"
+DESCRIPTION_STATUSES = (NOT_REQUESTED, NOT_STORED, ERROR, AVAILABLE)
+
+
+class Subtopology(NamedTuple):
+    """A part of a topology. sources: topics that other applications write; the other topics are internal"""
+
+    id: str
+    sources: tuple[str, ...]
+    repartitions: tuple[str, ...]
+    changelogs: tuple[str, ...]
+
+
+class TopologyNode(NamedTuple):
+    """A node of a topology.
+
+    kind        SOURCE, PROCESSOR or SINK
+    topics      what a source reads; the one to which a sink writes, and none if it chooses a topic for each record
+    stores      the state stores of a processor
+    successors  the names of the nodes to which it passes records
+    """
+
+    kind: str
+    name: str
+    topics: tuple[str, ...]
+    stores: tuple[str, ...]
+    successors: tuple[str, ...]
+
+
+class TopologyDescription(NamedTuple):
+    """The nodes of an application, as it has described them to the brokers (KIP-1331).
+
+    subtopologies  the id and the nodes of each
+    global_stores  a source and a processor for each; every instance of the application reads the whole topic
+    """
+
+    subtopologies: tuple[tuple[str, tuple[TopologyNode, ...]], ...]
+    global_stores: tuple[tuple[TopologyNode, TopologyNode], ...]
+
+
+class StreamsTasks(NamedTuple):
+    """Tasks as (id of the subtopology, numbers of its partitions)."""
+
+    active: tuple[tuple[str, tuple[int, ...]], ...] = ()
+    standby: tuple[tuple[str, tuple[int, ...]], ...] = ()
+    warmup: tuple[tuple[str, tuple[int, ...]], ...] = ()
+
+
+class StreamsMember(NamedTuple):
+    """A thread of the application. classic: whether it uses the protocol from before KIP-1071"""
+
+    id: str
+    process: str
+    client_id: str
+    host: str
+    epoch: int
+    classic: bool
+    tasks: StreamsTasks
+    target: StreamsTasks
+
+
+class StreamsGroup(NamedTuple):
+    """A group with its members.
+
+    topology_epoch      None: no member has sent the topology yet
+    assignor            None: the broker is too old to report it
+    description         None: it was not requested, or the brokers do not have it
+    description_status  why `description` is None: one of DESCRIPTION_STATUSES
+    """
+
+    id: str
+    state: str
+    epoch: int
+    target_epoch: int
+    topology_epoch: int | None
+    topology: tuple[Subtopology, ...]
+    members: tuple[StreamsMember, ...]
+    coordinator: Broker
+    assignor: str | None = None
+    description: TopologyDescription | None = None
+    description_status: str = NOT_REQUESTED
+
+    @property
+    def sources(self) -> frozenset[str]:
+        """The input topics, which other applications write."""
+        return frozenset(topic for part in self.topology for topic in part.sources)
+
+    @property
+    def read(self) -> frozenset[str]:
+        """All topics for which it commits offsets."""
+        return self.sources | {topic for part in self.topology for topic in part.repartitions}
+
+    @property
+    def internal(self) -> tuple[str, ...]:
+        """The topics that the application has created."""
+        own = {topic for part in self.topology for topic in (*part.repartitions, *part.changelogs)}
+        return tuple(sorted(own - self.sources))
+
+    def partitions(self, member: StreamsMember) -> tuple[TopicPartition, ...]:
+        """The partitions that a member reads for its active tasks."""
+        topics = {part.id: (*part.sources, *part.repartitions) for part in self.topology}
+        rows = {(topic, index) for part, indexes in member.tasks.active for topic in topics[part] for index in indexes}
+        return tuple(sorted(rows))
+
+
+class StreamsProgress(NamedTuple):
+    """A group's position in a partition. committed: None if there is none; then the lag counts all records"""
+
+    topic: str
+    partition: int
+    committed: CommittedOffset | None
+    end: int
+    lag: int

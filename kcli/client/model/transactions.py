@@ -1,0 +1,65 @@
+"""Transactions in the view of their coordinators, and producers in the view of partitions."""
+
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+
+
+class TransactionListing(NamedTuple):
+    """A transactional id. coordinator: the id of a broker. state: Kafka's name"""
+
+    id: str
+    coordinator: int
+    producer_id: int
+    state: str
+
+
+class Transaction(NamedTuple):
+    """A transactional id with all details. start_ms: None if it has no open transaction"""
+
+    id: str
+    coordinator: int
+    producer_id: int
+    producer_epoch: int
+    state: str
+    timeout_ms: int
+    start_ms: int | None
+    partitions: tuple[TopicPartition, ...]
+
+
+class ActiveProducer(NamedTuple):
+    """A partition's state of a producer. start: the first offset of its open transaction. Other numbers: -1 if unset"""
+
+    producer_id: int
+    epoch: int
+    coordinator_epoch: int
+    last_sequence: int
+    last_timestamp_ms: int
+    start: int | None
+
+
+class HangingTransaction(NamedTuple):
+    """An open transaction in a partition that is unknown to all coordinators."""
+
+    topic: str
+    partition: int
+    producer: ActiveProducer
+    minutes: int
+
+
+class BlockingTransaction(NamedTuple):
+    """An open transaction that blocks consumers with read_committed.
+
+    open_ms     time since it began
+    quiet_ms    time since its producer last wrote a record
+    left_ms     time until its coordinator aborts it
+    records     the number of offsets from its first record to the end
+    partitions  the blocked partitions
+    """
+
+    id: str
+    open_ms: int
+    quiet_ms: int
+    left_ms: int
+    records: int
+    partitions: tuple[TopicPartition, ...]

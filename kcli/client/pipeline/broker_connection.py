@@ -1,0 +1,518 @@
+"""One non-blocking connection to one broker: requests are sent in order, and responses arrive in the same order.
+
+When a quota throttles the client, the broker says for how long it reads no more. The connection is muted for that time:
+requests wait here, and their time-outs are extended (KIP-219).
+
+A login may be valid for a limited time only (KIP-368). The connection then continues on a new socket, which
+`continue_on` provides. Order is kept and nothing is lost, since nothing is sent on the new socket before the old one
+has answered a final request.
+
+`open_connection` blocks (it connects, does TLS and SASL, and requests the API versions), so the event loop calls it in
+a thread.
+"""
+
+import socket
+import struct
+import time
+from collections import deque
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import islice
+from typing import Any, NamedTuple
+
+from kcli import __version__
+from kcli.client.connection import Address
+from kcli.client.pipeline import api_versions
+from kcli.client.pipeline.api_versions import API_VERSIONS, THROTTLED_FROM, VERSIONS, api_name
+from kcli.client.pipeline.meter import CLIENT, Meter
+from kcli.client.transport import cluster_check, request_trace, sockets
+from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
+from kcli.errors import Failure, Refused, Unreachable
+from kcli_protocol import api as protocol
+from kcli_protocol import frames
+from kcli_protocol.buffers import Buffer
+from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.frames import RequestHeader
+from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+
+MAX_FRAME_BYTES = 1 << 30
+STAGING_BYTES = 1 << 16
+SMALL_BYTES = 1 << 14  # for TLS, smaller pieces are joined: each call sends a record of its own
+MAX_BUFFERS = 256  # of one sendmsg
+FRONT_BYTES = 8  # api, version and correlation id
+_size = struct.Struct(">i")
+_front = struct.Struct(">ihhi").pack  # size, api, version, correlation id
+
+# Gets the bodies of responses that have arrived together, in order; None: there will be no response.
+OnResponseBodies = Callable[[Sequence[memoryview | None]], None]
+OnResponse = Callable[[Any], None]  # gets the message in a response, or None
+
+
+class Malformed(Failure):
+    """A response that no Kafka broker sends."""
+
+
+class ConnectionLost(ConnectionError):
+    """The connection has ended. Exceptions of callbacks are passed on as they are."""
+
+
+class HeaderFormat(NamedTuple):
+    """The headers of a version of a request and of its response."""
+
+    request_tail: bytes  # what follows the correlation id
+    response_version: int  # the version of the response header
+
+
+PendingRequest = tuple[int, HeaderFormat, float, OnResponseBodies]  # with its correlation id and deadline in ms
+
+
+class BrokerVersions(NamedTuple):
+    """The oldest and newest version of each API that a broker supports, and the level of each feature."""
+
+    versions: Mapping[int, tuple[int, int]]
+    features: Mapping[str, int]
+    throttle_ms: int = 0  # for how long the client is throttled
+
+
+def monotonic_ms() -> float:
+    return time.monotonic() * 1000
+
+
+class BrokerConnection:
+    """`opened` is connected and authenticated; `spoken` is the broker's response to ApiVersions."""
+
+    def __init__(
+        self,
+        opened: socket.socket,
+        address: Address,
+        client_id: str,
+        spoken: BrokerVersions,
+        now_ms: Callable[[], float] = monotonic_ms,
+        lifetime_ms: int = 0,
+    ) -> None:
+        self.address, self._versions, self.features = address, spoken.versions, spoken.features
+        self._now_ms, self.lifetime_ms = now_ms, lifetime_ms  # of the login; 0: unlimited
+        self._common_versions: dict[int, int] = {}
+        self.meter: Meter | None = None
+        self.scope = CLIENT  # the name of this node in metrics
+        self._sent_requests: deque[tuple[int, float]] = deque()  # API and time of each request, if there is a meter
+        self._client_id = client_id
+        self._socket = opened
+        opened.setblocking(False)
+        self._sends_many_buffers = not hasattr(opened, "pending")  # a TLS socket accepts one buffer at a time
+        self._correlation = 0
+        self._pending: deque[PendingRequest] = deque()
+        self._header_formats: dict[tuple[int, int], HeaderFormat] = {}
+        self._outgoing: deque[Buffer] = deque()
+        self._staging = memoryview(bytearray(STAGING_BYTES))
+        self._staged_bytes = 0  # bytes in staging
+        self._large_frame: memoryview | None = None  # a frame that is too large for the staging buffer
+        self._frame_buffers: list[bytearray] = []  # buffers of such frames, for reuse
+        self._large_frame_bytes = 0
+        self.received_ms = now_ms()  # when data last arrived; set by the owner
+        self.muted_until_ms = 0.0  # 0: not muted. The owner resets it
+        self.mute(spoken.throttle_ms)
+        self._next_connection: BrokerConnection | None = None
+        self._old_outgoing: deque[Buffer] = deque()  # data for the old socket, when there is a new one
+        self._final_request = 0  # the id of the final request on the old socket
+
+    @property
+    def named(self) -> str:
+        return f"{self.address[0]}:{self.address[1]}"
+
+    def fileno(self) -> int:
+        return self._socket.fileno()
+
+    def close(self) -> None:
+        self._socket.close()
+        if self._next_connection:
+            self._next_connection.close()
+
+    @property
+    def in_flight(self) -> int:
+        """How many requests wait for their responses."""
+        return len(self._pending)
+
+    @property
+    def request_count(self) -> int:
+        """The number of the last request."""
+        return self._correlation
+
+    @property
+    def next_deadline_ms(self) -> float | None:
+        # Responses arrive in order, so only the first deadline counts.
+        return self._pending[0][2] if self._pending else None
+
+    @property
+    def has_unsent_data(self) -> bool:
+        return bool(self._outgoing or self._old_outgoing)
+
+    @property
+    def has_sendable_data(self) -> bool:
+        """Whether there is data that may be sent now."""
+        return bool(self._old_outgoing if self._next_connection else self._outgoing) and not self.muted_until_ms
+
+    def mute(self, throttle_ms: int) -> None:
+        """Send nothing for this time, and extend the deadlines of pending requests by it."""
+        if throttle_ms <= 0:
+            return
+        now_ms = self._now_ms()
+        added_ms = now_ms + throttle_ms - max(now_ms, self.muted_until_ms)
+        if added_ms > 0:
+            self.muted_until_ms = now_ms + throttle_ms
+            self._pending = deque(
+                (correlation_id, header_format, deadline_ms + added_ms, on_response)
+                for correlation_id, header_format, deadline_ms, on_response in self._pending
+            )
+
+    def version(self, api: int) -> int:
+        """The newest version of `api` that both sides support. Raises Refused(UNSUPPORTED_VERSION)."""
+        common = self._common_versions.get(api)
+        if common is not None:
+            return common
+        oldest, newest = self._versions.get(api, (0, -1))
+        version = api_versions.common_version(api, oldest, newest)
+        if version is None:
+            message = f"The broker at {self.named} and kcli support no common version of {api_name(api)}"
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, message)
+        self._common_versions[api] = version
+        return version
+
+    def request(
+        self, api: int, message: Any, deadline_ms: float, on_response: OnResponse, *, newest: int | None = None
+    ) -> None:
+        """Queue a request; `on_response` gets the response message, or None if none will come.
+
+        newest  the newest version that may be used
+        raises  Refused: the broker does not support this API
+        """
+        version = self.version(api) if newest is None else min(self.version(api), newest)
+
+        def on_body(bodies: Sequence[memoryview | None]) -> None:
+            (body,) = bodies
+            on_response(None if body is None else self.decode_response(api, version, body))
+
+        try:
+            body = protocol.encode_request(api, version, message)
+        except UnicodeEncodeError:
+            raise  # the command line reports which name is not valid text
+        except ValueError as error:
+            why = f"The values do not fit into a request {api_name(api)}: {error}"
+            raise Refused(ErrorCode.INVALID_REQUEST, why) from error
+        self.request_encoded(api, version, [[body]], deadline_ms, on_body)
+
+    def decode_response(self, api: int, version: int, body: Buffer) -> Any:
+        """The message in the body of a response. If it says that the client is throttled, the connection is muted."""
+        try:
+            message = protocol.decode_response(api, version, body)
+        except Rejected as error:
+            raise Malformed(
+                f"The broker at {self.named} sent an invalid response to {api_name(api)}: {error.message}"
+            ) from error
+        if version >= THROTTLED_FROM[api]:
+            self.mute(message.throttle_time_ms)
+        return message
+
+    def request_encoded(
+        self,
+        api: int,
+        version: int,
+        bodies: Iterable[Sequence[Buffer]],
+        deadline_ms: float,
+        on_bodies: OnResponseBodies | None,
+    ) -> None:
+        """Queue requests that are already encoded, each in pieces. Without `on_bodies` no responses are expected."""
+        header_format = self._header_formats.get((api, version)) or self._header_format(api, version)
+        tail, outgoing, tracer = header_format.request_tail, self._outgoing, request_trace.tracer
+        if self.muted_until_ms:
+            deadline_ms += max(0.0, self.muted_until_ms - self._now_ms())
+        for body in bodies:
+            self._correlation = correlation = (self._correlation + 1) & 0x7FFFFFFF
+            size = sum(map(len, body), FRONT_BYTES + len(tail))
+            outgoing.append(_front(size, api, version, correlation) + tail)
+            outgoing += body
+            if on_bodies:
+                callback = _traced(tracer, api, version, body, on_bodies) if tracer else on_bodies
+                self._pending.append((correlation, header_format, deadline_ms, callback))
+            if self.meter:
+                self.meter.request_sent(self.scope, api, size + _size.size)
+                if on_bodies:
+                    self._sent_requests.append((api, self.meter.now_ms()))
+
+    def _header_format(self, api: int, version: int) -> HeaderFormat:
+        frame = frames.request_frame(RequestHeader(api, version, 0, self._client_id), b"")
+        header_format = HeaderFormat(frame[_size.size + FRONT_BYTES :], protocol.header_versions(api, version)[1])
+        self._header_formats[api, version] = header_format
+        return header_format
+
+    def flush(self) -> None:
+        """Send as much as the socket accepts; nothing while muted. Raises ConnectionLost."""
+        if self.muted_until_ms:
+            return
+        queue = self._old_outgoing if self._next_connection else self._outgoing
+        try:
+            while queue:
+                if self._sends_many_buffers:
+                    buffers = list(islice(queue, MAX_BUFFERS))
+                    sent = self._socket.sendmsg(buffers)
+                    if self.meter:
+                        self.meter.add(CLIENT, "operation")
+                    if len(buffers) == len(queue) and sent == sum(map(len, buffers)):
+                        queue.clear()
+                        return
+                else:
+                    _join_small_pieces(queue)
+                    sent = self._socket.send(queue[0])
+                    if self.meter:
+                        self.meter.add(CLIENT, "operation")
+                while queue and sent >= len(queue[0]):
+                    sent -= len(queue.popleft())
+                if sent:
+                    queue[0] = memoryview(queue[0])[sent:]
+        except BlockingIOError:
+            return
+        except OSError as error:
+            if not _needs_retry(error):
+                raise ConnectionLost(str(error)) from error
+
+    def receive(self) -> None:
+        """Read what has arrived, and pass on whole responses. Raises ConnectionLost, and what callbacks raise."""
+        while True:
+            try:
+                buffer = (
+                    self._staging[self._staged_bytes :]
+                    if self._large_frame is None
+                    else self._large_frame[self._large_frame_bytes :]
+                )
+                received = self._socket.recv_into(buffer)
+                if self.meter:
+                    self.meter.add(CLIENT, "operation")
+            except BlockingIOError:
+                return
+            except OSError as error:
+                if _needs_retry(error):
+                    return
+                raise ConnectionLost(str(error)) from error
+            if not received:
+                raise ConnectionLost("the broker closed the connection")
+            if self._large_frame is None:
+                self._staged_bytes += received
+                self._take_frames()
+            else:
+                self._large_frame_bytes += received
+                if self._large_frame_bytes == len(self._large_frame):
+                    frame, self._large_frame = self._large_frame, None
+                    self._deliver([frame])
+                    if self._sends_many_buffers and not self._pending:
+                        return  # no further response is expected
+            if received < len(buffer) and self._sends_many_buffers:
+                return  # that was all; a TLS socket may hold more
+
+    # --- continuing on another socket
+
+    def continue_on(self, new_connection: "BrokerConnection", timeout_ms: float) -> None:
+        """Continue on the socket of another connection, as soon as `can_switch` allows it."""
+
+        def on_final_response(bodies: Sequence[memoryview | None]) -> None:
+            self._final_request = 0
+
+        self.request_encoded(API_VERSIONS, 0, [[]], self._now_ms() + timeout_ms, on_final_response)
+        self._next_connection, self._final_request = new_connection, self._correlation
+        self._old_outgoing, self._outgoing = self._outgoing, deque()
+
+    def can_switch(self, *, lost: bool = False) -> bool:
+        """Whether there is a new socket, and no response is expected on the old one.
+
+        lost   the old one has ended: then the final request needs no response
+        """
+        return self._next_connection is not None and (
+            not self._final_request or (lost and self._pending[0][0] == self._final_request and not self._old_outgoing)
+        )
+
+    def switch(self) -> None:
+        """Replace the old socket by the new one."""
+        new_connection = self._next_connection
+        assert new_connection, "there is a new connection"
+        if self._final_request:  # the old socket ended before the final response
+            self._pending.popleft()
+            if self.meter:
+                self._sent_requests.popleft()
+        self._socket.close()
+        self._socket, self._sends_many_buffers, self._versions = (
+            new_connection._socket,
+            new_connection._sends_many_buffers,
+            new_connection._versions,
+        )
+        self.features, self.lifetime_ms, self.muted_until_ms = (
+            new_connection.features,
+            new_connection.lifetime_ms,
+            new_connection.muted_until_ms,
+        )
+        self._common_versions.clear()
+        self._next_connection, self._final_request, self._staged_bytes, self._large_frame = None, 0, 0, None
+
+    def drop(self) -> None:
+        """Close, and pass None to the callbacks of all pending requests."""
+        self.close()
+        pending, self._pending = self._pending, deque()
+        self._outgoing.clear()
+        self._old_outgoing.clear()
+        for request in pending:
+            request[-1]([None])
+
+    def _take_frames(self) -> None:
+        at, staged = 0, self._staged_bytes
+        received = memoryview(self._staging[:staged].tobytes())  # a copy, since callbacks may keep their views
+        complete_frames = []
+        while staged - at >= 4:
+            (size,) = _size.unpack_from(received, at)
+            end = at + 4 + size
+            if not 4 <= size <= MAX_FRAME_BYTES:
+                raise Malformed(f"The server at {self.named} does not speak Kafka's protocol", "Check the port.")
+            if end <= staged:
+                complete_frames.append(received[at + 4 : end])
+                at = end
+            elif size > STAGING_BYTES // 2:
+                self._large_frame, self._large_frame_bytes = self._frame_buffer(size), staged - at - 4
+                self._large_frame[: self._large_frame_bytes] = received[at + 4 :]
+                at = staged
+            else:
+                break
+        if 0 < at < staged:
+            self._staging[: staged - at] = received[at:]
+        self._staged_bytes = staged - at
+        self._deliver(complete_frames)
+
+    def _frame_buffer(self, size: int) -> memoryview:
+        """Memory for a large frame: that of an earlier one without views, since new memory is expensive."""
+        for buffer in self._frame_buffers:
+            if len(buffer) >= size:
+                try:
+                    buffer.append(0)  # fails while there are views
+                except BufferError:
+                    continue
+                buffer.pop()
+                return memoryview(buffer)[:size]
+        new_buffer = bytearray(size + size // 8)
+        self._frame_buffers = [*self._frame_buffers[-1:], new_buffer]
+        return memoryview(new_buffer)[:size]
+
+    def _deliver(self, responses: Sequence[memoryview]) -> None:
+        """Pass on responses. Successive ones with the same callback are passed in one call."""
+        bodies = []
+        for frame in responses:
+            pending = self._pending  # a callback may have replaced it
+            if not pending or pending[0][0] != _size.unpack_from(frame)[0]:
+                raise Malformed(f"The broker at {self.named} sent a response without a request")
+            _, header_format, _, on_bodies = pending.popleft()
+            try:
+                _, at = frames.decode_response_header(frame, header_format.response_version)
+            except Rejected as error:
+                raise Malformed(f"The broker at {self.named} sent an invalid response: {error.message}") from error
+            if self.meter:
+                self.meter.response_received(self.scope, len(frame) + _size.size, *self._sent_requests.popleft())
+            bodies.append(frame[at:])
+            if frame is responses[-1] or not pending or pending[0][3] != on_bodies:
+                on_bodies(bodies)
+                bodies = []
+
+
+def _traced(
+    tracer: request_trace.RequestTracer, api: int, version: int, request: Sequence[Buffer], on_bodies: OnResponseBodies
+) -> OnResponseBodies:
+    """Pass the response to one request to the tracer (--explain) before `on_bodies` gets it."""
+    pieces = [bytes(piece) for piece in request]
+
+    def on_traced_body(bodies: Sequence[memoryview | None]) -> None:
+        if bodies[0] is not None:
+            tracer.on_response(api, version, pieces, bodies[0])
+        on_bodies(bodies)
+
+    return on_traced_body
+
+
+def _join_small_pieces(queue: deque[Buffer]) -> None:
+    """Join the first pieces, until they have SMALL_BYTES or a large one follows."""
+    pieces, size = list[Buffer](), 0
+    while queue and size < SMALL_BYTES and len(queue[0]) <= SMALL_BYTES:
+        size += len(queue[0])
+        pieces.append(queue.popleft())
+    if pieces:
+        queue.appendleft(b"".join(pieces))
+
+
+def _needs_retry(error: OSError) -> bool:
+    """Whether the error only means that a TLS socket must be called again when the network is ready."""
+    return type(error).__name__ in ("SSLWantReadError", "SSLWantWriteError")
+
+
+def open_connection(
+    address: Address,
+    settings: Mapping[str, str],
+    timeout_s: float,
+    now_ms: Callable[[], float] = monotonic_ms,
+    expected: cluster_check.ExpectedBroker | None = None,
+) -> BrokerConnection:
+    """Connect, authenticate, and request the API versions. Blocks.
+
+    expected  the broker that must answer; None: any
+    raises    Unreachable: no broker responds (in time), or another one (WrongBroker)
+              Failure: an invalid setting, a rejected certificate or password, or no Kafka broker
+    """
+    client_id = sockets.client_id(settings)
+    opened, lifetime_ms = sockets.open_session(address, settings, timeout_s)
+    broker = f"{address[0]}:{address[1]}"
+    try:
+        deadline = Deadline(timeout_s)
+        # Only the newer version returns features; every broker supports version 0.
+        versions = _request_versions(opened, deadline, broker, client_id, VERSIONS[API_VERSIONS][1])
+        versions = versions or _request_versions(opened, deadline, broker, client_id, 0)
+        assert versions, "version 0 is always known"
+        if expected:
+            cluster_check.check_broker(opened, expected, versions.versions, client_id, deadline)
+        return BrokerConnection(opened, address, client_id, versions, now_ms, lifetime_ms)
+    except TimeoutError as error:
+        opened.close()
+        raise Unreachable(
+            f"The broker at {broker} did not answer ApiVersions within {in_seconds(timeout_s)}"
+        ) from error
+    except OSError as error:
+        opened.close()
+        raise sockets.early_end(address, error, "ApiVersions") from error
+    except Failure:
+        opened.close()
+        raise
+
+
+def _request_versions(
+    opened: socket.socket, deadline: Deadline, broker: str, client_id: str, version: int
+) -> BrokerVersions | None:
+    """Request ApiVersions; None: the broker does not support this version of it. Raises OSError, Failure."""
+    send(opened, versions_request(client_id, version), deadline)
+    (size,) = _size.unpack(receive(opened, 4, deadline))
+    if not 10 <= size <= STAGING_BYTES:
+        raise Malformed(f"The server at {broker} does not speak Kafka's protocol", "Check the port.")
+    return read_versions(bytes(receive(opened, size, deadline)), version, broker)
+
+
+def versions_request(client_id: str, version: int) -> bytes:
+    """The first request on a connection, ApiVersions, as a frame."""
+    message = protocol.encode_request(API_VERSIONS, version, ApiVersionsRequest("kcli", __version__))
+    return frames.request_frame(RequestHeader(API_VERSIONS, version, 0, client_id), message)
+
+
+def read_versions(frame: bytes, version: int, broker: str) -> BrokerVersions | None:
+    """The response to ApiVersions; None: the broker does not support this version of it. Raises Failure."""
+    error = int.from_bytes(frame[4:6], "big", signed=True)
+    if error == ErrorCode.UNSUPPORTED_VERSION and version:
+        return None  # the response has version 0
+    if error:
+        raise Refused(error)
+    try:
+        response: ApiVersionsResponse = protocol.decode_response(API_VERSIONS, version, frame, 4)
+    except Rejected as error_:
+        raise Malformed(f"The broker at {broker} sent an invalid response to ApiVersions: {error_.message}") from error_
+    return BrokerVersions(
+        {row.api_key: (row.min_version, row.max_version) for row in response.api_keys},
+        {row.name: row.max_version_level for row in response.finalized_features},
+        response.throttle_time_ms if version >= THROTTLED_FROM[API_VERSIONS] else 0,
+    )

@@ -1,0 +1,307 @@
+"""The settings of producers and consumers: Kafka's names and defaults, checked when they are read.
+
+Settings with an effect that this client does not support are refused by name, never ignored.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple, Self
+
+from kcli.client.connection.properties import advice_on_value
+from kcli.errors import Failure
+from kcli_protocol.records.batch import CODECS, GZIP, LZ4, ZSTD
+
+SHORT, INT, LONG = 15, 31, 63  # the bits of Java's numbers, without the sign
+TYPE_NAMES = {SHORT: "SHORT", INT: "INT", LONG: "LONG"}
+MAX_IDEMPOTENT_IN_FLIGHT = 5  # a broker remembers this number of batches of a producer
+LEVELS = {  # codec: name of the setting, lowest and highest value
+    GZIP: ("compression.gzip.level", -1, 9),
+    LZ4: ("compression.lz4.level", 1, 17),
+    ZSTD: ("compression.zstd.level", -131_072, 22),
+}
+RECOVERY, RECOVERIES = "metadata.recovery.strategy", ("none", "rebootstrap")
+ROUND_ROBIN = "org.apache.kafka.clients.producer.RoundRobinPartitioner"
+# name: values without effect on this client, and what it does not support for all others
+UNSUPPORTED = {
+    "client.dns.lookup": (("use_all_dns_ips",), "canonical host names"),
+    "interceptor.classes": ((), "interceptors"),
+    "metric.reporters": (("org.apache.kafka.common.metrics.JmxReporter",), "metric reporters"),
+    "partitioner.availability.timeout.ms": (("0",), "a partitioner that avoids slow brokers"),
+    "partitioner.class": ((ROUND_ROBIN,), "other partitioners"),
+    "security.providers": ((), "Java's security providers"),
+}
+
+
+class TypedSettings:
+    """Reads typed values from texts. The error messages are Kafka's."""
+
+    def __init__(self, texts: Mapping[str, str]) -> None:
+        self.texts = texts
+
+    def has(self, name: str) -> bool:
+        return name in self.texts
+
+    def number(self, name: str, default: int, low: int = 0, bits: int = INT, high: int | None = None) -> int:
+        text = self.texts.get(name)
+        if text is None:
+            return default
+        try:
+            value = int(text.strip())
+        except ValueError:
+            value = 1 << 64
+        if not -(1 << bits) <= value < 1 << bits:
+            raise _invalid(name, text, f"Not a number of type {TYPE_NAMES[bits]}")
+        if value < low:
+            raise _invalid(name, text, f"Value must be at least {low}")
+        if high is not None and value > high:
+            raise _invalid(name, text, f"Value must be no more than {high}")
+        return value
+
+    def flag(self, name: str, default: bool) -> bool:
+        text = self.texts.get(name)
+        if text is None:
+            return default
+        if text.strip().lower() not in ("true", "false"):
+            raise _invalid(name, text, "Expected value to be either true or false")
+        return text.strip().lower() == "true"
+
+    def choice(self, name: str, default: str, choices: tuple[str, ...]) -> str:
+        text = self.texts.get(name, default).strip()
+        if text not in choices:
+            raise _invalid(name, text, f"String must be one of: {', '.join(choices)}")
+        return text
+
+
+def offset_reset(properties: TypedSettings) -> str:
+    """What to do when an offset is out of range: earliest, latest, by_duration or none. Raises Failure."""
+    if _reset_duration_ms(properties) is not None:
+        return "by_duration"
+    return properties.choice("auto.offset.reset", "latest", ("earliest", "latest", "none"))
+
+
+def _reset_duration_ms(properties: TypedSettings) -> int | None:
+    """The duration of auto.offset.reset=by_duration:PT1H; None for other values. Raises Failure."""
+    text = properties.texts.get("auto.offset.reset", "").strip()
+    strategy, _, duration = text.partition(":")
+    if strategy != "by_duration":
+        return None
+    from kcli.text.durations import duration_in_ms  # few clients have this setting
+
+    duration_ms = duration_in_ms(duration)
+    if duration_ms is None:
+        why = "The value must be of the format 'by_duration:<PnDTnHnMn.nS.>', such as by_duration:PT1H"
+        raise _invalid("auto.offset.reset", text, why)
+    if duration_ms < 0:
+        raise _invalid("auto.offset.reset", text, "Negative duration is not supported")
+    return duration_ms
+
+
+def _invalid(name: str, value: str, why: str) -> Failure:
+    return Failure(f"Invalid value {value} for configuration {name}: {why}", advice_on_value(value))
+
+
+def refuse_unsupported(texts: Mapping[str, str]) -> None:
+    """Raise Failure for settings that this client does not support."""
+    for name, (harmless, feature) in UNSUPPORTED.items():
+        if texts.get(name) and texts[name].strip() not in harmless:
+            raise Failure(f"{name}={texts[name]} is not supported: this client does not support {feature}")
+
+
+class NetworkSettings(NamedTuple):
+    connect_ms: int = 10_000
+    request_timeout_ms: int = 30_000
+    retry_backoff_ms: int = 100
+    retry_backoff_max_ms: int = 1_000
+    reconnect_ms: int = 50
+    reconnect_max_ms: int = 1_000
+    metadata_age_ms: int = 300_000
+    connect_max_ms: int = 30_000
+    idle_ms: int = 540_000  # below 0: unlimited
+    rebootstrap: bool = True  # connect to the bootstrap servers again when no known broker responds
+
+    @classmethod
+    def of(cls, texts: Mapping[str, str]) -> Self:
+        """Raises Failure."""
+        properties, d = TypedSettings(texts), cls()
+        read = properties.number
+        request = read("request.timeout.ms", d.request_timeout_ms)
+        return cls(
+            read("socket.connection.setup.timeout.ms", d.connect_ms, bits=LONG),
+            request,
+            read("retry.backoff.ms", d.retry_backoff_ms, bits=LONG),
+            read("retry.backoff.max.ms", d.retry_backoff_max_ms, bits=LONG),
+            read("reconnect.backoff.ms", d.reconnect_ms, bits=LONG),
+            read("reconnect.backoff.max.ms", d.reconnect_max_ms, bits=LONG),
+            read("metadata.max.age.ms", d.metadata_age_ms, bits=LONG),
+            read("socket.connection.setup.timeout.max.ms", d.connect_max_ms, bits=LONG),
+            read("connections.max.idle.ms", d.idle_ms, -(1 << 63), bits=LONG),
+            TypedSettings({RECOVERY: texts.get(RECOVERY, "rebootstrap").lower()}).choice(RECOVERY, "", RECOVERIES)
+            == "rebootstrap",
+        )
+
+    def patience_ms(self, failures: int) -> int:
+        """How long a connection attempt may take after this number of failures in a row (KIP-601)."""
+        return max(self.connect_ms, min(self.connect_ms << min(failures, 30), self.connect_max_ms))
+
+
+class ProducerSettings(NamedTuple):
+    acks: int = -1
+    batch_size: int = 16_384
+    linger_ms: int = 5
+    buffer_memory: int = 32 << 20
+    codec: int = 0
+    level: int | None = None
+    in_flight: int = 5
+    max_request: int = 1 << 20
+    request_timeout_ms: int = 30_000
+    delivery_ms: int = 120_000
+    retries: int = (1 << 31) - 1
+    retry_backoff_ms: int = 100
+    retry_backoff_max_ms: int = 1_000
+    max_block_ms: int = 60_000
+    idempotence: bool = True
+    ignore_keys: bool = False
+    round_robin: bool = False  # each record goes to the next partition
+    adaptive: bool = True  # partitions of slow leaders get fewer records without a key
+    rack: str | None = None  # records without a key go to leaders in this rack, if there are any
+    transactional_id: str | None = None
+    transaction_ms: int = 60_000  # when the coordinator aborts an open transaction
+
+    @classmethod
+    def of(cls, texts: Mapping[str, str], *, transactions: bool = False) -> Self:
+        """`transactions`: whether this tool supports a transactional.id. Raises Failure."""
+        refuse_unsupported(texts)
+        properties, d = TypedSettings(texts), cls()
+        if texts.get("transactional.id") is not None and not transactions:
+            raise Failure(
+                f"transactional.id={texts['transactional.id']} is not supported: this tool writes no transactions"
+            )
+        _check_allocation_strategy(texts)
+        read = properties.number
+        acks = properties.choice("acks", "all", ("all", "-1", "0", "1"))
+        codec = CODECS.index(properties.choice("compression.type", "none", CODECS))
+        retries = read("retries", d.retries)
+        in_flight = read("max.in.flight.requests.per.connection", d.in_flight, 1)
+        linger = read("linger.ms", d.linger_ms, bits=LONG)
+        request = read("request.timeout.ms", d.request_timeout_ms)
+        delivery = read("delivery.timeout.ms", max(d.delivery_ms, linger + request))
+        if delivery < linger + request:
+            raise Failure("delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms")
+        backoff = read("retry.backoff.ms", d.retry_backoff_ms, bits=LONG)
+        idempotence = _idempotence(properties, acks, retries, in_flight)
+        round_robin = texts.get("partitioner.class") == ROUND_ROBIN
+        return cls(
+            acks=-1 if acks == "all" else int(acks),
+            batch_size=read("batch.size", d.batch_size),
+            linger_ms=linger,
+            buffer_memory=read("buffer.memory", d.buffer_memory, bits=LONG),
+            codec=codec,
+            level=_level(properties, codec),
+            in_flight=in_flight,
+            max_request=read("max.request.size", d.max_request),
+            request_timeout_ms=request,
+            delivery_ms=delivery,
+            retries=retries,
+            retry_backoff_ms=backoff,
+            retry_backoff_max_ms=max(backoff, read("retry.backoff.max.ms", d.retry_backoff_max_ms, bits=LONG)),
+            max_block_ms=read("max.block.ms", d.max_block_ms, bits=LONG),
+            idempotence=idempotence,
+            ignore_keys=properties.flag("partitioner.ignore.keys", False) or round_robin,
+            round_robin=round_robin,
+            adaptive=properties.flag("partitioner.adaptive.partitioning.enable", d.adaptive),
+            rack=None if round_robin else _preferred_rack(properties),
+            transactional_id=_transactional_id(properties, idempotence),
+            transaction_ms=read("transaction.timeout.ms", d.transaction_ms, 1),
+        )
+
+
+def _level(properties: TypedSettings, codec: int) -> int | None:
+    """The compression level for this codec; None: its default. Invalid levels of other codecs are errors, too."""
+    levels = {
+        setting_codec: properties.number(name, 0, low, high=high)
+        for setting_codec, (name, low, high) in LEVELS.items()
+        if properties.has(name)
+    }
+    if levels.get(GZIP) == 0:
+        raise _invalid(LEVELS[GZIP][0], "0", "Value must be between 1 and 9 or equal to -1")
+    return levels.get(codec)
+
+
+def _check_allocation_strategy(texts: Mapping[str, str]) -> None:
+    """Both strategies have the same effect here. Raises Failure for any other."""
+    name = "buffer.memory.allocation.strategy"
+    if texts.get(name, "full").strip().lower() not in ("full", "incremental"):
+        raise _invalid(name, texts[name], "String must be one of (case insensitive): FULL, INCREMENTAL")
+
+
+def _preferred_rack(properties: TypedSettings) -> str | None:
+    """Raises Failure: the partitioner is to prefer the client's rack, and the client has none."""
+    if not properties.flag("partitioner.rack.aware", False):
+        return None
+    if rack := properties.texts.get("client.rack", "").strip():
+        return rack
+    raise Failure("client.rack must be provided if partitioner.rack.aware is enabled")
+
+
+def _transactional_id(properties: TypedSettings, idempotence: bool) -> str | None:
+    """Raises Failure: other settings do not allow transactions."""
+    name = properties.texts.get("transactional.id")
+    if name is None:
+        return None
+    if not name:
+        raise _invalid("transactional.id", name, "String must be non-empty")
+    if not idempotence:
+        raise Failure("Cannot set a transactional.id without also enabling idempotence.")
+    if properties.flag("transaction.two.phase.commit.enable", False):
+        raise Failure("transaction.two.phase.commit.enable=true is not supported: kcli cannot finish the second phase")
+    return name
+
+
+def _idempotence(properties: TypedSettings, acks: str, retries: int, in_flight: int) -> bool:
+    """Whether the producer is idempotent. Conflicting settings turn it off, or raise Failure if it was requested."""
+    is_enabled = properties.flag("enable.idempotence", True)
+    rules = {
+        "Must set retries to non-zero when using the idempotent producer.": retries > 0,
+        "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.": (
+            acks in ("all", "-1")
+        ),
+        "To use the idempotent producer, max.in.flight.requests.per.connection must be set to at most "
+        f"{MAX_IDEMPOTENT_IN_FLIGHT}. Current value is {in_flight}.": in_flight <= MAX_IDEMPOTENT_IN_FLIGHT,
+    }
+    violated = [rule for rule, is_kept in rules.items() if not is_kept]
+    if violated and is_enabled and properties.has("enable.idempotence"):
+        raise Failure(violated[0])
+    return is_enabled and not violated
+
+
+class FetchSettings(NamedTuple):
+    committed: bool = False
+    reset: str = "latest"  # earliest, latest, by_duration or none
+    max_wait_ms: int = 500
+    min_bytes: int = 1
+    max_bytes: int = 50 << 20
+    partition_bytes: int = 1 << 20
+    check_crcs: bool = True
+    rack: str = ""  # client.rack
+    api_ms: int = 60_000  # the longest wait for an offset look-up
+    markers: bool = False  # whether transaction markers are returned like other batches; no client setting
+    # Of by_duration.
+    reset_duration_ms: int = 0
+
+    @classmethod
+    def of(cls, texts: Mapping[str, str]) -> Self:
+        """Raises Failure."""
+        refuse_unsupported(texts)
+        properties, d = TypedSettings(texts), cls()
+        isolation = properties.choice("isolation.level", "read_uncommitted", ("read_committed", "read_uncommitted"))
+        return cls(
+            isolation == "read_committed",
+            offset_reset(properties),
+            properties.number("fetch.max.wait.ms", d.max_wait_ms),
+            properties.number("fetch.min.bytes", d.min_bytes),
+            properties.number("fetch.max.bytes", d.max_bytes),
+            properties.number("max.partition.fetch.bytes", d.partition_bytes),
+            properties.flag("check.crcs", d.check_crcs),
+            texts.get("client.rack", d.rack).strip(),
+            properties.number("default.api.timeout.ms", d.api_ms),
+            reset_duration_ms=_reset_duration_ms(properties) or 0,
+        )

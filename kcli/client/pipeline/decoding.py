@@ -1,0 +1,351 @@
+"""Decodes record batches (magic 2): splits a response into batches, and reads the records in them.
+
+`FetchedBatch.values` is the fast path for callers that need only values. Records of the same size often follow each
+other. After one has been parsed, a regular expression made from it finds how many similar ones follow, and one
+unpacking returns all their values. The expression contains every byte that parsing depends on, so it accepts exactly
+what the parser accepts. A thousand values of 100 bytes take 0.1 ms this way, and 1.8 ms with `body.records`.
+Source: KIP-98.
+"""
+
+import re
+import struct
+from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache
+from typing import TypeVar
+
+from kcli.client.pipeline.encoding import Batch
+from kcli.errors import Failure
+from kcli_protocol.buffers import Buffer
+from kcli_protocol.errors import Rejected
+from kcli_protocol.records import batch, body
+from kcli_protocol.records.batch import (
+    CODECS,
+    CRC_FROM,
+    HEADER_SIZE,
+    LENGTH_END,
+    MAGIC,
+    MIN_BATCH_LENGTH,
+    Header,
+    Record,
+    crc32c,
+)
+from kcli_protocol.records.body import varint, zigzag
+from kcli_protocol.records.compression import MAX_DECOMPRESSED_BYTES, CorruptData, TooLarge, decompress
+
+T = TypeVar("T")
+MAGIC_AT = 16
+_SIZE_AND_MAGIC = struct.Struct(">8xi4xb").unpack_from
+_SHORTEST_RUN = 4
+
+
+class Corrupt(Failure):
+    """A batch that is damaged, or has an unknown format."""
+
+
+class _UnwantedHeader(Exception):
+    """Ends the search for values."""
+
+
+def split_batches(data: memoryview) -> Iterator[tuple[Header, memoryview]]:
+    """Yield each complete batch of a response; brokers may cut the last one off. Only the length has been checked."""
+    try:
+        for position, header in batch.headers(data):
+            yield header, data[position : position + header.size]
+    except Rejected as error:
+        raise Corrupt("A record batch has an impossible length") from error
+
+
+def decompress_records(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) -> bytes:
+    """The records of a batch, decompressed. Raises Failure."""
+    if codec >= len(CODECS):
+        raise Failure(f"A record batch is compressed by the unknown codec {codec}")
+    try:
+        return decompress(codec, data, limit)
+    except TooLarge as error:
+        raise Failure(f"A record batch holds more than {limit} bytes when it is decompressed") from error
+    except CorruptData as error:
+        raise Failure(f"A record batch cannot be decompressed ({CODECS[codec]}): {error.why}") from error
+
+
+class OldMessageFormat(Exception):
+    """The data contains messages from before Kafka 0.11: `message_sets` reads them."""
+
+
+def last_header(data: memoryview) -> Header | None:
+    """The header of the last complete batch of a response; None: there is none. Raises OldMessageFormat, Corrupt."""
+    position, end, last_position = 0, len(data) - HEADER_SIZE, -1
+    while position <= end:
+        length, magic = _SIZE_AND_MAGIC(data, position)
+        if magic < MAGIC:
+            raise OldMessageFormat
+        if length < MIN_BATCH_LENGTH:
+            raise Corrupt(f"A record batch has an impossible length, {length}")
+        if position + LENGTH_END + length > end + HEADER_SIZE:
+            break
+        last_position, position = position, position + LENGTH_END + length
+    if (
+        position > end and position + MAGIC_AT < len(data) and data[position + MAGIC_AT] < MAGIC
+    ):  # an old message may be shorter than a batch header
+        raise OldMessageFormat
+    return None if last_position < 0 else batch.header(data, last_position)
+
+
+def first_timestamp(data: memoryview) -> int | None:
+    """The base timestamp of a batch, which may be incomplete; None: its header is incomplete."""
+    return batch.header(data).base_timestamp if len(data) >= HEADER_SIZE else None
+
+
+class FetchedBatch:
+    """A batch of a partition, from offset `start` (which may be inside it) up to `end` (exclusive).
+
+    Nothing is checked or decompressed before it is needed.
+    """
+
+    __slots__ = ("_data", "end", "head", "partition", "start", "topic")
+
+    def __init__(self, topic: str, partition: int, head: Header, data: memoryview, start: int) -> None:
+        self.topic, self.partition, self.head, self._data = topic, partition, head, data
+        self.start, self.end = start, head.next_offset
+
+    @property
+    def data(self) -> memoryview:
+        """The whole batch as it is in the log, with its header."""
+        return self._data
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether `start` and `end` leave out none of its offsets."""
+        return self.start <= self.head.base_offset and self.end >= self.head.next_offset
+
+    @property
+    def count(self) -> int:
+        """The number of records from `start` up to `end`."""
+        head = self.head
+        if self.is_whole:
+            return head.count
+        if head.count == head.last_offset_delta + 1:
+            return max(min(self.end, head.next_offset) - max(self.start, head.base_offset), 0)
+        return len(self.records())
+
+    def verify(self) -> None:
+        """Check the format and the CRC. Raises Corrupt."""
+        header = self.head
+        if header.magic != MAGIC:
+            raise Corrupt(
+                f"{self.description} has format version {header.magic}; kcli reads version 2 (Kafka 0.11 and later)"
+            )
+        if crc32c(self._data[CRC_FROM:]) != header.crc:
+            raise Corrupt(f"{self.description} is corrupt: its CRC does not match its bytes")
+
+    def values(self) -> list[bytes | None]:
+        """The values from `start` up to `end`."""
+        return self.values_without_header(b"") or []
+
+    def values_without_header(self, name: bytes) -> list[bytes | None] | None:
+        """As `values`; None: a record may have a header of this name."""
+        header = self.head
+        if header.count != header.last_offset_delta + 1:  # compaction has removed records: their offsets are needed
+            records, text = self.records(), name.decode()
+            has_header = name and any(key == text for record in records for key, _ in record.headers)
+            return None if has_header else [record.value for record in records]
+        try:
+            values = self._read(lambda data, head: _values(data, head, name))
+        except _UnwantedHeader:
+            return None
+        return values[max(self.start - header.base_offset, 0) : max(self.end - header.base_offset, 0)]
+
+    def decompressed(self) -> Buffer:
+        """All records of the batch as decompressed bytes. Raises Corrupt."""
+        if not self.head.codec:
+            return self._data[HEADER_SIZE:]
+        try:
+            return decompress_records(self.head.codec, self._data[HEADER_SIZE:])
+        except Failure as failure:
+            raise Corrupt(f"{self.description}: {failure.message}") from failure
+
+    def records(self) -> list[Record]:
+        """The records from `start` up to `end`."""
+        start, end = self.start, self.end
+        records = self._read(_records)
+        if self.is_whole:
+            return records
+        return [record for record in records if start <= record.offset < end]
+
+    def records_at(self, find: Callable[[bytes], Iterable[int] | None]) -> list[Record]:
+        """The records from `start` up to `end` at the positions that `find` returns, in rising order.
+
+        None: all records. `find` gets the decompressed records of the batch.
+        """
+
+        def parse(data: bytes, head: Header) -> list[Record]:
+            positions = find(data)
+            return _records(data, head) if positions is None else _records_at(data, head, positions)
+
+        return [record for record in self._read(parse) if self.start <= record.offset < self.end]
+
+    def _read(self, parse: Callable[[bytes, Header], list[T]]) -> list[T]:
+        try:
+            return parse(decompress_records(self.head.codec, self._data[HEADER_SIZE:]), self.head)
+        except (Corrupt, IndexError, Rejected) as error:
+            raise Corrupt(f"{self.description} has a record that cannot be read") from error
+        except Failure as failure:
+            raise Corrupt(f"{self.description}: {failure.message}") from failure
+
+    @property
+    def description(self) -> str:
+        return f"The batch at offset {self.head.base_offset} of {self.topic}-{self.partition}"
+
+
+def own_records(settled: Batch) -> list[Record]:
+    """The records of a batch that was encoded here; offsets start at 0."""
+    header, records = settled.pieces()
+    return _records(decompress_records(settled.codec, records), batch.header(header))
+
+
+def _records(data: bytes, head: Header) -> list[Record]:
+    return list(body.records(data, head))
+
+
+def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Record]:
+    """Decode only the records at these positions; the others are skipped by their lengths."""
+    records = list[Record]()
+    next_start, head = 0, head._replace(count=1)
+    for position in positions:
+        if position < next_start:
+            continue
+        while next_start <= position:
+            start, first = next_start, data[next_start]
+            if not first & 0x81:  # lengths of one and two bytes are read here: a call would take most of the time
+                next_start += 1 + (first >> 1)
+            elif not first & 1 and data[start + 1] < 0x80:
+                next_start += 2 + ((first & 0x7F) >> 1 | data[start + 1] << 6)
+            else:
+                next_start = record_bounds(data, start)[1]
+        records += body.records(data[start:next_start], head)
+    return records
+
+
+def _values(data: bytes, head: Header, unwanted_header: bytes) -> list[bytes | None]:
+    """All values of a batch. Raises _UnwantedHeader: the headers of a value contain this name, unless it is empty."""
+    values: list[bytes | None] = []
+    position, end = 0, len(data)
+    while position < end:
+        record_start = position
+        position, record_end = record_bounds(data, position)
+        position += 1  # attributes
+        field_start = position
+        while data[position] & 0x80:  # timestamp delta
+            position += 1
+        position += 1
+        delta_size, field_start = position - field_start, position
+        while data[position] & 0x80:  # offset delta
+            position += 1
+        position += 1
+        offset_size = position - field_start
+        keyless = data[position] == 1
+        position = position + 1 if keyless else _skip(data, position)
+        size, position = (
+            (data[position] >> 1 if not data[position] & 1 else -1, position + 1)
+            if data[position] < 0x80
+            else varint(data, position)
+        )
+        if size < 0:
+            values.append(None)
+            check_headers(data, position, record_end, end)
+            position = record_end
+            continue
+        values.append(data[position : position + size])
+        position += size
+        if data[position] or position + 1 != record_end or record_end > end:
+            check_headers(data, position, record_end, end)
+            if unwanted_header and data.find(unwanted_header, position, record_end) >= 0:
+                raise _UnwantedHeader
+            position = record_end
+            continue
+        position = record_end
+        stride = record_end - record_start
+        later_record = record_start + _SHORTEST_RUN * stride
+        if keyless and later_record < end and data[later_record] == data[record_start] == data[record_end]:
+            position = _run(data, position, stride, size, delta_size, offset_size, values)
+    if len(values) != head.count:
+        raise Corrupt(f"A batch of {head.count} records holds {len(values)}")
+    return values
+
+
+def has_leading_zero(data: bytes) -> bool:
+    """Whether a key or a value of these records begins with a zero byte. Raises Corrupt, IndexError, Rejected."""
+    position, end = 0, len(data)
+    while position < end:
+        record_start = position
+        body_start, record_end = record_bounds(data, position)
+        offset_at = body_start + 2  # after the attributes and the timestamp delta
+        while data[offset_at - 1] & 0x80:
+            offset_at += 1
+        key_size_at = offset_at + 1
+        while data[key_size_at - 1] & 0x80:
+            key_size_at += 1
+        key_size, key_at = varint(data, key_size_at)
+        size, value_at = varint(data, key_at + key_size if key_size > 0 else key_at)
+        if (key_size > 0 and not data[key_at]) or (size > 0 and not data[value_at]):
+            return True
+        position, stride = record_end, record_end - record_start
+        is_simple = key_size < 0 < size and value_at + size + 1 == record_end
+        if is_simple and record_end < end and data[record_end] == data[record_start]:
+            pattern, _ = run_pattern(stride, size, offset_at - body_start - 1, key_size_at - offset_at)
+            if match := pattern.match(data, position):
+                position += (match.end() - position) // stride * stride
+                if 0 in data[value_at:position:stride]:
+                    return True
+    return False
+
+
+def _run(
+    data: bytes, position: int, stride: int, size: int, delta_size: int, offset_size: int, values: list[bytes | None]
+) -> int:
+    """Add the values of the following records of the same size; returns where they end."""
+    pattern, unpack = run_pattern(stride, size, delta_size, offset_size)
+    match: re.Match[bytes] | None = pattern.match(data, position)
+    if not match:
+        return position
+    # Before 3.11.5, Python may return an end inside the record that does not match (gh-106052).
+    count = (match.end() - position) // stride
+    end = position + count * stride
+    values += [value for (value,) in unpack(data[position:end])] if size else [b""] * count
+    return end
+
+
+@lru_cache(maxsize=4096)
+def run_pattern(
+    stride: int, size: int, delta_size: int, offset_size: int
+) -> tuple[re.Pattern[bytes], Callable[[bytes], Iterator[tuple[bytes]]]]:
+    """An expression for a run of records without key and headers, and a function that unpacks their values."""
+    value_size = zigzag(size)
+    body = 1 + delta_size + offset_size + 1 + len(value_size) + size + 1
+    length = zigzag(body)
+    number = [b"[\x80-\xff]{%d}[\x00-\x7f]" % (width - 1) for width in (delta_size, offset_size)]
+    parts = re.escape(length), number[0], number[1], re.escape(b"\1" + value_size), size
+    pattern = re.compile(rb"(?:%b.%b%b%b.{%d}\x00)++" % parts, re.DOTALL)
+    skipped_bytes = stride - size - 1
+    return pattern, struct.Struct(f"{skipped_bytes}x{size}sx").iter_unpack
+
+
+def record_bounds(data: Buffer, position: int) -> tuple[int, int]:
+    """Read the length of a record; returns where its body begins and ends."""
+    size, position = varint(data, position)
+    if size < 0:
+        raise Corrupt("A record has a negative length")
+    return position, position + size
+
+
+def _skip(data: Buffer, position: int) -> int:
+    size, position = varint(data, position)
+    return position + max(size, 0)
+
+
+def check_headers(data: Buffer, position: int, record_end: int, end: int) -> None:
+    """Check that headers fill the rest of a record. Raises Corrupt."""
+    count, position = varint(data, position)
+    for _ in range(count):
+        position = _skip(data, _skip(data, position))
+    if position != record_end or record_end > end:
+        raise Corrupt("The length of a record is wrong")

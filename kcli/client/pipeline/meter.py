@@ -1,0 +1,140 @@
+"""Measures what a client does, if metrics are requested: how often something happened, the total and the largest value.
+
+Without a meter nothing is measured: the hot path only checks whether there is one. Each measurement belongs to a scope
+("" for the client, `node-id=node-0`, `topic=first`) and has a name. kcli/perf/kafka_metrics.py translates them to
+Kafka's metrics.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import NamedTuple
+
+from kcli.client.pipeline.api_versions import CONSUMER_GROUP_HEARTBEAT, HEARTBEAT, PRODUCE, api_name
+
+CLIENT = ""
+HEARTBEATS = (HEARTBEAT, CONSUMER_GROUP_HEARTBEAT)
+TIMED_EVENTS = ("poll", "heartbeat", "rebalance")  # events whose time is reported at the end
+
+
+class Series(NamedTuple):
+    times: int
+    total: float
+    largest: float
+
+    @property
+    def average(self) -> float:
+        return self.total / self.times if self.times else float("nan")
+
+    def plus(self, other: "Series") -> "Series":
+        return Series(self.times + other.times, self.total + other.total, max(self.largest, other.largest))
+
+
+Measurements = Mapping[tuple[str, str], Series]  # by scope and name
+NOTHING = Series(0, 0.0, float("nan"))
+
+
+class Meter:
+    def __init__(self, now_ms: Callable[[], float]) -> None:
+        self.now_ms = now_ms
+        self.rows: dict[tuple[str, str], Series] = {}
+        self._began = now_ms()
+        self._last: dict[str, float] = {}
+
+    def add(self, scope: str, measure: str, value: float = 1.0) -> None:
+        times, total, largest = self.rows.get((scope, measure), NOTHING)
+        # Comparisons with NaN are always false, so the first value replaces it.
+        self.rows[scope, measure] = Series(times + 1, total + value, largest if largest > value else value)
+
+    def request_sent(self, node: str, api: int, size: int) -> None:
+        """A request of this size was sent."""
+        if api == PRODUCE:
+            self.add(CLIENT, "produce")
+        elif api in HEARTBEATS:
+            self._last["heartbeat"] = self.now_ms()
+        for scope in (CLIENT, node):
+            self.add(scope, "request", size)
+
+    def set(self, scope: str, measure: str, value: float) -> None:
+        """Set a measurement of which only the last value is needed."""
+        self.rows[scope, measure] = Series(1, value, value)
+
+    def response_received(self, node: str, size: int, api: int, sent_ms: float) -> None:
+        """The response to a request arrived."""
+        latency_ms = self.now_ms() - sent_ms
+        self.add(CLIENT, api_name(HEARTBEAT if api in HEARTBEATS else api), latency_ms)
+        for scope in (CLIENT, node):
+            self.add(scope, "response", size)
+            self.add(scope, "latency", latency_ms)
+
+    def repeated(self, event: str) -> None:
+        """An event happened again: measure the time since it last did."""
+        now_ms = self.now_ms()
+        if event in self._last:
+            self.add(CLIENT, f"between {event}s", now_ms - self._last[event])
+        self._last[event] = now_ms
+
+    def rebalanced(self, since_ms: float) -> None:
+        """A rebalance that began at this time has ended."""
+        self._last["rebalance"] = self.now_ms()
+        self.add(CLIENT, "rebalance", self._last["rebalance"] - since_ms)
+
+    def close(self) -> None:
+        """Measure how long the client ran, and how long ago events were: in whole seconds, as Kafka does; -1: never."""
+        now_ms = self.now_ms()
+        self.set(CLIENT, "lived", now_ms - self._began)
+        for event in TIMED_EVENTS:
+            self.set(CLIENT, f"{event} ago", (now_ms - self._last[event]) // 1000 if event in self._last else -1)
+
+    def retried(self, topic: str, records: int, *, split: bool) -> None:
+        """A batch is sent again, or in two halves since it was too large."""
+        if split:
+            self.add(CLIENT, "split")
+            return
+        for scope in (CLIENT, f"topic={topic}"):
+            self.add(scope, "retry", records)
+
+    def delivered(self, topic: str, records: int, size: int, plain_size: int) -> None:
+        """A batch of this size is in the log; `plain_size` is its size without compression."""
+        self.add(CLIENT, "plain", plain_size)
+        for scope in (CLIENT, f"topic={topic}"):
+            self.add(scope, "records", records)
+            self.add(scope, "batch", size)
+            self.add(scope, "compression", size / plain_size)
+
+    def fetched(self, sizes: Mapping[str, int]) -> None:
+        """A response had this number of bytes of records, by topic."""
+        self.add(CLIENT, "fetched", sum(sizes.values()))
+        for topic, size in sizes.items():
+            self.add(f"topic={topic}", "fetched", size)
+
+    def consumed(
+        self, topic: str, partition: int, records: int, size: int, lag: int, lead: int, preferred_replica: int
+    ) -> None:
+        """Records were read. `lag` records remain in the partition, `lead` are between its start and the position.
+
+        `preferred_replica` is the follower that they are read from; -1: none.
+        """
+        for scope in (CLIENT, f"topic={topic}"):
+            self.add(scope, "records", records)
+            self.add(scope, "bytes", size)
+        scope = f"topic={topic}, partition={partition}"
+        self.set(scope, "lag now", lag)
+        self.set(scope, "lead now", lead)
+        self.set(scope, "near", preferred_replica)
+        for metric_scope in (CLIENT, scope):
+            self.add(metric_scope, "lag", lag)
+            self.add(metric_scope, "lead", -lead)  # negative, since the smallest value is needed
+
+    def failed(self, topic: str, records: int) -> None:
+        """Records were not delivered."""
+        for scope in (CLIENT, f"topic={topic}"):
+            self.add(scope, "error", records)
+
+
+@contextmanager
+def timing(meter: Meter | None, measure: str) -> Iterator[None]:
+    """Measure the duration of a block in ms, if there is a meter. Only for rare events: this takes a microsecond."""
+    start_ms = meter.now_ms() if meter else 0.0
+    yield
+    if meter:
+        meter.add(CLIENT, measure, meter.now_ms() - start_ms)

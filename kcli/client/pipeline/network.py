@@ -1,0 +1,579 @@
+"""The event loop of the pipeline: one thread with a selector, a connection to each needed broker, and fresh metadata.
+
+Producers and fetchers use a Network: they get connections from it and call `poll`. Responses arrive through the
+callbacks of requests, only within `poll`. Opening a connection blocks (see broker_connection.py), so each is opened in
+a thread of its own; everything else runs in the caller's thread.
+
+Times are monotonic, in ms.
+"""
+
+import random
+import selectors
+import socket
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
+from types import TracebackType
+from typing import Self
+
+from kcli.client.connection import Address, Connection
+from kcli.client.pipeline.api_versions import METADATA
+from kcli.client.pipeline.broker_connection import BrokerConnection, ConnectionLost, open_connection
+from kcli.client.pipeline.client_settings import NetworkSettings
+from kcli.client.pipeline.idle_connections import IdleConnections
+from kcli.client.pipeline.meter import CLIENT, Meter
+from kcli.client.pipeline.throttling import ThrottleTime
+from kcli.client.pipeline.topology import Topology
+from kcli.client.transport import cluster_check, parallel, sockets
+from kcli.errors import NO_BROKER, Failure, HungUp, Unreachable, wrong_advertised_address
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
+
+SEED = -1  # the node id of a bootstrap server until its own is known
+COORDINATOR = -2  # and below: a second connection to a node, for a group (see Network.coordinator_connection)
+LARGEST = (1 << 31) - 1
+FOREVER_MS = 3_600_000.0
+NEVER = float("inf")
+IDLE_MS = 60_000.0  # after this time without data a connection counts as idle, whatever was requested last
+QUIET_MS = 1_000.0  # after this time without a poll, closed connections are looked for first
+LOGIN_MS = 3_000.0  # how long a login may take on a busy machine
+RETURN_MS = 10_000.0  # how long to retry if brokers close the first connection: one takes this long to start
+
+
+def _node_id(node: int) -> int:
+    """The id of the broker behind a connection, which may be the second one, for a coordinator."""
+    return node if node > COORDINATOR else COORDINATOR - node
+
+
+def _scope(node: int) -> str:
+    """A node as Kafka's metrics call it; of links to coordinators, ids are counted down from the largest."""
+    return f"node-id=node-{node if node > COORDINATOR else LARGEST - (COORDINATOR - node)}"
+
+
+Place = tuple[int, Address]  # a node, and its address in the metadata
+
+
+class Network:
+    """Connections to brokers by node id. Use it as a context manager.
+
+    check_metadata  gets new metadata before it is used; `poll` raises what it raises
+    """
+
+    def __init__(
+        self,
+        connection: Connection,
+        settings: NetworkSettings | None = None,
+        *,
+        clock: Callable[[], float] = time.monotonic,
+        rng: random.Random | None = None,
+        notice: Callable[[str], None] = lambda text: None,
+        metered: bool = False,
+        check_metadata: Callable[[MetadataResponse], None] = lambda metadata: None,
+    ) -> None:
+        self._connection, self._clock, self._check_metadata = connection, clock, check_metadata
+        self.settings = settings or NetworkSettings.of(connection.settings)
+        self._checks_brokers = cluster_check.is_enabled(connection.settings)
+        self._rng, self.notice = rng or random.Random(), notice
+        self.meter = Meter(self.now_ms) if metered else None
+        self.topology = Topology()
+        self._selector = selectors.DefaultSelector()
+        self._connections: dict[int, BrokerConnection] = {}
+        # Connections whose login expires, and when to open their next socket
+        self._renew_at: dict[BrokerConnection, float] = {}
+        self._idle_connections = IdleConnections(self.settings.idle_ms, self.now_ms())
+        self.changes = 0  # of connections and of the metadata
+        self._opening: dict[int, Address] = {}
+        self._retry_at: dict[Place, float] = {}
+        self._failures: dict[Place, int] = {}
+        self._reached_nodes: set[int] = set()  # nodes that have been connected at any time
+        self._opened_connections: deque[tuple[int, Address, BrokerConnection | Failure]] = deque()
+        self._wake_sender, self._wake_receiver = socket.socketpair()
+        self._wake_sender.setblocking(False)
+        self._wake_receiver.setblocking(False)
+        self._selector.register(self._wake_receiver, selectors.EVENT_READ)
+        self.throttled = False  # whether a quota has throttled any connection
+        self._throttle_time = ThrottleTime(self.now_ms())
+        self._last_candidate = -1  # index of the address that was tried last without any connection
+        self.polled_ms = self.now_ms()
+        self._watched_files: set[int] = set()
+        self._writing: set[BrokerConnection] = set()  # connections that wait until their sockets accept more data
+        self._metadata_topics: set[str] | None = set()  # None: all topics
+        self._create_topics = False
+        self._metadata_is_stale, self._metadata_requested = False, False
+        self._next_metadata_ms = 0.0
+        self.metadata_at = float("-inf")  # when the newest metadata arrived; -inf: never
+        # Given once, if a broker hangs up before any metadata has arrived
+        self._login_advice = sockets.login_advice(connection.settings)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if message := self._throttle_time.summary(self.now_ms()):
+            self.notice(message)
+        self.close()
+
+    def close(self) -> None:
+        for connection in self._connections.values():
+            connection.close()
+        self._connections.clear()
+        self._selector.close()
+        self._wake_sender.close()
+        self._wake_receiver.close()
+        for _, _, result in self._opened_connections:
+            if isinstance(result, BrokerConnection):
+                result.close()
+
+    def now_ms(self) -> float:
+        return self._clock() * 1000
+
+    # --- connections
+
+    def start(self) -> None:
+        """Open the first connection, to any of the bootstrap servers. Blocks. Raises Unreachable, Failure."""
+        deadline_ms, attempts = self.now_ms() + RETURN_MS, 0
+        connect_ms = self.settings.connect_ms
+        openers = [partial(self._open_connection, address, connect_ms) for address in self._connection.bootstrap]
+        while isinstance(connection := parallel.first_success(openers, self._notice_silence), list):
+            closed_early = next((each for each in connection if isinstance(each, HungUp)), None)
+            if closed_early is None or self.now_ms() >= deadline_ms:
+                raise self._unreachable(closed_early or connection[0])
+            if not attempts:
+                self.notice("\n".join((f"{closed_early.message}; trying again", *closed_early.lines[1:])))
+            self._selector.select(self._backoff_ms(attempts := attempts + 1) / 1000)
+        self._add_connection(SEED, connection)
+
+    def _notice_silence(self) -> None:
+        """Tell the user that no broker has answered yet: it may be busy, or this is another kind of server."""
+        self.notice(f"No response from {self._connection.named} yet. Is this the address of a Kafka broker?")
+
+    def _unreachable(self, failure: Unreachable) -> Unreachable:
+        """The error if no first connection can be opened."""
+        if len(self._connection.bootstrap) > 1:
+            return Unreachable(f"No broker answers at {self._connection.named}", failure.advice or NO_BROKER)
+        failure.advice = failure.advice or NO_BROKER
+        return failure
+
+    def connection_to(self, node: int) -> BrokerConnection | None:
+        """The connection to a node. None: it is being opened, or waits for its next attempt."""
+        if self.now_ms() - self.polled_ms >= QUIET_MS:
+            self._drop_closed()
+        connection = self._connections.get(node)
+        if connection is None:
+            address = self.topology.nodes.get(_node_id(node))
+            # A connection to a bootstrap server at this address becomes that of the node (see _identify_seed).
+            if address and (node <= COORDINATOR or self._opening.get(SEED) != address):
+                self._start_opening(node, address)
+        return connection
+
+    def coordinator_connection(self, node: int) -> BrokerConnection | None:
+        """A separate connection to a coordinator: a JoinGroup that waits for others would delay all later requests."""
+        return self.connection_to(COORDINATOR - node)
+
+    @property
+    def connection_count(self) -> int:
+        return len(self._connections)
+
+    @property
+    def in_flight(self) -> int:
+        """How many requests to all brokers wait for their responses."""
+        return sum(connection.in_flight for connection in self._connections.values())
+
+    @property
+    def has_unsent_data(self) -> bool:
+        """Whether a socket has not accepted all data yet."""
+        return any(connection.has_unsent_data for connection in self._connections.values())
+
+    def poll(self, timeout_ms: float) -> set[int]:
+        """Send, wait at most `timeout_ms` for an event, receive. Returns the watched files that are ready.
+
+        Raises Failure for errors that a retry cannot solve: a rejected password, a response that is not Kafka's.
+        """
+        if timeout_ms > 0:  # do what is due before waiting
+            changes = self.changes
+            self._request_metadata()
+            self.flush()
+            # If that has lost a connection, the caller has to repeat its requests instead of waiting for responses.
+            timeout_ms = self._select_timeout(timeout_ms) if self.changes == changes else 0
+        ready = set()
+        start_ms = self.now_ms() if self.meter else 0.0
+        ready_events = self._selector.select(timeout_ms / 1000)
+        self.polled_ms = self.now_ms()
+        if self.meter:
+            self.meter.add(CLIENT, "wait", self.now_ms() - start_ms)
+            start_ms = self.now_ms()
+        for key, events in ready_events:
+            if isinstance(key.data, BrokerConnection):
+                if events & selectors.EVENT_READ:
+                    self._receive(key.data)
+                    key.data.received_ms = self.polled_ms
+            elif key.fd in self._watched_files:
+                ready.add(key.fd)
+            else:
+                self._wake_receiver.recv(4096)
+                self._accept_opened()
+        if self.meter:
+            self.meter.add(CLIENT, "io", self.now_ms() - start_ms)
+        self._expire()
+        self._request_metadata()
+        self.flush()
+        return ready
+
+    def receive(self) -> bool:
+        """Handle the responses that have arrived, and nothing else. Returns whether there were any."""
+        is_answered = False
+        for connection in list(self._connections.values()):
+            if in_flight := connection.in_flight:
+                self._receive(connection)
+                if connection.in_flight < in_flight:
+                    connection.received_ms, is_answered = self.now_ms(), True
+        return is_answered
+
+    def wait_for_responses(self, timeout_ms: float) -> None:
+        """Wait until all requests have been answered, at most for this time."""
+        deadline = self.now_ms() + timeout_ms
+        while (self.in_flight or self.has_unsent_data) and self.now_ms() < deadline:
+            self.poll(deadline - self.now_ms())
+
+    def watch(self, file: int, *, hangup: bool = False) -> bool:
+        """Let `poll` report when a file is readable, or only when its other end closes. False: it is always ready."""
+        try:
+            self._selector.register(file, 0 if hangup else selectors.EVENT_READ)
+        except (PermissionError, ValueError):  # the selector does not accept regular files
+            return False
+        self._watched_files.add(file)
+        return True
+
+    def wake(self) -> None:
+        """Let the current or else the next `poll` return at once. A signal handler may call this."""
+        try:
+            self._wake_sender.send(b"!")
+        except OSError:  # the socket is full, or closed
+            return
+
+    def unwatch(self, file: int) -> None:
+        if file in self._watched_files:
+            self._watched_files.remove(file)
+            self._selector.unregister(file)
+
+    # --- metadata
+
+    def keep_metadata_of(self, topics: Iterable[str] | None, *, create: bool = False) -> None:
+        """Choose the topics whose metadata is kept fresh (None: all), and whether requests may create them."""
+        self._metadata_topics = None if topics is None else set(topics)
+        self._create_topics = create
+        self._next_metadata_ms = 0.0
+        self.refresh_metadata()
+
+    def refresh_metadata(self) -> None:
+        """Request metadata as soon as allowed."""
+        self._metadata_is_stale = True
+
+    def _request_metadata(self) -> None:
+        now_ms = self.now_ms()
+        is_due = self._metadata_is_stale or now_ms >= self.metadata_at + self.settings.metadata_age_ms
+        if self._metadata_requested or not is_due or now_ms < self._next_metadata_ms:
+            return
+        connection = self.any_connection()
+        if connection is None:
+            return
+        self._metadata_is_stale, self._metadata_requested = False, True
+        self._next_metadata_ms = now_ms + self.settings.retry_backoff_ms
+        all_topics = self._metadata_topics is None
+        topics = (
+            None
+            if self._metadata_topics is None
+            else [MetadataRequestTopic(name=name) for name in self._metadata_topics]
+        )
+
+        def on_response(response: MetadataResponse | None) -> None:
+            self._metadata_requested = False
+            if response is None:
+                self._metadata_is_stale = True
+                return
+            if response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:
+                self._rebootstrap(
+                    f"The cluster at {connection.named} has moved; looking for it at {self._connection.named}"
+                )
+                return
+            self.metadata_at = self.now_ms()
+            if not response.brokers:  # a broker that has just started has no metadata yet
+                self._metadata_is_stale = True
+                return
+            self._check_metadata(response)
+            self.topology.update(response, whole=all_topics)
+            self.changes += 1
+            self._identify_seed()
+
+        request = MetadataRequest(topics, allow_auto_topic_creation=self._create_topics)
+        connection.request(METADATA, request, now_ms + self.settings.request_timeout_ms, on_response)
+
+    def _rebootstrap(self, message: str | None) -> None:
+        """The metadata is wrong: close all connections, and start again from the bootstrap servers (KIP-1102)."""
+        self._metadata_is_stale = True
+        if self.settings.rebootstrap:
+            self.topology.nodes = {}
+            for connection in list(self._connections.values()):
+                self._lose_connection(connection, message)
+
+    def any_connection(self) -> BrokerConnection | None:
+        """A connection to any broker; None: there is none yet."""
+        if self.now_ms() - self.polled_ms >= QUIET_MS:
+            self._drop_closed()
+        connections = [connection for node, connection in self._connections.items() if node > COORDINATOR]
+        idle_connections = [
+            connection for connection in connections if not (connection.has_unsent_data or connection.muted_until_ms)
+        ] or connections
+        if idle_connections:
+            return min(idle_connections, key=lambda connection: connection.in_flight)
+        if not any(node > COORDINATOR for node in self._opening):
+            self._open_any_connection()
+        return None
+
+    def _open_any_connection(self) -> None:
+        """Without any connection, try the known nodes and the bootstrap servers in turn (KIP-899)."""
+        nodes = list(self.topology.nodes.items())
+        if self.settings.rebootstrap or not nodes:
+            nodes += [(SEED, address) for address in self._connection.bootstrap]
+        for _ in nodes:
+            self._last_candidate = (self._last_candidate + 1) % len(nodes)
+            if self._start_opening(*nodes[self._last_candidate]):
+                return
+
+    def _identify_seed(self) -> None:
+        """Register the connection to a bootstrap server as that of the node that advertises this address."""
+        seed_connection = self._connections.get(SEED)
+        if seed_connection is None:
+            return
+        for node, address in self.topology.nodes.items():
+            if address == seed_connection.address and node not in self._connections:
+                self._connections[node] = self._connections.pop(SEED)
+                self._reached_nodes.add(node)
+                seed_connection.scope = _scope(node)
+                return
+
+    # --- opening and losing
+
+    def _start_opening(self, node: int, address: Address) -> bool:
+        """Start to open a connection, unless that is in progress or has to wait; returns whether it has started."""
+        if node in self._opening or self.now_ms() < self._retry_at.get((node, address), 0):
+            return False
+        self._opening[node] = address
+        threading.Thread(target=self._open_in_thread, args=(node, address), daemon=True).start()
+        return True
+
+    def _open_connection(self, address: Address, patience_ms: int, node: int = SEED) -> BrokerConnection:
+        """Blocks. Raises Unreachable, Failure."""
+        cluster_id, expected = self.topology.cluster_id, None
+        if self._checks_brokers and cluster_id and node != SEED:
+            expected = cluster_check.ExpectedBroker(cluster_id, _node_id(node), address)
+        return open_connection(address, self._connection.settings, patience_ms / 1000, self.now_ms, expected)
+
+    def _open_in_thread(self, node: int, address: Address) -> None:
+        """Open a connection; runs in a thread of its own."""
+        result: BrokerConnection | Failure
+        patience_ms = self.settings.patience_ms(self._failures.get((node, address), 0))
+        try:
+            result = self._open_connection(address, patience_ms, node)
+        except Failure as failure:
+            result = failure
+        self._opened_connections.append((node, address, result))
+        try:
+            self._wake_sender.send(b"!")
+        except OSError:  # the network is closed
+            if isinstance(result, BrokerConnection):
+                result.close()
+
+    def _accept_opened(self) -> None:
+        while self._opened_connections:
+            node, address, result = self._opened_connections.popleft()
+            self._opening.pop(node, None)
+            key, existing = (node, address), self._connections.get(node)
+            if isinstance(result, BrokerConnection):
+                self._failures.pop(key, None)
+                self._retry_at.pop(key, None)
+                if existing is None:
+                    self._add_connection(node, result)
+                elif self._renew_at.get(existing, NEVER) <= self.now_ms():
+                    existing.continue_on(result, self.settings.request_timeout_ms)
+                    self._renew_at[existing] = NEVER
+                else:
+                    result.close()
+            elif isinstance(result, Unreachable):
+                failures = self._failures[key] = self._failures.get(key, 0) + 1
+                self._retry_at[key] = self.now_ms() + self._backoff_ms(failures)
+                self._metadata_is_stale |= existing is None
+                if failures == 1 and existing is None:
+                    for line in self._explain_unreachable(node, result):
+                        self.notice(line)
+                if isinstance(result, cluster_check.WrongBroker):
+                    self._rebootstrap(None)  # it was reported above, and only once
+            else:
+                raise result
+
+    def _backoff_ms(self, failures: int) -> float:
+        """How long to wait after this number of failures in a row."""
+        wait_ms = min(self.settings.reconnect_max_ms, self.settings.reconnect_ms << min(failures - 1, 30))
+        return wait_ms * self._rng.uniform(0.8, 1.2)
+
+    def _explain_unreachable(self, node: int, failure: Unreachable) -> Iterator[str]:
+        """The messages about a broker that cannot be reached. If it never could, it may advertise a wrong address."""
+        metadata_source = next((connection.named for connection in self._connections.values()), None)
+        node, has_advice = _node_id(node), isinstance(failure, cluster_check.WrongBroker)
+        if metadata_source and node != SEED and node not in self._reached_nodes and not has_advice:
+            failure, has_advice = wrong_advertised_address(failure, node, metadata_source), True
+        yield f"{failure.message}; trying again"
+        if has_advice:
+            yield f"{failure.advice}"
+
+    def _add_connection(self, node: int, connection: BrokerConnection) -> None:
+        self._connections[node] = connection
+        self._reached_nodes.add(node)
+        self._schedule_renewal(connection)
+        self.changes += 1
+        connection.meter, connection.scope = self.meter, _scope(node)
+        if self.meter:
+            self.meter.add(CLIENT, "connection-creation")
+        self._selector.register(connection, selectors.EVENT_READ, connection)
+        self._identify_seed()
+        self._receive(connection)  # it may have been closed since it was opened
+
+    def _schedule_renewal(self, connection: BrokerConnection) -> None:
+        """Choose when to open the next socket: before the login expires, and at a random time."""
+        self._renew_at.pop(connection, None)
+        if (lifetime_ms := connection.lifetime_ms) > 0:
+            margin_ms = max(lifetime_ms / 5, min(LOGIN_MS, lifetime_ms * 0.6))
+            self._renew_at[connection] = self.now_ms() + (lifetime_ms - margin_ms) * self._rng.uniform(0.8, 1)
+
+    def _open_renewals(self, now_ms: float) -> None:
+        """Open the next sockets of connections whose logins expire soon."""
+        for node, connection in list(self._connections.items()):
+            if now_ms >= self._renew_at.get(connection, NEVER):
+                self._start_opening(node, connection.address)
+
+    def _switch_connection(self, connection: BrokerConnection) -> None:
+        """Let a connection continue on its new socket."""
+        self._selector.unregister(connection)
+        self._writing.discard(connection)
+        connection.switch()
+        self._selector.register(connection, selectors.EVENT_READ, connection)
+        self._schedule_renewal(connection)
+        self.changes += 1  # the broker may have been upgraded
+        if self.meter:
+            self.meter.add(CLIENT, "connection-close")
+            self.meter.add(CLIENT, "connection-creation")
+
+    def receive_after_pause(self, now_ms: float) -> None:
+        """After a time without polls, read what has arrived, and notice closed connections before anything is sent."""
+        if now_ms - self.polled_ms >= QUIET_MS:
+            self.polled_ms = now_ms
+            for connection in 2 * list(self._connections.values()):
+                self._receive(connection)
+
+    def _drop_closed(self) -> None:
+        """Remove connections that the brokers have closed, if no request is pending on them."""
+        for connection in list(self._connections.values()):
+            if not connection.in_flight:
+                self._receive(connection)
+
+    def _receive(self, connection: BrokerConnection) -> None:
+        """Read the data that has arrived on a connection."""
+        try:
+            connection.receive()
+            if connection.muted_until_ms:
+                self.throttled = True
+                if message := self._throttle_time.add_wait(self.now_ms(), connection.muted_until_ms, connection.named):
+                    self.notice(message)
+            if connection.can_switch():
+                self._switch_connection(connection)
+        except ConnectionLost:
+            self._lose_connection(
+                connection, f"Lost the connection to the broker at {connection.named}; trying again", hung_up=True
+            )
+
+    def flush(self) -> None:
+        """Send as much as the sockets accept."""
+        for connection in list(self._connections.values()):
+            try:
+                if connection.has_unsent_data:
+                    connection.flush()
+                    self._update_selector(connection)
+            except ConnectionLost:
+                self._lose_connection(
+                    connection, f"Lost the connection to the broker at {connection.named}; trying again", hung_up=True
+                )
+
+    def _update_selector(self, connection: BrokerConnection) -> None:
+        wants_to_write = connection.has_sendable_data
+        if wants_to_write and connection not in self._writing:
+            self._writing.add(connection)
+            self._selector.modify(connection, selectors.EVENT_READ | selectors.EVENT_WRITE, connection)
+        elif connection in self._writing and not wants_to_write:
+            self._writing.remove(connection)
+            self._selector.modify(connection, selectors.EVENT_READ, connection)
+
+    def _expire(self) -> None:
+        now_ms = self.now_ms()
+        if self._renew_at:
+            self._open_renewals(now_ms)
+        for connection in list(self._connections.values()):
+            if connection.muted_until_ms and now_ms >= connection.muted_until_ms:
+                # Reset only here, so that callers that saw it muted check again before they wait
+                connection.muted_until_ms = 0.0
+            deadline_ms = connection.next_deadline_ms
+            if deadline_ms is not None and now_ms >= deadline_ms:
+                # A late response may still arrive: only a new connection is free of it.
+                self._lose_connection(connection, f"The broker at {connection.named} does not answer; trying again")
+        for connection in self._idle_connections.idle(self._connections.values(), now_ms):
+            self._lose_connection(connection, f"The connection to {connection.named} was idle")
+
+    def _lose_connection(self, connection: BrokerConnection, message: str | None, *, hung_up: bool = False) -> None:
+        node = next((node for node, each in self._connections.items() if each is connection), None)
+        if node is None:
+            return
+        if connection.can_switch(lost=True):
+            self._switch_connection(connection)
+            return
+        was_idle = not connection.in_flight and not connection.has_unsent_data
+        if hung_up:  # also if a load balancer reports it only with the next request
+            was_idle |= self.now_ms() - connection.received_ms >= IDLE_MS
+        del self._connections[node]
+        self.changes += 1
+        if self.meter:
+            self.meter.add(CLIENT, "connection-close")
+        self._writing.discard(connection)
+        self._selector.unregister(connection)
+        self._metadata_is_stale = True
+        self._renew_at.pop(connection, None)
+        self._retry_at[node, connection.address] = self.now_ms() + self.settings.reconnect_ms
+        if message and not was_idle:  # brokers close idle connections: that is not reported
+            self.notice(message)
+            if hung_up and self._login_advice and self.metadata_at == float("-inf"):
+                self.notice(self._login_advice)
+                self._login_advice = None
+        connection.drop()
+
+    def _select_timeout(self, timeout_ms: float) -> float:
+        """How long the selector may wait: until the next time at which something has to be done."""
+        now_ms = self.now_ms()
+        times_ms = [now_ms + timeout_ms, self._idle_connections.next_ms]
+        times_ms += [
+            connection.next_deadline_ms
+            for connection in self._connections.values()
+            if connection.next_deadline_ms is not None
+        ]
+        times_ms += [time_ms for time_ms in self._retry_at.values() if time_ms > now_ms]
+        # Past times wait for the next attempt
+        times_ms += [time_ms for time_ms in self._renew_at.values() if time_ms > now_ms]
+        times_ms += [
+            connection.muted_until_ms for connection in self._connections.values() if connection.muted_until_ms
+        ]
+        # Metadata that cannot be requested now must not end the wait, for example during throttling.
+        if not self._metadata_requested and any(node > COORDINATOR for node in self._connections):
+            refresh_ms = float("-inf") if self._metadata_is_stale else self.metadata_at + self.settings.metadata_age_ms
+            times_ms.append(max(refresh_ms, self._next_metadata_ms))
+        return max(0.0, min(min(times_ms) - now_ms, FOREVER_MS))

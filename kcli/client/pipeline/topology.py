@@ -1,0 +1,80 @@
+"""What a client knows of the cluster: the nodes, and the leader of each partition."""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+from uuid import UUID
+
+from kcli.client.connection import Address
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseTopic
+
+# Errors after which another broker, or a retry, may accept the batch. STALE_METADATA: the metadata is out of date.
+STALE_METADATA = frozenset(
+    {
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode.LEADER_NOT_AVAILABLE,
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+        ErrorCode.REPLICA_NOT_AVAILABLE,
+        ErrorCode.KAFKA_STORAGE_ERROR,
+        ErrorCode.FENCED_LEADER_EPOCH,
+        ErrorCode.UNKNOWN_LEADER_EPOCH,
+        ErrorCode.UNKNOWN_TOPIC_ID,
+        ErrorCode.INCONSISTENT_TOPIC_ID,
+    }
+)
+NO_LEADER = -1
+
+
+class Topic(NamedTuple):
+    """A topic with its name and id: the version of a request decides which of them it contains."""
+
+    name: str
+    id: UUID
+
+
+class Leader(NamedTuple):
+    node: int
+    epoch: int
+
+
+class TopicView(NamedTuple):
+    topic: Topic
+    error: int
+    internal: bool
+    leaders: Mapping[int, Leader]  # by partition; node NO_LEADER: it has none
+
+
+class Topology:
+    def __init__(self) -> None:
+        self.cluster_id: str | None = None
+        self.nodes: Mapping[int, Address] = {}
+        self.racks: Mapping[int, str | None] = {}  # by node
+        self.topics: dict[str, TopicView] = {}
+
+    def update(self, metadata: MetadataResponse, *, whole: bool) -> None:
+        """Add the contents of a Metadata response. `whole`: it has all topics, so others do not exist."""
+        self.cluster_id = metadata.cluster_id
+        self.racks = {broker.node_id: broker.rack for broker in metadata.brokers}
+        self.nodes = {broker.node_id: (broker.host, broker.port) for broker in metadata.brokers}
+        views = {topic.name: self._view(topic.name, topic) for topic in metadata.topics if topic.name is not None}
+        self.topics = views if whole else self.topics | views
+
+    def leader(self, topic: str, partition: int) -> Leader | None:
+        """The leader of a partition; None: it is unknown or there is none."""
+        view = self.topics.get(topic)
+        leader = view.leaders.get(partition) if view else None
+        return leader if leader and leader.node in self.nodes else None
+
+    def _view(self, name: str, metadata: MetadataResponseTopic) -> TopicView:
+        former = self.topics.get(name)
+        former_leaders = former.leaders if former and former.topic.id == metadata.topic_id else {}
+        leaders = {}
+        for row in metadata.partitions:
+            leader, former_leader = Leader(row.leader_id, row.leader_epoch), former_leaders.get(row.partition_index)
+            # A broker with old metadata may still report the former leader.
+            leaders[row.partition_index] = (
+                former_leader if former_leader and former_leader.epoch > leader.epoch >= 0 else leader
+            )
+        if metadata.error_code and former and not metadata.partitions:
+            leaders = dict(former_leaders)
+        return TopicView(Topic(name, metadata.topic_id), metadata.error_code, metadata.is_internal, leaders)

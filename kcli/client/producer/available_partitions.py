@@ -1,0 +1,64 @@
+"""The number of partitions of a topic, and which have leaders: a producer needs both before it sends."""
+
+from kcli.client.pipeline import topic_suggestions
+from kcli.client.pipeline.network import Network
+from kcli.errors import Failure, Refused, error_message
+from kcli_protocol.errors import ErrorCode
+
+MAX_COMPARED = 20_000  # topic names compared with a mistyped one
+PATIENCE_MS = 1_000  # how long to wait for a topic before telling the user
+
+
+class AvailablePartitions:
+    """`max_block_ms` is the longest wait for a topic. Partitions with leaders in `rack` are preferred (KIP-1123)."""
+
+    def __init__(self, network: Network, max_block_ms: int, rack: str | None = None) -> None:
+        self._network, self._max_block_ms, self._rack = network, max_block_ms, rack
+        self._known: dict[str, tuple[float, int, list[int]]] = {}
+
+    def of(self, name: str) -> tuple[int, list[int]]:
+        """The number of partitions, and those for records without a key. Raises Failure, Refused."""
+        entry = self._known.get(name)
+        if entry is None or entry[0] != self._network.metadata_at:
+            if not self._has_partitions(name):
+                self._wait_for(name)
+            leaders = self._network.topology.topics[name].leaders
+            with_leader = [index for index in leaders if self._network.topology.leader(name, index)]
+            racks = self._network.topology.racks
+            in_rack = [index for index in with_leader if self._rack and racks[leaders[index].node] == self._rack]
+            available = sorted(in_rack or with_leader or leaders)
+            entry = self._known[name] = self._network.metadata_at, len(leaders), available
+        return entry[1], entry[2]
+
+    def _wait_for(self, name: str) -> None:
+        """Wait until the topic is in the metadata. Brokers may create a missing topic, as for Kafka's clients."""
+        network = self._network
+        start_ms, notice_sent, other_topics = network.now_ms(), False, None
+        network.keep_metadata_of({name, *self._known})
+        while not self._has_partitions(name):
+            view = network.topology.topics.get(name)
+            error = view.error if view else 0
+            if error == ErrorCode.INVALID_TOPIC_EXCEPTION:
+                raise Refused(error, f"Invalid topics: [{name}]")
+            if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+                raise Refused(error, f"Not authorized to access topics: [{name}]")
+            waited_ms = network.now_ms() - start_ms
+            if waited_ms >= self._max_block_ms:
+                message = f"Topic {name} not present in metadata after {self._max_block_ms} ms."
+                raise Failure(message, topic_suggestions.did_you_mean(name, other_topics or ()))
+            if error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION and other_topics is None:
+                other_topics = topic_suggestions.other_topics(network, self._max_block_ms - waited_ms)
+                network.keep_metadata_of({name, *self._known}, create=True)
+                continue
+            if waited_ms > PATIENCE_MS and error and not notice_sent:
+                notice_sent = True
+                network.notice(f"Topic {name} does not exist yet ({error_message(error).rstrip('.')}); waiting for it")
+            network.refresh_metadata()
+            network.poll(min(self._max_block_ms - waited_ms, PATIENCE_MS))
+        if other_topics is not None and name not in other_topics:
+            message = f"Topic {name} did not exist and was created."
+            network.notice(" ".join(filter(None, (message, topic_suggestions.did_you_mean(name, other_topics)))))
+
+    def _has_partitions(self, name: str) -> bool:
+        topics = self._network.topology.topics
+        return name in topics and bool(topics[name].leaders)

@@ -1,0 +1,136 @@
+"""An idempotent producer of closed batches, which can continue the sequence numbers of an earlier process.
+
+A partition ends at its first batch that fails. Brokers refuse the batches after it, so each partition has a prefix of
+what was sent.
+"""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from itertools import zip_longest
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.decoding import decompress_records
+from kcli.client.pipeline.encoding import Batch
+from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.producer.partition_queue import TOO_LARGE, PartitionQueue, QueuedBatch
+from kcli.client.producer.produce_request import ProduceResult
+from kcli.client.producer.sender import PARTLY_INVALID, FailedRecords, Sender
+from kcli.errors import Failure, Refused, Unreachable, error_message
+from kcli_protocol.errors import ErrorCode
+
+BACKLOG_BYTES = 8 << 20  # more is not queued: the delivery time-out of a batch begins when it is
+Number = tuple[int, int, int]  # producer id, epoch, sequence number
+ABOUT_RECORDS = TOO_LARGE | {ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTAMP}
+# A batch that is called corrupt this often was not damaged on its way.
+CORRUPT_ATTEMPTS = 3
+
+
+class RefusedRecords(NamedTuple):
+    """A partition has the first `delivered` records of a write, and refuses some of the next ones.
+
+    reasons  by the index of the record in the write
+    """
+
+    delivered: int
+    code: int
+    reasons: Mapping[int, str]
+
+
+class BatchProducer(Sender):
+    """`network` must be started, and keep the metadata of the topics. After a failure it cannot be used any more."""
+
+    def __init__(self, network: Network, settings: ProducerSettings) -> None:
+        assert settings.idempotence, "without sequence numbers a failure would leave a gap"
+        super().__init__(network, settings, _raise_refusal, self._on_delivered, None, False)
+        self._delivered_counts = Counter[TopicPartition]()
+        self._refusals: dict[TopicPartition, RefusedRecords] = {}
+        self._refused_numbers: dict[TopicPartition, Number] = {}
+
+    def next_number(self, key: TopicPartition) -> Number:
+        """The number of a partition's next batch; waits for a producer id. Raises Failure."""
+        queue, deadline_ms = self._queue_of(*key), self._network.now_ms() + self._settings.max_block_ms
+        while not self._producer_ids.prepare(queue):
+            if self._network.now_ms() >= deadline_ms:
+                raise Unreachable(f"No broker has assigned a producer id within {self._settings.max_block_ms} ms.")
+            self._producer_ids.request_id()
+            self._network.poll(self._settings.retry_backoff_ms)
+        self._active.pop(queue)
+        return queue.next_number
+
+    def continue_at(self, key: TopicPartition, number: Number) -> None:
+        """Give the partition's next batch this number. If the broker has that batch, it does not append it again."""
+        queue = self._queue_of(*key)
+        queue.set_producer(*number)
+        self._active.pop(queue)
+
+    def write(self, batches: Mapping[TopicPartition, Sequence[Batch]]) -> dict[TopicPartition, RefusedRecords]:
+        """Send batches, and wait until each partition has all of them or has refused records. Raises Failure.
+
+        The next write to a partition that has refused records continues the numbers of the delivered ones.
+        """
+        self._delivered_counts, self._refusals, self._refused_numbers = Counter(), {}, {}
+        for row in zip_longest(*batches.values()):
+            while self.held_bytes > BACKLOG_BYTES:
+                self.poll(FOREVER_MS)
+            now_ms = self._network.now_ms()
+            for key, batch in zip(batches, row, strict=True):
+                if batch is not None and key not in self._refusals:
+                    self._queue_of(*key).append(batch, now_ms)
+        self.flush()
+        if self._refusals:
+            # A batch that is still on its way must not meet the numbers of the next write.
+            self._network.wait_for_responses(self._settings.request_timeout_ms)
+        for key, number in self._refused_numbers.items():
+            del self._queues[key]
+            self.continue_at(key, number)
+        return self._refusals
+
+    def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
+        self._delivered_counts[topic, partition] += batch.count
+
+    def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
+        is_corrupt = result.error == ErrorCode.CORRUPT_MESSAGE and batch.attempts >= CORRUPT_ATTEMPTS
+        if queue.key in self._refusals:
+            self._discard(queue, batch)
+        elif not (result.error in ABOUT_RECORDS or is_corrupt) or batch.may_be_in_log:
+            super()._on_error(queue, batch, result)
+        elif not queue.is_first(batch):
+            # It is sent again when the results of the earlier batches are known.
+            super()._on_error(queue, batch, result._replace(error=ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER))
+        elif reasons := _reasons(batch.encoded, result):
+            assert batch.number, "a batch is numbered when it is sent"
+            delivered = self._delivered_counts[queue.key]
+            in_write = {delivered + index: reason for index, reason in reasons.items()}
+            self._refusals[queue.key] = RefusedRecords(delivered, result.error, in_write)
+            self._refused_numbers[queue.key] = batch.number
+            self._discard(queue, batch)
+        else:
+            # The queue halves the batch, until the refused record is alone.
+            super()._on_error(queue, batch, result._replace(error=ErrorCode.MESSAGE_TOO_LARGE))
+
+    def _discard(self, queue: PartitionQueue, answered: QueuedBatch) -> None:
+        """Forget a batch that is not in the log, and those of its queue that wait."""
+        queue.on_delivered([answered])
+        queue.remove_expired(float("inf"))
+        self._active.pop(queue, None)
+        self._has_new_results = True
+
+
+def _reasons(batch: Batch, result: ProduceResult) -> dict[int, str]:
+    """Why records of a refused batch are refused, by their indexes; empty if only its halves can show which."""
+    reason = result.message or error_message(result.error)
+    try:
+        decompress_records(batch.codec, batch.body)
+    except Failure as failure:
+        # A batch that was passed on as it is may be damaged or too large, and cannot be divided then.
+        return dict.fromkeys(range(batch.count), failure.message)
+    if batch.count == 1 and not result.record_errors:
+        return {0: reason}
+    return {index: message or reason for index, message in result.record_errors}
+
+
+def _raise_refusal(failed: FailedRecords) -> None:
+    reason = next((reason for _, _, reason in failed.records if reason != PARTLY_INVALID), PARTLY_INVALID)
+    raise Refused(failed.error, f"Cannot write to {failed.topic}-{failed.partition}: {reason}")

@@ -1,0 +1,330 @@
+"""The batches of one partition until they are in the log: order, sequence numbers, retries. Pure: time is an argument.
+
+A broker accepts the batches of a producer only in the order of their sequence numbers. If one of the last five batches
+arrives again, the broker answers as if it were new. So a batch whose result is unknown is sent again with its old
+number, and can neither be lost nor be duplicated. This leads to the following rules:
+
+- A sequence number stays with its records as long as it is uncertain whether they are in the log.
+- After a failure nothing is sent until all requests in flight have ended; then sending continues in order.
+- When a batch is given up, the broker will never accept the sequence numbers after it: the sequence is broken.
+  Uncertain batches are then sent first, one by one, with their old numbers; the others are numbered from 0 in the next
+  epoch.
+- After an uncertain batch only other uncertain ones are sent: the broker remembers five batches, and the first must be
+  among them when it arrives again.
+- A broker that does not know a producer accepts any number from it. So the first batch of an epoch is sent alone:
+  otherwise the second could get into the log after the first was rejected.
+- "Out of order" means that a batch is not in the log. For the first batch of the queue it also means that the broker
+  has forgotten this producer: the sequence is broken, and nothing is lost.
+
+Epochs are counted for each partition separately, as brokers do.
+Source: KIP-98, KIP-360, KIP-91 (delivery time-out).
+"""
+
+from collections import deque
+from collections.abc import Iterator, Sequence
+from enum import Enum, auto
+from itertools import islice
+
+from kcli.client.pipeline import decoding
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import NO_PRODUCER, Batch, OpenBatch, marks_between
+from kcli.client.pipeline.topology import STALE_METADATA
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records.batch import HEADER_SIZE, MAX_SEQUENCE
+
+MAX_EPOCH = 0x7FFF
+COMPRESSION_MARGIN = 0.95  # for batches that shrink less than the one before
+MAX_COMPRESSION_RATIO = 16
+NO_ID_YET = -2  # idempotent, but there is no id yet
+
+MAY_BE_IN_LOG = frozenset(
+    {ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NETWORK_EXCEPTION, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND}
+)  # the batch may be in the log
+RETRIABLE = (
+    STALE_METADATA
+    | MAY_BE_IN_LOG
+    | {ErrorCode.CORRUPT_MESSAGE, ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.CONCURRENT_TRANSACTIONS}
+)
+IN_THE_LOG = frozenset({ErrorCode.NONE, ErrorCode.DUPLICATE_SEQUENCE_NUMBER})
+UNKNOWN_SEQUENCE = frozenset({ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.UNKNOWN_PRODUCER_ID})
+FENCED = frozenset({ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED})
+TOO_LARGE = frozenset({ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE})
+ABANDONED = "Failing batch since transaction was aborted"
+
+
+class QueuedBatch:
+    """A batch in the queue."""
+
+    __slots__ = ("attempts", "created_ms", "encoded", "in_flight", "may_be_in_log", "number", "size")
+
+    def __init__(self, batch: Batch, created_ms: float, number: tuple[int, int, int] | None = None) -> None:
+        self.encoded, self.created_ms = batch, created_ms
+        self.number = number  # producer id, epoch, and sequence number of the first record
+        self.attempts = 0
+        self.in_flight = False
+        self.may_be_in_log = False
+        self.size = batch.size  # kept, since it is read several times for each batch
+
+    def pieces(self, attributes: int) -> tuple[bytes, bytes]:
+        """The header and the records of a batch that is in flight."""
+        assert self.number, "a batch is numbered when it is taken"
+        return self.encoded.pieces(self.number, attributes)
+
+
+class Outcome(Enum):
+    RETRY = auto()
+    FAILED = auto()
+
+
+class BufferUse:
+    """`held_bytes`: in closed batches of a producer that are not in a log yet; `delivered_bytes`: in those that are."""
+
+    __slots__ = ("delivered_bytes", "held_bytes")
+
+    def __init__(self) -> None:
+        self.held_bytes = self.delivered_bytes = 0
+
+
+class PartitionQueue:
+    """The queue of one partition. All queues of a producer share its `BufferUse`."""
+
+    def __init__(self, topic: str, partition: int, settings: ProducerSettings, buffer_use: BufferUse) -> None:
+        self.topic, self.partition, self._settings = topic, partition, settings
+        self.key = topic, partition
+        self.producer_id = NO_ID_YET if settings.idempotence else NO_PRODUCER[0]
+        self._epoch, self._sequence = 0, 0
+        self.current: OpenBatch | None = None
+        self._opened_ms = 0.0
+        self._queue: deque[QueuedBatch] = deque()
+        self._buffer_use = buffer_use
+        self._batch_size = min(settings.batch_size, settings.max_request)
+        self.target_size = self._batch_size  # of the records of a batch before compression
+        self._in_flight_count = 0
+        self._retry_ms = 0.0
+        self._recovering = self._sequence_is_broken = False
+        self._epoch_is_known = not settings.idempotence  # a broker knows this epoch of the producer
+
+    # --- adding batches
+
+    def open_batch(self, now_ms: float, timestamp_ms: int) -> OpenBatch:
+        """The batch that accepts records now."""
+        if self.current is None:
+            self.current, self._opened_ms = OpenBatch(timestamp_ms), now_ms
+        return self.current
+
+    def close(self) -> None:
+        """Close the open batch, and queue it."""
+        if self.current and self.current.count:
+            self.append(self.current.close(self._settings.codec, self._settings.level), self._opened_ms)
+        self.current = None
+
+    def append(self, closed_batch: Batch, opened_ms: float) -> None:
+        """Queue a closed batch after all others; no batch may be open."""
+        if closed_batch.codec:
+            self._adjust_size(closed_batch.size / (HEADER_SIZE + closed_batch.plain_size))
+        queued = QueuedBatch(closed_batch, opened_ms)
+        self._queue.append(queued)
+        self._buffer_use.held_bytes += queued.size
+
+    def _adjust_size(self, ratio: float) -> None:
+        """Let compressed batches reach the full size: expect the next one to shrink as much as this one."""
+        size = self._batch_size
+        self.target_size = max(size, min(int(size / ratio * COMPRESSION_MARGIN), MAX_COMPRESSION_RATIO * size))
+
+    # --- sending batches
+
+    def has_nothing_to_send(self, now_ms: float, *, flush: bool = False) -> bool:
+        """Whether all batches are in flight, or wait for more records."""
+        if len(self._queue) > self._in_flight_count:
+            return False
+        return self.current is None or not (flush or now_ms - self._opened_ms >= self._settings.linger_ms)
+
+    @property
+    def waiting_count(self) -> int:
+        """How many closed batches have not been sent yet."""
+        return len(self._queue) - self._in_flight_count
+
+    @property
+    def next_size(self) -> int:
+        """The maximum size of the next batch."""
+        if self._recovering:  # any of them may have to be sent first
+            return max((batch.size for batch in self._queue), default=0)
+        if self.waiting_count:
+            return self._queue[self._in_flight_count].size
+        return self.current.size if self.current else 0
+
+    def is_first(self, batch: QueuedBatch) -> bool:
+        """Whether all earlier batches have left the queue."""
+        return self._queue[0] is batch
+
+    @property
+    def is_empty(self) -> bool:
+        return not self._queue and self.current is None
+
+    @property
+    def epoch(self) -> int:
+        return self._epoch
+
+    @property
+    def needs_producer_id(self) -> bool:
+        """Whether there is no producer id yet, or all its epochs are used."""
+        return self.producer_id == NO_ID_YET or self._epoch > MAX_EPOCH
+
+    @property
+    def next_number(self) -> tuple[int, int, int]:
+        """The producer id, epoch and sequence number that the next batch gets."""
+        return self.producer_id, self._epoch, self._sequence
+
+    def set_producer(self, producer_id: int, epoch: int, sequence: int = 0) -> None:
+        """Continue with another producer id or epoch."""
+        self.producer_id, self._epoch, self._sequence = producer_id, epoch, sequence
+        self._epoch_is_known = self._recovering = self._sequence_is_broken = False
+
+    def next_batches(self, now_ms: float, most: int, *, flush: bool = False) -> list[QueuedBatch]:
+        """The batches to send now, at most `most`, numbered and marked as in flight."""
+        if self.current and (flush or now_ms - self._opened_ms >= self._settings.linger_ms):
+            self.close()
+        first = self._in_flight_count
+        if len(self._queue) == first or now_ms < self._retry_ms:
+            return []
+        if self._recovering:
+            if first:
+                return []
+            uncertain = self._repair_sequence()
+            if uncertain:
+                return self._mark_in_flight([uncertain])
+        if self.needs_producer_id:
+            return []
+        # Batches in flight are the first of the queue: they are sent in order, and alone if one is sent first.
+        stop = min(first + most, self._settings.in_flight if self._epoch_is_known else 1)
+        batches, follows_uncertain = [], first > 0 and self._queue[first - 1].may_be_in_log
+        for batch in islice(self._queue, first, stop):
+            if follows_uncertain and not batch.may_be_in_log:
+                break
+            follows_uncertain = batch.may_be_in_log
+            batches.append(batch)
+        return self._mark_in_flight(batches)
+
+    def on_delivered(self, batches: Sequence[QueuedBatch]) -> None:
+        """Remove batches in flight that are in the log now."""
+        size = 0
+        for batch in batches:
+            self._queue.remove(batch)
+            size += batch.size
+        self._in_flight_count -= len(batches)
+        self._buffer_use.held_bytes -= size
+        self._buffer_use.delivered_bytes += size
+        if not self._epoch_is_known:
+            number = batches[-1].number
+            self._epoch_is_known = number is not None and number[:2] == (self.producer_id, self._epoch)
+
+    def on_error(self, batch: QueuedBatch, error: int, now_ms: float) -> Outcome:
+        """Handle a result that is not IN_THE_LOG. RETRY: the batch stays in the queue; otherwise it has been removed.
+
+        error: NETWORK_EXCEPTION if there will be no response
+        """
+        batch.in_flight = False
+        self._in_flight_count -= 1
+        self._recovering = True
+        if self._settings.transactional_id and (
+            error in FENCED or (error in UNKNOWN_SEQUENCE and self._queue[0] is batch)
+        ):
+            return self._give_up(batch)  # only the coordinator can assign the next epoch, for another transaction
+        if error in TOO_LARGE and batch.encoded.count > 1 and not batch.may_be_in_log:
+            self._split(batch)  # the broker would not recognise the halves of an uncertain batch
+            return Outcome.RETRY
+        if batch.number and error in UNKNOWN_SEQUENCE:
+            batch.may_be_in_log = False
+            if self._queue[0] is batch:
+                self._sequence_is_broken = True
+            else:
+                batch.attempts -= 1  # it only has to wait for an earlier batch
+        elif batch.number and error in FENCED and not batch.may_be_in_log:
+            self._sequence_is_broken, self._epoch = True, MAX_EPOCH
+        elif error in RETRIABLE:
+            batch.may_be_in_log |= error in MAY_BE_IN_LOG
+            self._schedule_retry(batch, now_ms)
+        else:
+            return self._give_up(batch)
+        return self._give_up(batch) if batch.attempts > self._settings.retries else Outcome.RETRY
+
+    def remove_expired(self, now_ms: float) -> list[QueuedBatch]:
+        """Give up batches that have waited for too long, except for those in flight."""
+        oldest_ms = now_ms - self._settings.delivery_ms
+        if self.current and self._opened_ms <= oldest_ms:
+            self.close()  # it was never sent: the partition has no leader
+        if not self._queue or self._queue[0].created_ms > oldest_ms:
+            return []
+        expired = [batch for batch in self._queue if batch.created_ms <= oldest_ms and not batch.in_flight]
+        for batch in expired:
+            self._give_up(batch)
+        return expired
+
+    def wake_times(self) -> Iterator[float]:
+        """When `next_batches` or `remove_expired` may have something to do. Past times wait for something else."""
+        if self.current:
+            yield self._opened_ms + self._settings.linger_ms
+            yield self._opened_ms + self._settings.delivery_ms
+        if self._queue:
+            yield self._queue[0].created_ms + self._settings.delivery_ms
+            yield self._retry_ms
+
+    # --- rules
+
+    def _mark_in_flight(self, batches: list[QueuedBatch]) -> list[QueuedBatch]:
+        for batch in batches:
+            if batch.number is None:
+                batch.number = NO_PRODUCER
+                if self.producer_id >= 0:
+                    batch.number = self.producer_id, self._epoch, self._sequence
+                    self._sequence = (self._sequence + batch.encoded.count) & MAX_SEQUENCE
+            batch.attempts += 1
+            batch.in_flight = True
+        self._in_flight_count += len(batches)
+        return batches
+
+    def _repair_sequence(self) -> QueuedBatch | None:
+        """Start a new sequence, since nothing is in flight; or return an uncertain batch that has to be sent before."""
+        if self._sequence_is_broken:
+            uncertain = next((batch for batch in self._queue if batch.may_be_in_log), None)
+            if uncertain:
+                return uncertain
+            self._epoch, self._sequence = self._epoch + 1, 0
+            self._epoch_is_known = False
+            for batch in self._queue:
+                batch.number = None
+            self._sequence_is_broken = False
+        self._recovering = False
+        return None
+
+    def _schedule_retry(self, batch: QueuedBatch, now_ms: float) -> None:
+        wait_ms = self._settings.retry_backoff_ms << min(max(batch.attempts - 1, 0), 20)
+        self._retry_ms = max(self._retry_ms, now_ms + min(wait_ms, self._settings.retry_backoff_max_ms))
+
+    def _remove(self, batch: QueuedBatch) -> None:
+        self._queue.remove(batch)
+        self._buffer_use.held_bytes -= batch.size
+        self._buffer_use.delivered_bytes += batch.size
+
+    def _give_up(self, batch: QueuedBatch) -> Outcome:
+        self._remove(batch)
+        if batch.number and self.producer_id >= 0:
+            self._sequence_is_broken = self._recovering = True
+        return Outcome.FAILED
+
+    def _split(self, batch: QueuedBatch) -> None:
+        """Replace a batch by two halves that share its sequence numbers."""
+        records = decoding.own_records(batch.encoded)
+        middle, position = len(records) // 2, self._queue.index(batch)
+        self._remove(batch)
+        for part, skipped in ((records[middle:], middle), (records[:middle], 0)):
+            half = OpenBatch(part[0].timestamp)
+            for record in part:
+                half.add(record.key, record.value, record.headers, record.timestamp)
+            half.marks = marks_between(batch.encoded.marks, skipped, skipped + len(part))
+            number = batch.number
+            if number and number != NO_PRODUCER:
+                number = number[0], number[1], (number[2] + skipped) & MAX_SEQUENCE
+            closed_half = half.close(batch.encoded.codec, self._settings.level)
+            self._queue.insert(position, QueuedBatch(closed_half, batch.created_ms, number))
+            self._buffer_use.held_bytes += closed_half.size

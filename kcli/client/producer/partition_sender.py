@@ -1,0 +1,130 @@
+"""Sends the batches of one partition to its leader: alone in a request, as usual, or with those of other partitions.
+
+What requests for single batches have in common is encoded once. A PartitionSender is valid for one connection and one
+state of the metadata: when either changes, the producer creates others. Responses to earlier requests still arrive
+here.
+"""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.pipeline.api_versions import PRODUCE
+from kcli.client.pipeline.broker_connection import BrokerConnection
+from kcli.client.pipeline.meter import CLIENT
+from kcli.client.pipeline.topology import Topic
+from kcli.client.producer import produce_request
+from kcli.client.producer.partition_queue import PartitionQueue, QueuedBatch
+from kcli.client.producer.produce_request import NO_RESPONSE, SENT, ProduceResult
+from kcli_protocol.messages.produce import ProduceResponse
+
+OnResult = Callable[[PartitionQueue, Sequence[QueuedBatch], ProduceResult], None]  # of each of these batches
+
+
+class ProduceOptions(NamedTuple):
+    """The options that all batches of a producer share."""
+
+    acks: int
+    timeout_ms: int
+    in_flight: int  # requests per connection that wait for their responses
+    attributes: int  # attributes of every batch
+    transactional_id: str | None
+    wants_offsets: bool  # whether the offsets of batches are needed
+
+
+class PartitionSender:
+    """`on_result` gets the broker's result for each batch; NO_RESPONSE: there is none.
+
+    Batches are sent and reported several at a time: in Python, the calls for a batch of 16 KB cost more than its bytes.
+    """
+
+    def __init__(
+        self,
+        queue: PartitionQueue,
+        connection: BrokerConnection,
+        version: int,
+        topic: Topic,
+        options: ProduceOptions,
+        on_result: OnResult,
+    ) -> None:
+        self.queue, self.connection, self.version, self.topic = queue, connection, version, topic
+        self.options, self.on_result = options, on_result
+        self._in_flight: list[QueuedBatch] = []
+        self._request = produce_request.SingleBatchRequest(
+            version, options.acks, options.timeout_ms, topic, queue.partition, options.transactional_id
+        )
+
+    @property
+    def room(self) -> int:
+        """How many requests may be sent now."""
+        connection = self.connection
+        if connection.muted_until_ms:
+            return 0
+        if not self.options.acks:  # only the socket shows how much the broker accepts
+            return 0 if connection.has_unsent_data else self.options.in_flight
+        return max(self.options.in_flight - connection.in_flight, 0)
+
+    def send(self, batches: Sequence[QueuedBatch], now_ms: float) -> None:
+        """Send batches that the queue has returned, each in a request of its own."""
+        options, encode = self.options, self._request.encode
+        requests = [encode(batch.pieces(options.attributes)) for batch in batches]
+        if options.acks:
+            self._in_flight += batches
+            deadline_ms = now_ms + options.timeout_ms
+            self.connection.request_encoded(PRODUCE, self.version, requests, deadline_ms, self._on_responses)
+        else:
+            self.connection.request_encoded(PRODUCE, self.version, requests, 0, None)
+            self.on_result(self.queue, batches, SENT)
+
+    def _on_responses(self, bodies: Sequence[memoryview | None]) -> None:
+        batches = self._in_flight[: len(bodies)]  # responses arrive in order
+        del self._in_flight[: len(bodies)]
+        offsets = self._request.success_offsets(bodies)
+        if self.connection.meter:
+            for _ in offsets:
+                self.connection.meter.add(CLIENT, "produce throttle", 0)
+        if self.options.wants_offsets:
+            for batch, offset in zip(batches, offsets, strict=False):
+                self.on_result(self.queue, (batch,), SENT._replace(base_offset=offset))
+        elif offsets:
+            self.on_result(self.queue, batches[: len(offsets)], SENT)
+        for at in range(len(offsets), len(bodies)):
+            self.on_result(self.queue, (batches[at],), self._result(bodies[at]))
+
+    def _result(self, body: memoryview | None) -> ProduceResult:
+        if body is None:
+            return NO_RESPONSE
+        return _read_results(self.connection, self.version, body, (self.topic,)).get(self.queue.key, NO_RESPONSE)
+
+
+def _read_results(
+    connection: BrokerConnection, version: int, body: memoryview, topics: Iterable[Topic]
+) -> dict[tuple[str, int], ProduceResult]:
+    """The broker's result for each batch of a request."""
+    response: ProduceResponse = connection.decode_response(PRODUCE, version, body)
+    if connection.meter:
+        connection.meter.add(CLIENT, "produce throttle", response.throttle_time_ms)
+    return produce_request.read_results(response, {topic.id: topic.name for topic in topics})
+
+
+def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]], now_ms: float) -> None:
+    """Send batches of several partitions with the same leader in one request."""
+    (first_sender, _), version = batches_to_send[0], min(sender.version for sender, _ in batches_to_send)
+    connection, options = first_sender.connection, first_sender.options
+    batches: dict[Topic, list[tuple[int, produce_request.BatchPieces]]] = {}
+    for sender, batch in batches_to_send:
+        batches.setdefault(sender.topic, []).append((sender.queue.partition, batch.pieces(options.attributes)))
+    body = produce_request.encode_request(version, options.acks, options.timeout_ms, batches, options.transactional_id)
+
+    def pass_on(results: Mapping[tuple[str, int], ProduceResult], default: ProduceResult) -> None:
+        for sender, batch in batches_to_send:
+            sender.on_result(sender.queue, (batch,), results.get(sender.queue.key, default))
+
+    def on_response(bodies: Sequence[memoryview | None]) -> None:
+        (body,) = bodies
+        pass_on(_read_results(connection, version, body, batches) if body is not None else {}, NO_RESPONSE)
+
+    connection.request_encoded(
+        PRODUCE, version, [body], now_ms + options.timeout_ms, on_response if options.acks else None
+    )
+    if not options.acks:
+        pass_on({}, SENT)

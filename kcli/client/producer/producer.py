@@ -1,0 +1,211 @@
+"""A pipelined producer: collects records in batches, which sender.py sends.
+
+Single-threaded: data is sent and received only within `poll`, `flush` and the `send` methods, which poll now and then.
+The callbacks `delivered` and `failed` report the result of each batch.
+"""
+
+import random
+import time
+from bisect import bisect_right
+from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import accumulate
+
+from kcli.client.pipeline import encoding
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import Batch, Headers, MarkedRecords
+from kcli.client.pipeline.meter import timing
+from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.producer.available_partitions import AvailablePartitions
+from kcli.client.producer.partition_queue import PartitionQueue
+from kcli.client.producer.partitioner import RoundRobinPartitioner, StickyPartitioner, partition_for_key
+from kcli.client.producer.producer_id import ProducerIdSource
+from kcli.client.producer.sender import FailedRecords, Sender
+from kcli.errors import Failure
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records.batch import HEADER_SIZE
+
+FULL = 7 / 8
+PATIENCE = 1 / 4  # of the delivery time-out: how long records may stay in the buffer while throttled
+BURST_BYTES = 1 << 16  # closed batches are sent when they have this size, or when there are `_max_burst` of them
+
+
+class Producer(Sender):
+    """`network` must be started. `offsets`: whether delivered batches are reported with their offsets."""
+
+    def __init__(
+        self,
+        network: Network,
+        settings: ProducerSettings,
+        *,
+        failed: Callable[[FailedRecords], None],
+        delivered: Callable[[str, int, Batch], None] = lambda topic, partition, batch: None,
+        timestamp_ms: Callable[[], int] = lambda: time.time_ns() // 1_000_000,
+        rng: random.Random | None = None,
+        identity: ProducerIdSource | None = None,
+        offsets: bool = False,
+    ) -> None:
+        super().__init__(network, settings, failed, delivered, identity, offsets)
+        self._timestamp_ms, self._rng = timestamp_ms, rng or random.Random()
+        self._sticky: dict[str, StickyPartitioner] = {}
+        self._partitions = AvailablePartitions(network, settings.max_block_ms, settings.rack)
+        self._burst_batches = self._burst_bytes = 0  # closed since the last burst was sent
+        # Since when a quota throttles, and the bytes delivered before
+        self._throttled_since: tuple[float, int] | None = None
+        self._largest = min(settings.max_request, settings.buffer_memory)  # of a record
+
+    def partitions(self, topic: str) -> int:
+        """The number of partitions of a topic; waits until it is known. Raises Failure."""
+        return self._partitions.of(topic)[0]
+
+    def send(
+        self,
+        topic: str,
+        key: bytes | None,
+        value: bytes | None,
+        headers: Headers = (),
+        *,
+        partition: int | None = None,
+        timestamp_ms: int | None = None,
+        mark: object = None,
+        index: int = 0,
+    ) -> None:
+        """Add a record to a batch; waits only for room in the buffer. Raises Failure: unknown topic, no room in time.
+
+        mark   returned with the record's batch when it is delivered
+        index  of the record among those with this mark
+        """
+        partition_count, available = self._partitions.of(topic)
+        size = encoding.max_encoded_size(key, value, headers)
+        if size > self._largest:
+            self._report_too_large(topic, partition or 0, size, key, value)
+            return
+        sticky: StickyPartitioner | None = None
+        if partition is None:
+            if key is not None and not self._settings.ignore_keys:
+                partition = partition_for_key(key, partition_count)
+            else:
+                sticky = self._sticky_partitioner(topic)
+                partition = sticky.partition(available)
+        time_ms = self._timestamp_ms() if timestamp_ms is None else timestamp_ms
+        queue = self._queue_of(topic, partition)
+        if queue.current and queue.current.size + size - HEADER_SIZE > queue.target_size:
+            self._close_batch(queue, queue.current.size)
+            queue = self._queue_of(topic, partition)
+        batch = queue.current or queue.open_batch(self._network.now_ms(), time_ms)
+        batch.add(key, value, headers, time_ms)
+        if mark is not None:
+            batch.marks.append(MarkedRecords(mark, index, 1))
+        if sticky:
+            sticky.added(size - HEADER_SIZE)
+
+    def send_values(self, topic: str, values: Sequence[bytes], *, mark: object = None) -> None:
+        """Add many records that consist only of values: the fast path."""
+        if not values:
+            return  # without waiting for the topic, which a broker might create
+        sizes = list(map(len, values))
+        has_one_size = sizes.count(sizes[0]) == len(sizes)
+        largest = sizes[0] if has_one_size else max(sizes)
+        if largest + 128 > self._largest or self._settings.round_robin:
+            for index, value in enumerate(values):
+                self.send(topic, None, value, mark=mark, index=index)
+            return
+        sticky, time_ms, now_ms = self._sticky_partitioner(topic), self._timestamp_ms(), self._network.now_ms()
+        codec, level = self._settings.codec, self._settings.level
+        # A batch is never older than its delivery time-out, which limits its time differences.
+        overhead = encoding.value_overhead(largest, self._settings.delivery_ms)
+        if has_one_size:
+            ends: Sequence[int] = range(0, (largest + overhead) * len(sizes) + 1, largest + overhead)
+        else:
+            ends = list(accumulate([size + overhead for size in sizes], initial=0))
+        first, available = 0, self._partitions.of(topic)[1]
+        while first < len(values):
+            queue = self._queue_of(topic, sticky.partition(available))
+            used_bytes = queue.current.size if queue.current else HEADER_SIZE
+            least_stop = first if queue.current else first + 1  # a value larger than a batch gets its own
+            stop = bisect_right(ends, ends[first] + queue.target_size - used_bytes, least_stop + 1) - 1
+            size, full_size = ends[stop] - ends[first], queue.target_size * FULL
+            marks = () if mark is None else (MarkedRecords(mark, first, stop - first),)
+            batch_values, batch_sizes, first = values[first:stop], sizes[first:stop], stop
+            if queue.current is None and used_bytes + size - len(batch_sizes) * encoding.SPARE > full_size:
+                queue.append(encoding.encode_values(batch_values, batch_sizes, time_ms, codec, level, marks), now_ms)
+            elif batch_values:
+                batch = queue.open_batch(now_ms, time_ms)
+                batch.add_values(batch_values, batch_sizes, time_ms)
+                batch.marks += marks
+                if batch.size <= full_size:  # beyond that, few more records would cost another round and a copy
+                    sticky.added(size)
+                    continue
+            sticky.change_partition()
+            if self._close_batch(queue, used_bytes + size):
+                now_ms, available = self._network.now_ms(), self._partitions.of(topic)[1]
+
+    def _close_batch(self, queue: PartitionQueue, size: int) -> bool:
+        """Close a full batch. Every few batches, also send them and wait for room. Returns whether it did that."""
+        if queue.current:
+            queue.close()
+        self._burst_batches += 1
+        self._burst_bytes += size
+        if self._buffer_use.held_bytes > self._settings.buffer_memory:
+            with timing(self._network.meter, "room"):
+                self._make_room()
+        elif self._burst_batches >= self._max_burst or self._burst_bytes >= BURST_BYTES:
+            self._exchange(has_new_batches=True)
+        else:
+            return False
+        self._burst_batches = self._burst_bytes = 0
+        if self._network.throttled:
+            self._slow_down()
+        return True
+
+    def _slow_down(self) -> None:
+        """When throttled, accept only as much as can be sent in time: records would expire in the buffer."""
+        buffer_use, network = self._buffer_use, self._network
+        self._throttled_since = self._throttled_since or (network.now_ms(), buffer_use.delivered_bytes)
+        since_ms, delivered_before = self._throttled_since
+        while buffer_use.held_bytes > self._max_burst * self._settings.batch_size:
+            bytes_per_ms = (buffer_use.delivered_bytes - delivered_before) / max(network.now_ms() - since_ms, 1.0)
+            if buffer_use.held_bytes <= bytes_per_ms * self._settings.delivery_ms * PATIENCE:
+                break
+            self.poll(FOREVER_MS)
+
+    def _make_room(self) -> None:
+        """While the buffer is full, wait until there is room for a burst of batches: each wait has a cost.
+
+        Raises Failure: there is no room in time.
+        """
+        buffer_memory, deadline_ms = self._settings.buffer_memory, self._network.now_ms() + self._settings.max_block_ms
+        target_bytes = buffer_memory - min(buffer_memory // 8, self._max_burst * self._settings.batch_size)
+        while self.held_bytes > target_bytes:
+            remaining_ms = deadline_ms - self._network.now_ms()
+            if remaining_ms > 0:
+                self.poll(remaining_ms)
+            elif self.held_bytes > buffer_memory:
+                raise Failure(
+                    f"Failed to allocate {self._settings.batch_size} bytes within the configured max blocking time "
+                    f"{self._settings.max_block_ms} ms. Total memory: {buffer_memory} bytes."
+                )
+            else:
+                break
+
+    def _report_too_large(self, topic: str, partition: int, size: int, key: bytes | None, value: bytes | None) -> None:
+        """Report a record that exceeds the maximum size."""
+        name, limit = "max.request.size", self._settings.max_request
+        if size <= limit:
+            name, limit = "buffer.memory", self._settings.buffer_memory
+        reason = (
+            f"The message is {size} bytes when serialized which is larger than {limit}, "
+            f"which is the value of the {name} configuration."
+        )
+        self._failed(FailedRecords(topic, partition, [(key, value, reason)], ErrorCode.MESSAGE_TOO_LARGE))
+
+    def _sticky_partitioner(self, topic: str) -> StickyPartitioner:
+        if topic not in self._sticky:
+            partitioner_class = RoundRobinPartitioner if self._settings.round_robin else StickyPartitioner
+            queued = partial(self._waiting_batches, topic) if self._settings.adaptive else None
+            self._sticky[topic] = partitioner_class(self._settings.batch_size, self._rng, queued)
+        return self._sticky[topic]
+
+    def _waiting_batches(self, topic: str, partition: int) -> int:
+        queue = self._queues.get((topic, partition))
+        return queue.waiting_count if queue else 0

@@ -1,0 +1,311 @@
+"""Sends closed batches to the leaders of their partitions, several at a time, with retries.
+
+partition_queue.py has the rules for order and retries, partition_sender.py encodes the requests.
+"""
+
+import math
+import os
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+from kcli.client.pipeline import decoding
+from kcli.client.pipeline.api_versions import PRODUCE, TOPIC_IDS
+from kcli.client.pipeline.broker_connection import BrokerConnection
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import Batch
+from kcli.client.pipeline.meter import CLIENT
+from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.pipeline.stop_signals import DeferredStop
+from kcli.client.pipeline.topology import STALE_METADATA
+from kcli.client.producer.partition_queue import (
+    ABANDONED,
+    IN_THE_LOG,
+    TOO_LARGE,
+    BufferUse,
+    Outcome,
+    PartitionQueue,
+    QueuedBatch,
+)
+from kcli.client.producer.partition_sender import PartitionSender, ProduceOptions, send_together
+from kcli.client.producer.produce_request import EXPIRED, ProduceResult
+from kcli.client.producer.producer_id import ProducerIdSource
+from kcli.errors import error_message
+from kcli_protocol.ids import ZERO_UUID
+
+MOST_AT_ONCE = 8  # batches that are created between two polls while the maximum is in flight
+AMPLE_BYTES, EASE_MS = 1 << 18, 100.0  # a sufficient backlog; the longest wait for it
+QUICK_POLLS = 40  # looks for a response before sleeping: waking up takes longer than these
+FULL_POLL_MS = 2.0  # how often a busy producer attends to timers, metadata and new connections
+ROW_BYTES = 64  # the largest overhead of a batch in a request, without the topic's name
+EXPIRE_MS = 50.0  # the precision of the delivery time-out
+PARTLY_INVALID = "Failed to append record because it was part of a batch which had one more more invalid records"
+
+
+class FailedRecords(NamedTuple):
+    """Records that are not in the log as far as is known: (key, value, reason) each."""
+
+    topic: str
+    partition: int
+    records: Sequence[tuple[bytes | None, bytes | None, str]]
+    error: int  # Kafka's error code
+
+
+class Sender:
+    """`offsets`: whether delivered batches are reported with their offsets."""
+
+    def __init__(
+        self,
+        network: Network,
+        settings: ProducerSettings,
+        failed: Callable[[FailedRecords], None],
+        delivered: Callable[[str, int, Batch], None],
+        identity: ProducerIdSource | None,
+        offsets: bool,
+    ) -> None:
+        self._network, self._settings = network, settings
+        self._failed, self._delivered = failed, delivered
+        self._queues: dict[tuple[str, int], PartitionQueue] = {}
+        self._active: dict[PartitionQueue, None] = {}  # queues that are not empty, in the order in which they last sent
+        self._buffer_use = BufferUse()
+        self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
+        self._senders_made_for = 0, 0  # the state that the senders were created for
+        self._flushing, self._wants_offsets = False, offsets
+        self._expire_ms = 0.0
+        self._has_new_results = False  # a batch was delivered or given up since `poll` was called
+        self._producer_ids = identity or ProducerIdSource(network, settings)
+        self._max_burst = min(settings.in_flight, MOST_AT_ONCE)
+        self.hold: DeferredStop | None = None  # checked during every wait
+
+    @property
+    def has_pending(self) -> bool:
+        """Whether a batch waits to be sent or answered."""
+        return bool(self._active)
+
+    @property
+    def held_bytes(self) -> int:
+        """Bytes of the closed batches that are not in a log yet."""
+        return self._buffer_use.held_bytes
+
+    @property
+    def _has_one_broker(self) -> bool:
+        """Whether the cluster has a single broker: then the client is fastest if it never sleeps.
+
+        Several brokers respond later, and on a shared machine polling would take processor time from them.
+        """
+        return len(self._network.topology.nodes) == 1
+
+    def _queue_of(self, topic: str, partition: int) -> PartitionQueue:
+        queue = self._queues.get((topic, partition))
+        if queue is None:
+            queue = self._queues[topic, partition] = PartitionQueue(topic, partition, self._settings, self._buffer_use)
+        self._active.setdefault(queue)
+        return queue
+
+    def poll(self, timeout_ms: float) -> set[int]:
+        """Send what is due, and wait for responses. Returns the watched files of the network that are ready."""
+        if self.hold:
+            self.hold.check()
+        if timeout_ms > 0:
+            now_ms = self._network.now_ms()  # a batch that becomes due from now on must end the wait
+            self._has_new_results = False
+            while self._send_ready() and not self._settings.acks:
+                self._network.flush()  # data accepted by the sockets makes room for more, and no response reports it
+            if self._flushing and not self._active:
+                # Without acknowledgements no response ends the wait.
+                self._network.flush()
+                if not self._network.has_unsent_data:
+                    return set()
+            self._expire()
+            wake_times = [time_ms for queue in self._active for time_ms in queue.wake_times()]
+            wake_times.append(self._producer_ids.next_ms)
+            next_ms = [time_ms - now_ms for time_ms in wake_times if time_ms > now_ms]
+            # The caller may be waiting for just these results, and nothing else would end the wait.
+            timeout_ms = 0 if self._has_new_results else min([timeout_ms, *next_ms])
+        ready = self._network.poll(timeout_ms)
+        if self._network.now_ms() >= self._expire_ms:  # not in each of thousands of polls a second
+            self._expire()
+        self._send_ready()
+        self._network.flush()
+        return ready
+
+    def flush(self, timeout_ms: float = math.inf) -> bool:
+        """Send everything, and wait for the responses, at most for this time. Returns whether all have arrived."""
+        self._flushing, deadline_ms = True, self._network.now_ms() + timeout_ms
+        try:
+            while self._active or self._network.has_unsent_data:
+                remaining_ms = deadline_ms - self._network.now_ms()
+                if remaining_ms <= 0:
+                    return False
+                self.poll(min(remaining_ms, FOREVER_MS))
+        finally:
+            self._flushing = False
+        return True
+
+    def reduce_backlog(self) -> None:
+        """Let most waiting batches be sent, without a long wait: for callers that produce as fast as possible.
+
+        Data that is sent soon after it was created is still in the processor's cache.
+        """
+        target_bytes = max(
+            AMPLE_BYTES, 2 * self._max_burst * self._settings.batch_size * self._network.connection_count
+        )
+        quick_polls = QUICK_POLLS if self._settings.acks and self._has_one_broker else 0
+        deadline_ms, empty_polls = self._network.now_ms() + EASE_MS, 0
+        while (held_bytes := self.held_bytes) > target_bytes and (
+            remaining_ms := deadline_ms - self._network.now_ms()
+        ) > 0:
+            if empty_polls < quick_polls:
+                self._exchange(has_new_batches=False)
+            else:
+                self.poll(remaining_ms)
+            empty_polls = 0 if self.held_bytes < held_bytes else empty_polls + 1
+            if 0 < empty_polls < quick_polls:
+                os.sched_yield()  # the broker may be waiting for this processor
+
+    def _exchange(self, *, has_new_batches: bool) -> None:
+        """Receive and send without waiting. Cheaper than `poll`, which it calls only every few milliseconds."""
+        if self._network.now_ms() >= self._network.polled_ms + FULL_POLL_MS:
+            self.poll(0)
+        elif self._network.receive() or has_new_batches or self._network.has_unsent_data:
+            self._send_ready()
+            self._network.flush()
+
+    def abandon(self) -> None:
+        """Give up all batches that are not in flight, since their transaction will be aborted."""
+        for queue in list(self._active):
+            queue.close()
+            for batch in queue.remove_expired(float("inf")):
+                self._give_up(queue, batch, ABANDONED)
+            if queue.is_empty:
+                self._active.pop(queue, None)
+
+    def _expire(self) -> None:
+        now_ms = self._network.now_ms()
+        self._expire_ms = now_ms + EXPIRE_MS
+        for queue in list(self._active):
+            for batch in queue.remove_expired(now_ms):
+                waited_ms = round(now_ms - batch.created_ms)
+                self._give_up(
+                    queue,
+                    batch,
+                    f"Expiring {batch.encoded.count} record(s) for {queue.topic}-{queue.partition}:"
+                    f"{waited_ms} ms has passed since batch creation",
+                )
+            if queue.is_empty:
+                self._active.pop(queue, None)
+
+    def _send_ready(self) -> bool:
+        """Send the batches that are ready. Returns whether there were any."""
+        if self._settings.idempotence and self._producer_ids.producer is None and self._active:
+            self._producer_ids.request_id()
+        if self._producer_ids.must_abandon:
+            self.abandon()
+        now_ms, any_sent = self._network.now_ms(), False
+        self._network.receive_after_pause(now_ms)
+        if len(self._active) == 1:
+            (queue,) = self._active
+            sender = self._ready_sender(queue, now_ms)
+            while sender and (room := sender.room) and (batches := self._next_batches(queue, now_ms, room)):
+                sender.send(batches, now_ms)
+                any_sent = True
+            return any_sent
+        while self._send_one_each(now_ms):
+            any_sent = True
+        return any_sent
+
+    def _send_one_each(self, now_ms: float) -> bool:
+        """Send a request on each ready connection, with a batch of each partition. Returns whether any was sent."""
+        requests: dict[BrokerConnection, list[tuple[PartitionSender, QueuedBatch]]] = {}
+        sizes: dict[BrokerConnection, int] = {}
+        for queue in list(self._active):
+            sender = self._ready_sender(queue, now_ms)
+            if sender is None:
+                continue
+            size = sizes.get(sender.connection, 0) + queue.next_size + ROW_BYTES + len(queue.topic)
+            if size > self._settings.max_request and sender.connection in requests:
+                continue
+            for batch in self._next_batches(queue, now_ms, 1):
+                self._active[queue] = self._active.pop(queue)
+                requests.setdefault(sender.connection, []).append((sender, batch))
+                sizes[sender.connection] = size
+        for batches in requests.values():
+            if len(batches) == 1:
+                batches[0][0].send([batches[0][1]], now_ms)
+            else:
+                send_together(batches, now_ms)
+        return bool(requests)
+
+    def _next_batches(self, queue: PartitionQueue, now_ms: float, most: int) -> list[QueuedBatch]:
+        batches = queue.next_batches(now_ms, most, flush=self._flushing)
+        if self._network.meter:
+            for batch in batches:
+                self._network.meter.add(CLIENT, "queue", now_ms - batch.created_ms)
+        return batches
+
+    def _ready_sender(self, queue: PartitionQueue, now_ms: float) -> PartitionSender | None:
+        """The sender of a queue with batches to send, if one may be sent now."""
+        if queue.has_nothing_to_send(now_ms, flush=self._flushing):
+            return None
+        state = self._network.changes, self._producer_ids.produce_version
+        if self._senders_made_for != state:
+            self._senders_made_for = state
+            self._partition_senders.clear()
+        sender = self._partition_senders.get(queue) or self._new_sender(queue)
+        return sender if sender and sender.room and self._producer_ids.prepare(queue) else None
+
+    def _new_sender(self, queue: PartitionQueue) -> PartitionSender | None:
+        """Create the sender for a partition's leader; None: there is no leader, or no connection to it yet."""
+        network, producer_ids, settings = self._network, self._producer_ids, self._settings
+        leader = network.topology.leader(queue.topic, queue.partition)
+        if leader is None:
+            network.refresh_metadata()
+            return None
+        connection = network.connection_to(leader.node)
+        if connection is None:
+            return None
+        topic = network.topology.topics[queue.topic].topic
+        version = min(connection.version(PRODUCE), producer_ids.produce_version, TOPIC_IDS - (topic.id == ZERO_UUID))
+        options = ProduceOptions(
+            settings.acks,
+            settings.request_timeout_ms,
+            settings.in_flight,
+            producer_ids.attributes,
+            producer_ids.transactional_id,
+            self._wants_offsets,
+        )
+        sender = self._partition_senders[queue] = PartitionSender(
+            queue, connection, version, topic, options, self._on_result
+        )
+        return sender
+
+    def _on_result(self, queue: PartitionQueue, batches: Sequence[QueuedBatch], result: ProduceResult) -> None:
+        """Handle the broker's result for batches, or that there is none."""
+        if result.error in IN_THE_LOG:
+            queue.on_delivered(batches)
+            self._has_new_results = True
+            for batch in batches:
+                encoded = batch.encoded._replace(offset=result.base_offset) if self._wants_offsets else batch.encoded
+                self._delivered(queue.topic, queue.partition, encoded)
+        else:
+            for batch in batches:
+                self._on_error(queue, batch, result)
+        if queue.is_empty:
+            self._active.pop(queue, None)
+
+    def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
+        if result.error in STALE_METADATA:
+            self._network.refresh_metadata()
+        if queue.on_error(batch, result.error, self._network.now_ms()) is Outcome.FAILED:
+            self._give_up(queue, batch, result.message or error_message(result.error), result)
+        elif self._network.meter:
+            self._network.meter.retried(queue.topic, batch.encoded.count, split=result.error in TOO_LARGE)
+
+    def _give_up(self, queue: PartitionQueue, batch: QueuedBatch, reason: str, result: ProduceResult = EXPIRED) -> None:
+        self._has_new_results = True
+        reasons = {index: message or reason for index, message in result.record_errors}
+        default_reason = PARTLY_INVALID if reasons else reason
+        failed_records = [
+            (record.key, record.value, reasons.get(index, default_reason))
+            for index, record in enumerate(decoding.own_records(batch.encoded))
+        ]
+        self._failed(FailedRecords(queue.topic, queue.partition, failed_records, result.error))

@@ -1,0 +1,61 @@
+"""Sends records in consecutive transactions of a given duration, or without transactions."""
+
+from typing import Any
+
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.meter import timing
+from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.txn.transactional_producer import TransactionalProducer
+from kcli.errors import Failure
+
+
+class PeriodicTransactions:
+    """Transactions of `duration_ms` each. Without a transactional.id, `producer` is a plain one."""
+
+    def __init__(
+        self, network: Network, settings: ProducerSettings, duration_ms: float = FOREVER_MS, **more: Any
+    ) -> None:
+        self._transactional: TransactionalProducer | None = None
+        self._meter = network.meter
+        self.producer: Producer
+        if settings.transactional_id is None:
+            self.producer = Producer(network, settings, **more)
+        else:
+            self.producer = self._transactional = TransactionalProducer(network, settings, **more)
+            with timing(self._meter, "txn init"):
+                self._transactional.start()
+        self._duration_ms = duration_ms
+        self._began: float | None = None
+
+    def before_send(self, now_ms: float) -> None:
+        """Begin a transaction, unless one is open."""
+        if self._transactional and self._began is None:
+            with timing(self._meter, "txn begin"):
+                self._transactional.begin()
+            self._began = now_ms
+
+    def after_send(self, now_ms: float) -> None:
+        """Commit the transaction if its time is over. Raises Failure."""
+        if self._began is not None and now_ms - self._began >= self._duration_ms:
+            self.finish()
+
+    def finish(self) -> None:
+        """Send all records, and commit them. Raises Failure."""
+        if self._transactional and self._began is not None:
+            with timing(self._meter, "txn commit"):
+                self._transactional.commit()
+            self._began = None
+        else:
+            self.producer.flush()
+
+    def abort(self) -> str | None:
+        """Abort the open transaction, and return a message about it; None: no transaction is open."""
+        if self._transactional is None or self._began is None:
+            return None
+        try:
+            with timing(self._meter, "txn abort"):
+                self._transactional.abort()
+        except Failure as failure:
+            return f"The open transaction could not be aborted: {failure.message}"
+        return "The open transaction was aborted: nothing of it will be read as committed."

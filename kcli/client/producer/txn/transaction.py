@@ -1,0 +1,261 @@
+"""The transactions of one producer, as a pure state machine.
+
+Every event method returns the requests to send now, one at a time. The response is passed to the next event method,
+unless `request_epoch` has changed since: then it is obsolete.
+
+There are two protocol versions. In the older one, the producer announces every partition to the coordinator before it
+writes there. In the newer one (transaction.version 2), the brokers do that, and each end of a transaction raises the
+producer's epoch, so that a late write cannot get into the next transaction.
+There are three kinds of errors: some need a retry; some mean that the transaction can only be aborted; after the others
+the producer is unusable (`DEAD`).
+Source: KIP-98, KIP-360 (a raised epoch after a failure), KIP-890.
+"""
+
+from collections.abc import Mapping
+from enum import Enum, auto
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.errors import Failure, Refused
+from kcli_protocol.errors import ErrorCode
+
+COORDINATOR_MOVED = frozenset({ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR})
+RETRIABLE = frozenset(
+    {
+        ErrorCode.UNKNOWN_SERVER_ERROR,
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode.REQUEST_TIMED_OUT,
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+        ErrorCode.CONCURRENT_TRANSACTIONS,
+    }
+)
+FENCED = frozenset({ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED})
+ABORTABLE = frozenset(
+    {
+        ErrorCode.ILLEGAL_GENERATION,
+        ErrorCode.UNKNOWN_MEMBER_ID,
+        ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+        ErrorCode.GROUP_AUTHORIZATION_FAILED,
+        ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+        ErrorCode.OPERATION_NOT_ATTEMPTED,
+        ErrorCode.UNKNOWN_PRODUCER_ID,
+        ErrorCode.FENCED_INSTANCE_ID,
+        ErrorCode.TRANSACTION_ABORTABLE,
+    }
+)
+CONCURRENT_MS = 20  # the markers of the last transaction will soon be written
+NEVER = float("inf")
+
+
+class Phase(Enum):
+    STARTING = auto()  # requests the producer id, which ends an open transaction of this transactional id
+    READY = auto()
+    OPEN = auto()
+    COMMITTING = auto()
+    ABORTING = auto()
+    DEAD = auto()
+
+
+class ProducerEpoch(NamedTuple):
+    """The identity of a producer; -1: it has none yet."""
+
+    id: int = -1
+    epoch: int = -1
+
+
+class FindCoordinator(NamedTuple):
+    """Request the coordinator; answered by `on_coordinator`."""
+
+    name: str
+
+
+class InitProducerId(NamedTuple):
+    standing: ProducerEpoch
+
+
+class AddPartitions(NamedTuple):
+    standing: ProducerEpoch
+    keys: tuple[TopicPartition, ...]
+
+
+class EndTransaction(NamedTuple):
+    standing: ProducerEpoch
+    committed: bool
+
+
+Request = FindCoordinator | InitProducerId | AddPartitions | EndTransaction
+
+
+class Transaction:
+    """Times are in ms. `failure`: why the open transaction can only be aborted, or why the producer is unusable."""
+
+    def __init__(self, settings: ProducerSettings) -> None:
+        assert settings.transactional_id, "without one there are no transactions"
+        self._settings, self._name = settings, settings.transactional_id
+        self.phase = Phase.STARTING
+        self.coordinator: int | None = None
+        self.request_epoch = 0
+        self.producer = ProducerEpoch()
+        self.announces_implicitly = False  # the newer protocol version
+        self.failure: Failure | None = None
+        self._pending: Request | None = None
+        self._next_step_ms = 0.0
+        self._partitions: set[TopicPartition] = set()
+        self._unannounced: set[TopicPartition] = set()  # partitions to be announced
+        self._may_be_known = False  # the coordinator may know the transaction
+
+    @property
+    def next_ms(self) -> float:
+        """When `on_time` must be called if no other event happens before."""
+        return NEVER if self._pending or self._next_request() is None else self._next_step_ms
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether nothing is left to request: the last step is done, or has failed."""
+        return self.phase in (Phase.READY, Phase.DEAD) or (self.phase is Phase.OPEN and self._next_request() is None)
+
+    # --- calls of the producer
+
+    def on_time(self, now_ms: float) -> list[Request]:
+        """Do what is due at this time."""
+        if self._pending or now_ms < self._next_step_ms:
+            return []
+        if self.phase in (Phase.COMMITTING, Phase.ABORTING) and not (self._may_be_known or self._unannounced):
+            self._finish()  # the coordinator does not know the transaction
+        self._pending = self._next_request()
+        return [self._pending] if self._pending else []
+
+    def begin(self) -> None:
+        """Begin the next transaction."""
+        assert self.phase is Phase.READY, f"a transaction cannot begin while the producer is {self.phase.name}"
+        self.phase = Phase.OPEN
+
+    def may_write(self, key: TopicPartition) -> bool:
+        """Whether a partition may be written to; if not, it will be announced."""
+        if self.phase is not Phase.OPEN or self.failure:
+            return False
+        if self.announces_implicitly:
+            self._may_be_known = True
+            self._partitions.add(key)
+        elif key not in self._partitions:
+            self._unannounced.add(key)
+        return key in self._partitions
+
+    def fail(self, failure: Failure) -> None:
+        """Records of the transaction are lost: it can only be aborted."""
+        if self.phase in (Phase.OPEN, Phase.COMMITTING):
+            self.failure = self.failure or failure
+            self.phase = Phase.OPEN
+            self._unannounced.clear()
+
+    def commit(self) -> None:
+        """All records are in the logs: commit them. It ends in the phase READY; after a failure nothing happens."""
+        assert self.phase in (Phase.OPEN, Phase.COMMITTING), (
+            f"no transaction is open, the producer is {self.phase.name}"
+        )
+        if not self.failure:
+            self.phase = Phase.COMMITTING
+
+    def abort(self) -> None:
+        """Nothing is in flight any more: abort the transaction. It ends in the phase READY."""
+        if self.phase in (Phase.OPEN, Phase.COMMITTING):
+            self._unannounced.clear()
+            self.phase = Phase.ABORTING
+
+    # --- answers
+
+    def on_no_response(self, now_ms: float) -> list[Request]:
+        """There is no response: look up the coordinator again."""
+        self._may_be_known |= isinstance(self._pending, AddPartitions)  # it may have been received
+        self.coordinator = None
+        self._forget_request()
+        self._next_step_ms = now_ms + self._settings.retry_backoff_ms
+        return []
+
+    def on_coordinator(self, now_ms: float, error: int, node: int) -> list[Request]:
+        if error:
+            return self._on_error(now_ms, error)
+        self.coordinator = node
+        return self._continue(now_ms)
+
+    def on_producer_id(self, now_ms: float, error: int, standing: ProducerEpoch, *, implicit: bool) -> list[Request]:
+        """`implicit`: whether the cluster uses the newer protocol version."""
+        if error:
+            return self._on_error(now_ms, error)
+        self.producer, self.announces_implicitly, self.phase = standing, implicit, Phase.READY
+        return self._continue(now_ms)
+
+    def on_partitions_added(self, now_ms: float, errors: Mapping[TopicPartition, int]) -> list[Request]:
+        """The partitions have been announced, or none of them."""
+        error = next((error for error in errors.values() if error not in (0, ErrorCode.OPERATION_NOT_ATTEMPTED)), 0)
+        if error:
+            # No error, only too early, if the previous transaction has just ended.
+            wait_ms = CONCURRENT_MS if error == ErrorCode.CONCURRENT_TRANSACTIONS and not self._partitions else None
+            return self._on_error(now_ms, error, wait_ms)
+        self._may_be_known = True
+        self._partitions |= self._unannounced & errors.keys()
+        self._unannounced -= self._partitions
+        return self._continue(now_ms)
+
+    def on_transaction_ended(self, now_ms: float, error: int, standing: ProducerEpoch) -> list[Request]:
+        """`standing`: the producer's epoch from now on, if the response has one."""
+        if error:
+            return self._on_error(now_ms, error)
+        if standing.id >= 0:
+            self.producer = standing
+        self._finish()
+        return self._continue(now_ms)
+
+    # --- inside
+
+    def _next_request(self) -> Request | None:
+        """The request to send now."""
+        request = self._wanted_request()
+        return FindCoordinator(self._name) if request and self.coordinator is None else request
+
+    def _wanted_request(self) -> Request | None:
+        if self.phase is Phase.STARTING:
+            return InitProducerId(self.producer)
+        if self.phase is Phase.ABORTING:
+            return EndTransaction(self.producer, committed=False)
+        if self._unannounced:
+            return AddPartitions(self.producer, tuple(sorted(self._unannounced)))
+        return EndTransaction(self.producer, committed=True) if self.phase is Phase.COMMITTING else None
+
+    def _finish(self) -> None:
+        # In the older version, batches that were given up leave gaps in the sequence, which only a new epoch closes.
+        needs_new_epoch = self.failure is not None and not self.announces_implicitly and self._may_be_known
+        self._may_be_known = False
+        self._partitions.clear()
+        self.failure = None
+        self.phase = Phase.STARTING if needs_new_epoch else Phase.READY
+
+    def _continue(self, now_ms: float) -> list[Request]:
+        self._pending, self._next_step_ms = None, now_ms
+        return self.on_time(now_ms)
+
+    def _on_error(self, now_ms: float, error: int, wait_ms: float | None = None) -> list[Request]:
+        if error in COORDINATOR_MOVED:
+            return self.on_no_response(now_ms)
+        request, self._pending = self._pending, None
+        if self.phase is Phase.ABORTING and isinstance(request, AddPartitions):
+            return self._continue(now_ms)  # the result does not matter for an abort
+        if error in RETRIABLE:
+            self._next_step_ms = now_ms + (self._settings.retry_backoff_ms if wait_ms is None else wait_ms)
+            return []
+        if error in ABORTABLE and self.phase in (Phase.OPEN, Phase.COMMITTING):
+            self.fail(Refused(error))
+            return []
+        if (
+            error in ABORTABLE and self.phase is Phase.ABORTING
+        ):  # the coordinator does not know the transaction, or has ended it
+            self._finish()
+            self.phase = Phase.STARTING
+            return self._continue(now_ms)
+        self.phase, self.failure = Phase.DEAD, Refused(ErrorCode.PRODUCER_FENCED if error in FENCED else error)
+        return []
+
+    def _forget_request(self) -> None:
+        self.request_epoch += 1
+        self._pending = None

@@ -1,0 +1,232 @@
+"""A transactional producer: sends the requests of the state machine in transaction.py.
+
+    producer.start()        once; ends an open transaction of this transactional id, and fences its producer
+    producer.begin()        then `send` as usual
+    producer.commit()       or `abort`
+
+Source: KIP-98, KIP-890.
+"""
+
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.api_versions import (
+    ADD_PARTITIONS_TO_TXN,
+    END_TXN,
+    FIND_COORDINATOR,
+    INIT_PRODUCER_ID,
+    TOPIC_IDS,
+    partitions_by_topic,
+)
+from kcli.client.pipeline.broker_connection import BrokerConnection
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.network import Network
+from kcli.client.producer.partition_queue import PartitionQueue
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.producer_id import ProducerIdSource
+from kcli.client.producer.sender import FailedRecords
+from kcli.client.producer.txn.transaction import (
+    AddPartitions,
+    EndTransaction,
+    FindCoordinator,
+    InitProducerId,
+    ProducerEpoch,
+    Request,
+    Transaction,
+)
+from kcli.errors import Failure
+from kcli_protocol.messages.add_partitions_to_txn import (
+    AddPartitionsToTxnRequest,
+    AddPartitionsToTxnResponse,
+    AddPartitionsToTxnTopic,
+)
+from kcli_protocol.messages.end_txn import EndTxnRequest, EndTxnResponse
+from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
+from kcli_protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
+from kcli_protocol.records.batch import TRANSACTIONAL
+
+LINK_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
+FEATURE, IMPLICIT_LEVEL = "transaction.version", 2
+ANNOUNCED_PRODUCE, ANNOUNCED_END = 11, 4  # the newest versions of the older protocol
+TRANSACTION = 1  # the coordinator type; 0 is for groups
+APIS: dict[type[Request], int] = {
+    FindCoordinator: FIND_COORDINATOR,
+    InitProducerId: INIT_PRODUCER_ID,
+    AddPartitions: ADD_PARTITIONS_TO_TXN,
+    EndTransaction: END_TXN,
+}
+
+
+class _DelayedRequest(NamedTuple):
+    """A request that waits for a connection."""
+
+    request: Request
+    since_ms: float
+
+
+class TransactionRequests(ProducerIdSource):
+    """Provides the producer id and epoch of the open transaction."""
+
+    attributes = TRANSACTIONAL
+
+    def __init__(self, network: Network, settings: ProducerSettings) -> None:
+        super().__init__(network, settings)
+        assert settings.transactional_id, "without one there are no transactions"
+        self.transactional_id = self._name = settings.transactional_id
+        self.state = Transaction(settings)
+        self._unsent: _DelayedRequest | None = None
+
+    # --- calls of the producer
+
+    @property
+    def next_ms(self) -> float:
+        return self.state.next_ms
+
+    @property
+    def produce_version(self) -> int:
+        return TOPIC_IDS if self.state.announces_implicitly else ANNOUNCED_PRODUCE
+
+    @property
+    def must_abandon(self) -> bool:
+        return self.state.failure is not None
+
+    def request_id(self) -> None:
+        """Do what is due."""
+        delayed, self._unsent = self._unsent, None
+        if delayed:
+            self._send(delayed.request, delayed.since_ms)
+        self._do(self.state.on_time(self._network.now_ms()))
+
+    def prepare(self, outbox: PartitionQueue) -> bool:
+        if not self.state.may_write(outbox.key):
+            self.request_id()
+            return False
+        if (outbox.producer_id, outbox.epoch) != self.state.producer:
+            outbox.set_producer(*self.state.producer)
+        return True
+
+    # --- requests
+
+    def _do(self, requests: list[Request]) -> None:
+        for request in requests:
+            self._send(request, self._network.now_ms())
+
+    def _send(self, request: Request, since_ms: float) -> None:
+        network, state = self._network, self.state
+        now_ms, connection = network.now_ms(), self._link(request)
+        if connection is None:
+            network.refresh_metadata()  # the node may not be in the metadata yet
+            if now_ms >= since_ms + LINK_MS:
+                self._do(state.on_no_response(now_ms))
+            else:
+                self._unsent = _DelayedRequest(request, since_ms)
+            return
+        max_version = ANNOUNCED_END if isinstance(request, EndTransaction) and not state.announces_implicitly else None
+        request_epoch, handle = state.request_epoch, self._response_handler(request, connection)
+
+        def on_response(response: Any) -> None:
+            if request_epoch == state.request_epoch:
+                now = network.now_ms()
+                self._do(state.on_no_response(now) if response is None else handle(response, now))
+
+        deadline = now_ms + self._settings.request_timeout_ms
+        connection.request(APIS[type(request)], self._message(request), deadline, on_response, newest=max_version)
+
+    def _link(self, request: Request) -> BrokerConnection | None:
+        if isinstance(request, FindCoordinator) or self.state.coordinator is None:
+            return self._network.any_connection()
+        return self._network.connection_to(self.state.coordinator)
+
+    def _message(self, request: Request) -> Any:
+        match request:
+            case FindCoordinator(name):
+                return FindCoordinatorRequest(name, TRANSACTION)
+            case InitProducerId(producer):
+                return InitProducerIdRequest(self._name, self._settings.transaction_ms, *producer)
+            case AddPartitions(producer, keys):
+                topics = [AddPartitionsToTxnTopic(*row) for row in partitions_by_topic(keys).items()]
+                return AddPartitionsToTxnRequest((), self._name, *producer, topics)
+            case EndTransaction(producer, committed):
+                return EndTxnRequest(self._name, *producer, committed)
+
+    def _response_handler(
+        self, request: Request, connection: BrokerConnection
+    ) -> Callable[[Any, float], list[Request]]:
+        """The event for the response to a request."""
+        state = self.state
+        match request:
+            case FindCoordinator():
+                return lambda response, now_ms: state.on_coordinator(now_ms, response.error_code, response.node_id)
+            case InitProducerId():
+                implicit = connection.features.get(FEATURE, 0) >= IMPLICIT_LEVEL
+                return lambda response, now_ms: state.on_producer_id(
+                    now_ms, response.error_code, _producer_of(response), implicit=implicit
+                )
+            case AddPartitions():
+                return lambda response, now_ms: state.on_partitions_added(now_ms, _errors(response))
+            case EndTransaction():
+                return lambda response, now_ms: state.on_transaction_ended(
+                    now_ms, response.error_code, _producer_of(response)
+                )
+
+
+def _producer_of(response: InitProducerIdResponse | EndTxnResponse) -> ProducerEpoch:
+    """The new identity of the producer; -1: unchanged."""
+    return ProducerEpoch(response.producer_id, response.producer_epoch)
+
+
+def _errors(response: AddPartitionsToTxnResponse) -> dict[TopicPartition, int]:
+    return {
+        (topic.name, row.partition_index): row.partition_error_code
+        for topic in response.results_by_topic_v3_and_below
+        for row in topic.results_by_partition
+    }
+
+
+class TransactionalProducer(Producer):
+    """Methods raise Failure after max.block.ms, and may then be called again."""
+
+    def __init__(
+        self, network: Network, settings: ProducerSettings, *, failed: Callable[[FailedRecords], None], **more: Any
+    ) -> None:
+        self._transactions = TransactionRequests(network, settings)
+
+        def on_failed(failed_records: FailedRecords) -> None:
+            self._transactions.state.fail(Failure(failed_records.records[0][2]))
+            failed(failed_records)
+
+        super().__init__(network, settings, identity=self._transactions, failed=on_failed, **more)
+
+    def start(self) -> None:
+        """Request the producer id from the coordinator. Raises Failure."""
+        self._wait("InitProducerId")
+
+    def begin(self) -> None:
+        self._transactions.state.begin()
+
+    def commit(self) -> None:
+        """Send all records, and commit them. Raises Failure: the transaction has to be aborted."""
+        self.flush()
+        self._transactions.state.commit()
+        self._wait("EndTxn(true)")
+
+    def abort(self) -> None:
+        """Abort the transaction. Raises Failure."""
+        self.abandon()
+        self.flush()  # batches in flight must end first
+        self._transactions.state.abort()
+        self._wait("EndTxn(false)")
+
+    def _wait(self, operation: str) -> None:
+        """Send the requests of the transaction until it is settled."""
+        state, network = self._transactions.state, self._network
+        deadline_ms = network.now_ms() + self._settings.max_block_ms
+        while not state.is_settled:
+            remaining_ms = deadline_ms - network.now_ms()
+            if remaining_ms <= 0:
+                raise Failure(f"Timeout expired after {self._settings.max_block_ms}ms while awaiting {operation}")
+            self._transactions.request_id()
+            self.poll(min(remaining_ms, LINK_MS))
+        if state.failure:
+            raise state.failure

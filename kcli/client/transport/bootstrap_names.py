@@ -1,0 +1,39 @@
+"""Waits until DNS knows a bootstrap server, where a client may start before its cluster (bootstrap.resolve.timeout.ms).
+
+Source: KIP-909.
+"""
+
+import socket
+import time
+from collections.abc import Callable
+
+from kcli.client.connection import Connection
+from kcli.errors import Unreachable
+
+RETRY_S = 0.1
+
+
+def resolves(host: str) -> bool:
+    try:
+        return bool(socket.getaddrinfo(host, None))
+    except (OSError, UnicodeError):
+        return False
+
+
+def wait_for_names(
+    connection: Connection,
+    timeout_ms: int,
+    resolves: Callable[[str], bool] = resolves,
+    clock: Callable[[], float] = time.monotonic,
+    sleep: Callable[[float], None] = time.sleep,
+) -> None:
+    """Return when the name of any bootstrap server has an address. Raises Unreachable: none has one in time."""
+    deadline_s = clock() + timeout_ms / 1000
+    while not any(resolves(host) for host, _ in connection.bootstrap):
+        if clock() >= deadline_s:
+            raise Unreachable(
+                f"Failed to resolve bootstrap servers after {timeout_ms}ms. "
+                "Please check your bootstrap.servers configuration and DNS settings.",
+                f"Neither DNS nor /etc/hosts has a name of {connection.named}.",
+            )
+        sleep(RETRY_S)

@@ -1,0 +1,69 @@
+"""Asks a broker whether it is the one that the metadata has at its address (metadata.cluster.check.enable).
+
+Addresses are reused: a client with old metadata may reach another broker, or even another cluster. Brokers before
+Kafka 4.4 cannot tell.
+Source: KIP-1242.
+"""
+
+import socket
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kcli import __version__
+from kcli.client.connection import Address
+from kcli.client.transport import sockets
+from kcli.client.transport.deadlines import Deadline
+from kcli.errors import Refused, Setup, Unreachable
+from kcli_protocol.api import API_VERSIONS
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.primitives import Malformed
+
+SETTING = "metadata.cluster.check.enable"
+CHECKED_SINCE = 5  # the version of ApiVersions
+
+
+class ExpectedBroker(NamedTuple):
+    """The broker that the metadata has at an address."""
+
+    cluster_id: str
+    node: int
+    address: Address
+
+
+class WrongBroker(Unreachable):
+    """Another broker answers at an address of the metadata: the client has to start again at its bootstrap servers."""
+
+
+def is_enabled(settings: Mapping[str, str]) -> bool:
+    """A client that may not return to its bootstrap servers does not check. Raises Setup: the value is invalid."""
+    text = settings.get(SETTING, "true")
+    if text.lower() not in ("true", "false"):
+        raise Setup(f"Invalid value {text} for configuration {SETTING}: Expected value to be either true or false")
+    return text.lower() == "true" and settings.get("metadata.recovery.strategy", "").lower() != "none"
+
+
+def check_broker(
+    connected: socket.socket,
+    expected: ExpectedBroker,
+    versions: Mapping[int, tuple[int, int]],
+    client_id: str,
+    deadline: Deadline,
+) -> None:
+    """Check a new connection. versions: those of the broker's APIs. Raises WrongBroker, Unreachable, Refused."""
+    if versions.get(API_VERSIONS, (0, 0))[1] < CHECKED_SINCE:
+        return
+    from kcli_protocol.messages.api_versions import ApiVersionsRequest  # most commands need only a bootstrap server
+
+    request = ApiVersionsRequest("kcli", __version__, expected.cluster_id, expected.node)
+    broker = "{}:{}".format(*expected.address)
+    try:
+        response = sockets.request(connected, deadline, API_VERSIONS, CHECKED_SINCE, client_id, request)
+    except (OSError, Malformed) as error:
+        raise Unreachable(f"The broker at {broker} did not answer ApiVersions") from error
+    if response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:
+        raise WrongBroker(
+            f"The broker at {broker} is not broker {expected.node} of the cluster {expected.cluster_id}",
+            f"If this lasts, correct advertised.listeners of broker {expected.node}, or what forwards that address.",
+        )
+    if response.error_code:
+        raise Refused(response.error_code)

@@ -1,0 +1,272 @@
+"""Opens connections to brokers as the client's settings say: plain or TLS, with or without SASL.
+
+A returned connection is authenticated and ready for Kafka requests. Settings have Kafka's names; kcli_security
+implements TLS and SASL.
+Source: KIP-152 (SaslHandshake v1, SaslAuthenticate), KIP-368 (sessions that end).
+"""
+
+import re
+import socket
+import struct
+import time
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from kcli.client.connection import Address
+from kcli.client.connection.properties import advice_on_value
+from kcli.client.transport import request_trace
+from kcli.client.transport.deadlines import Deadline, receive, send
+from kcli.errors import Failure, HungUp, Setup, Unreachable
+from kcli_protocol import api, frames
+from kcli_protocol.buffers import Buffer
+from kcli_protocol.primitives import MAX_STRING_BYTES, Malformed
+
+if TYPE_CHECKING:
+    import ssl
+
+    from kcli.client.connection.sasl import LogIn
+
+PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
+ADDRESS_TIMEOUT_S = 0.5  # of each address, if a name has several: longer than any round trip on earth
+MAX_SASL_ANSWER_BYTES = 512 * 1024
+SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
+BUFFERS = {"send.buffer.bytes": socket.SO_SNDBUF, "receive.buffer.bytes": socket.SO_RCVBUF}
+
+
+class Session(NamedTuple):
+    """A connection that is ready for requests. The broker closes it after `lifetime_ms`; 0: unlimited."""
+
+    socket: socket.socket
+    lifetime_ms: int
+
+
+def open_session(address: Address, settings: Mapping[str, str], timeout_s: float) -> Session:
+    """Open, encrypt and authenticate a connection within `timeout_s`, which remains its time-out.
+
+    Requesting tokens and Kerberos tickets is not included: those servers have time-outs of their own.
+    raises  Unreachable: refused, unknown host, no response, closed (HungUp)
+            Setup: an invalid or unsupported setting, a rejected certificate or password
+    """
+    protocol = settings.get("security.protocol", "PLAINTEXT").upper()
+    if protocol not in PROTOCOLS:
+        raise Setup(f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}", advice_on_value(protocol))
+    if protocol == "PLAINTEXT":
+        session = _session(protocol, address, settings, timeout_s)
+    else:
+        from kcli_security.security_error import SecurityError  # as below
+
+        try:
+            session = _session(protocol, address, settings, timeout_s)
+        except SecurityError as error:
+            raise Setup(error.message, error.advice) from error
+    session.socket.settimeout(timeout_s)
+    if request_trace.tracer:
+        request_trace.tracer.on_login(settings)
+    return session
+
+
+def _session(protocol: str, address: Address, settings: Mapping[str, str], timeout_s: float) -> Session:
+    login = _log_in(settings, address) if protocol.startswith("SASL") else None
+    tls_context = _tls_context(settings) if protocol.endswith("SSL") else None
+    buffer_sizes, deadline = _buffer_sizes(settings), Deadline(timeout_s)
+    connected, lifetime_ms = _connect(address, deadline, buffer_sizes), 0
+    try:
+        if tls_context:
+            connected = _start_tls(connected, tls_context, address, deadline)
+        if login:
+            lifetime_ms = _authenticate(connected, settings, login, address, deadline)
+    except BaseException:
+        connected.close()
+        raise
+    return Session(connected, lifetime_ms)
+
+
+def client_id(settings: Mapping[str, str]) -> str:
+    """The name by which brokers know this client. Raises Setup: it is too long for requests."""
+    name = settings.get("client.id", "kcli")
+    if len(name.encode(errors="replace")) > MAX_STRING_BYTES:
+        raise Setup(f"client.id has {len(name)} characters, and requests have room for {MAX_STRING_BYTES} bytes")
+    return name
+
+
+def early_end(address: Address, error: OSError, during: str) -> Failure:
+    """The error for a new connection that ended before its first response.
+
+    With TLS 1.3, a broker rejects a missing or wrong client certificate only after the handshake.
+    """
+    broker, reason = f"{address[0]}:{address[1]}", str(getattr(error, "reason", None) or "")
+    if "ALERT" in reason:
+        return Setup(
+            f"The broker at {broker} rejects this client: {_reason_text(reason)}",
+            "It requires a trusted client certificate: set ssl.keystore.location and its password.",
+        )
+    return HungUp(
+        f"The broker at {broker} closed the connection during {during}",
+        "Check the port and security.protocol: ZooKeeper rejects Kafka clients, a TLS port those without TLS.",
+    )
+
+
+def login_advice(settings: Mapping[str, str]) -> str | None:
+    """Advice if a broker answers ApiVersions and hangs up at the next request, as a port with SASL does."""
+    protocol = settings.get("security.protocol", "PLAINTEXT").upper()
+    if protocol.startswith("SASL"):
+        return None
+    return f"This port may need a login: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
+
+
+def _log_in(settings: Mapping[str, str], address: Address) -> "LogIn":
+    from kcli.client.connection import sasl  # as below
+
+    return sasl.log_in(settings, address[0])
+
+
+def _tls_context(settings: Mapping[str, str]) -> "ssl.SSLContext":
+    from kcli_security import tls
+
+    return tls.client_context(settings)
+
+
+def _reason_text(reason: str) -> str:
+    """OpenSSL's name of a reason as text: `TLSV13_ALERT_CERTIFICATE_REQUIRED` becomes "certificate required"."""
+    return re.sub(r"^(SSLV3|TLSV\d+)_ALERT_", "", reason).replace("_", " ").lower()
+
+
+def _buffer_sizes(settings: Mapping[str, str]) -> dict[int, int]:
+    """The configured sizes. Without a setting, and with -1, the system chooses."""
+    sizes = {}
+    for name, option in BUFFERS.items():
+        text = settings.get(name, "-1").strip()
+        size = int(text) if re.fullmatch(r"[+-]?[0-9]{1,10}", text) else 1 << 31
+        if size >= 1 << 31:
+            raise Setup(f"Invalid value {text} for configuration {name}: Not a number of type INT")
+        if size < -1 or size == 0:
+            raise Setup(f"Invalid value {text} for configuration {name}: Value must be above 0, or -1")
+        if size > 0:
+            sizes[option] = size
+    return sizes
+
+
+def _connect(address: Address, deadline: Deadline, buffers: Mapping[int, int]) -> socket.socket:
+    host, port = address
+    try:
+        # As bytes: with text, getaddrinfo imports the IDNA codec, which takes longer than connecting.
+        host_name = host.encode("ascii")
+    except UnicodeEncodeError:
+        host_name = host.encode("idna")
+    last_error: OSError | None = None
+    try:
+        addresses = socket.getaddrinfo(host_name, port, type=socket.SOCK_STREAM)
+        # A name may have several addresses. Each gets a short attempt; then they share the remaining time.
+        attempts = [*addresses[:-1], *reversed(addresses)]
+        for attempt, (family, socket_type, protocol, _, socket_address) in enumerate(attempts):
+            remaining_s = deadline.left_s()
+            connected = socket.socket(family, socket_type, protocol)
+            connected.settimeout(
+                min(ADDRESS_TIMEOUT_S, remaining_s)
+                if attempt < len(addresses) - 1
+                else remaining_s / (len(attempts) - attempt)
+            )
+            for option, size in buffers.items():  # before connecting, when window scaling is negotiated
+                connected.setsockopt(socket.SOL_SOCKET, option, size)
+            try:
+                connected.connect(socket_address)
+            except OSError as error:
+                connected.close()
+                last_error = error
+                continue
+            connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            return connected
+    except socket.gaierror as error:
+        message = f"No broker answers at {host}:{port}: unknown host"
+        raise Unreachable(message, "Check the name: neither DNS nor /etc/hosts has it.") from error
+    except TimeoutError as error:
+        last_error = last_error or error
+    raise Unreachable(f"No broker answers at {host}:{port}") from last_error
+
+
+def _start_tls(
+    connected: socket.socket, context: "ssl.SSLContext", address: Address, deadline: Deadline
+) -> socket.socket:
+    import ssl  # as above
+
+    from kcli_security import tls
+
+    host, port = address
+    try:
+        connected.settimeout(deadline.left_s())  # for the whole handshake
+        return context.wrap_socket(connected, server_hostname=host)
+    except TimeoutError as error:
+        raise Unreachable(f"The broker at {host}:{port} did not answer the TLS handshake in time") from error
+    except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError) as error:
+        raise HungUp(
+            f"The broker at {host}:{port} closed the connection during the TLS handshake",
+            "If this happens each time, check security.protocol: a port without TLS rejects TLS clients.",
+        ) from error
+    except OSError as error:
+        openssl_reason = getattr(error, "verify_message", "") or getattr(error, "reason", "")
+        reason = _reason_text(str(openssl_reason)) if openssl_reason else error.strerror or str(error)
+        advice = tls.certificate_advice(error) if isinstance(error, ssl.SSLCertVerificationError) else None
+        raise Setup(
+            f"TLS with {host}:{port} failed: {reason}", advice or "Check security.protocol and the ssl.* settings."
+        ) from error
+
+
+def _authenticate(
+    connected: socket.socket, settings: Mapping[str, str], login: "LogIn", address: Address, deadline: Deadline
+) -> int:
+    """Log in; returns for how many ms the login is valid, 0: unlimited."""
+    from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
+    from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
+
+    mechanism, conversation = login
+    broker = f"{address[0]}:{address[1]}"
+    name, lifetime_ms = client_id(settings), 0
+    try:
+        _, versions = frames.decode_first_api_versions(_exchange(connected, deadline, api.API_VERSIONS, 0, name, b""))
+        handshake_request = SaslHandshakeRequest(mechanism)
+        handshake: SaslHandshakeResponse = request(connected, deadline, SASL_HANDSHAKE, 1, name, handshake_request)
+        if handshake.error_code:
+            mechanisms = ", ".join(handshake.mechanisms) or "none"
+            raise Setup(f"The broker at {broker} does not support {mechanism}, only {mechanisms}")
+        # From version 1 on (Kafka 2.2), brokers return when the session ends.
+        version = min(1, versions.get(SASL_AUTHENTICATE, (0, 0))[1])
+        start_s = time.monotonic()
+        auth_bytes = next(conversation)  # this may request a token or a ticket
+        deadline.postpone(time.monotonic() - start_s)
+        while True:
+            message = SaslAuthenticateRequest(auth_bytes)
+            response: SaslAuthenticateResponse = request(connected, deadline, SASL_AUTHENTICATE, version, name, message)
+            if response.error_code:
+                raise Setup(f"Authentication at {broker} failed: {response.error_message or 'no reason given'}")
+            lifetime_ms = response.session_lifetime_ms
+            auth_bytes = conversation.send(response.auth_bytes)
+    except StopIteration:
+        return lifetime_ms
+    except TimeoutError as error:
+        raise Unreachable(f"The broker at {broker} did not answer the SASL handshake in time") from error
+    except OSError as error:
+        raise HungUp(
+            f"The broker at {broker} closed the connection during the SASL handshake",
+            "If this happens each time, check security.protocol: a port without SASL rejects SASL clients.",
+        ) from error
+    except (struct.error, Malformed) as error:
+        raise Setup(
+            f"The server at {broker} does not speak Kafka's SASL handshake", "Check the port and security.protocol."
+        ) from error
+
+
+def request(connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, message: Any) -> Any:
+    """Send one request on a new connection and return its response. Raises Malformed, ConnectionError."""
+    response = _exchange(connected, deadline, key, version, client_id, api.encode_request(key, version, message))
+    return api.decode_response(key, version, response)
+
+
+def _exchange(
+    connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, body: Buffer
+) -> bytes:
+    """Send the body of a request and return that of its response, whose header must have no tagged fields."""
+    send(connected, frames.request_frame(frames.RequestHeader(key, version, 0, client_id), body), deadline)
+    size = frames.frame_size(receive(connected, frames.SIZE_BYTES, deadline))
+    if not frames.SIZE_BYTES <= size <= MAX_SASL_ANSWER_BYTES:
+        raise ConnectionError(f"an answer of {size} bytes")
+    return bytes(receive(connected, size, deadline)[frames.SIZE_BYTES :])

@@ -1,0 +1,47 @@
+"""Errors of single groups, partitions and brokers: as text with one line for each reason, and as JSON data."""
+
+from collections.abc import Collection, Mapping
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import FailedItem
+from kcli.errors import Refused, error_message, few_of
+
+# Used instead of Kafka's messages, which claim more than is known, or mention only one group.
+REASONS = {3: "does not exist", 5: "no leader", 15: "no coordinator", 69: "no such group"}
+Failed = Mapping[FailedItem, Refused] | Mapping[TopicPartition, Refused]
+
+
+def error_lines(failed: Failed) -> tuple[str, ...]:
+    """A line for each reason, such as "orders-2, orders-5 and 17 more: no leader"."""
+    names_by_reason: dict[str, list[str]] = {}
+    for item, error in failed.items():
+        has_standard_message = error.message == error_message(error.code) or item_name(item) in error.message
+        reason = (REASONS.get(error.code) if has_standard_message else None) or error.message.rstrip(".")
+        names_by_reason.setdefault(reason, []).append(item_name(item))
+    return lines_by_reason(names_by_reason)
+
+
+def lines_by_reason(names: Mapping[str, Collection[str]]) -> tuple[str, ...]:
+    return tuple(f"{few_of(reason_names)}: {reason}" for reason, reason_names in names.items())
+
+
+def item_name(item: FailedItem) -> str:
+    """orders-2, broker 1, or the name of a group."""
+    if isinstance(item, tuple):
+        return f"{item[0]}-{item[1]}"
+    return f"broker {item}" if isinstance(item, int) else item
+
+
+def errors_data(failed: Failed) -> list[dict[str, object]]:
+    """For --output json; fields that do not apply are null."""
+    return [
+        {
+            "broker": item if isinstance(item, int) else None,
+            "group": item if isinstance(item, str) else None,
+            "topic": item[0] if isinstance(item, tuple) else None,
+            "partition": item[1] if isinstance(item, tuple) else None,
+            "error": error.name,
+            "message": error.message,
+        }
+        for item, error in failed.items()
+    ]

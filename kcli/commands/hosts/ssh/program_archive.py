@@ -1,0 +1,168 @@
+"""The program to copy to hosts: kcli with all packages that it needs, or an archive of Apache Kafka.
+
+Hosts need no package index: kcli runs from any folder there, by PYTHONPATH. Hosts like this machine get the packages
+that are installed here. For another Python, processor or C library, pip downloads the same versions as wheels.
+"""
+
+import hashlib
+import importlib.util
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+import zipfile
+import zlib
+from collections.abc import Iterator, Sequence
+from importlib import metadata
+from typing import IO, NamedTuple
+
+import kcli
+from kcli.commands.hosts.ssh import host_packages
+from kcli.commands.hosts.ssh.remote.host_state import program_for
+from kcli.errors import Failure, Setup
+
+DISTRIBUTION = "kcli-kafka"
+OWN_PACKAGES = ("kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server")
+EXCLUDED = frozenset({"__pycache__", "bin", "..", "tests", "test"})  # folders of packages that hosts do not need
+WITHOUT_WHEELS = frozenset({"hdrhistogram"})  # on most platforms; it reads and writes files of measured latencies
+REQUIREMENT = re.compile(r"[A-Za-z0-9._-]+")
+COMPRESSION_LEVEL = 1  # a quarter of the size within a second
+
+
+class Program(NamedTuple):
+    """Our own program.
+
+    name       contains the version, and a digest of the sources and packages
+    made_for   the platform, as `kcli.commands.hosts.ssh.remote.host_state.program_for` returns it
+    own_files  the files of our packages: path in the archive, path here
+    needed     the other packages
+    below      the folder in the archive that contains everything
+    """
+
+    name: str
+    made_for: str
+    own_files: Sequence[tuple[str, str]]
+    needed: Sequence[metadata.Distribution]
+    below: str = ""
+
+    def pack(self, file: IO[bytes]) -> None:
+        """Raises Failure: pip cannot download a package."""
+        with tarfile.open(fileobj=file, mode="w:gz", compresslevel=COMPRESSION_LEVEL) as archive:
+            for name, path in self.own_files:
+                archive.add(os.path.realpath(path), name, recursive=False)
+            if host_packages.can_use(self.made_for, program_for()):
+                for name, path in _installed_files(self.needed):
+                    archive.add(os.path.realpath(path), name, recursive=False)
+            else:
+                with tempfile.TemporaryDirectory() as folder:
+                    _download(self.needed, self.made_for, folder)
+                    archive.add(folder, "", filter=lambda entry: None if entry.name.endswith(".whl") else entry)
+
+
+class Archive(NamedTuple):
+    """An archive of Apache Kafka. name: the folder in it"""
+
+    name: str
+    path: str
+
+    @property
+    def below(self) -> str:
+        return f"{self.name}/"
+
+    def pack(self, file: IO[bytes]) -> None:
+        with open(self.path, "rb") as archive:
+            shutil.copyfileobj(archive, file)
+
+
+def open_archive(path: str) -> Archive:
+    """Raises Failure: it is no archive of Apache Kafka."""
+    try:
+        with tarfile.open(path, "r:gz") as archive:
+            first = next(iter(archive))
+    except OSError as error:
+        raise Failure(f"Unable to read {path}: {error.strerror or error}.") from error
+    except (tarfile.TarError, StopIteration, EOFError, zlib.error) as error:
+        raise Failure(f"{path} is no archive of Apache Kafka: {error}") from error
+    return Archive(first.name.removeprefix("./").partition("/")[0], path)
+
+
+def programs_for(platforms: Iterator[str] | Sequence[str]) -> dict[str, Program]:
+    """The program for each of these platforms. Raises Setup: this kcli is not installed as a package."""
+    own_files = [file for package in OWN_PACKAGES for file in sorted(_source_files(package))]
+    digest = hashlib.sha256()
+    for name, path in own_files:
+        with open(path, "rb") as file:
+            digest.update(f"{name}\n".encode() + hashlib.file_digest(file, "sha256").digest())
+    needed = _needed_packages()
+    digest.update("".join(f"{package.name} {package.version}\n" for package in needed).encode())
+    programs = {}
+    for platform in {*platforms}:
+        platform_digest = digest.copy()
+        platform_digest.update(b"" if host_packages.can_use(platform, program_for()) else platform.encode())
+        name = f"{kcli.__version__}-{platform_digest.hexdigest()[:8]}"
+        programs[platform] = Program(name, platform, own_files, needed)
+    return programs
+
+
+def _installed_files(packages: Sequence[metadata.Distribution]) -> Iterator[tuple[str, str]]:
+    """The files of packages that are installed here: path in the archive, path here."""
+    for package in packages:
+        for path in package.files or ():
+            if EXCLUDED.isdisjoint(path.parts) and path.suffix != ".pyc":
+                yield str(path), str(path.locate())
+
+
+def _download(packages: Sequence[metadata.Distribution], platform: str, folder: str) -> None:
+    """Download packages for another platform, and unpack them into a folder. Raises Failure."""
+    options = host_packages.pip_options(platform)
+    versions = [f"{package.name}=={package.version}" for package in packages if package.name not in WITHOUT_WHEELS]
+    pip = [sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--dest", folder]
+    result = subprocess.run([*pip, *options, *versions], capture_output=True, text=True, stdin=subprocess.DEVNULL)
+    if result.returncode:
+        lines = result.stderr.strip().splitlines()
+        reason = next((line for line in lines if line.startswith("ERROR:")), lines[-1] if lines else "no message")
+        raise Failure(
+            f"pip finds no packages for {platform}: {reason.removeprefix('ERROR: ')}",
+            "This machine needs pip and a package index; or run kcli hosts on a machine like the hosts.",
+        )
+    for name in os.listdir(folder):
+        if name.endswith(".whl"):
+            with zipfile.ZipFile(os.path.join(folder, name)) as wheel:
+                wheel.extractall(folder)
+
+
+def _source_files(package: str) -> Iterator[tuple[str, str]]:
+    """The files of one of our packages, from where it is imported: path in the archive, path here."""
+    spec = importlib.util.find_spec(package)
+    assert spec
+    assert spec.origin
+    root = os.path.dirname(spec.origin)
+    for folder, _, names in os.walk(root, followlinks=True):
+        if EXCLUDED.isdisjoint(os.path.relpath(folder, root).split(os.sep)):
+            for name in names:
+                path = os.path.join(folder, name)
+                yield os.path.join(package, os.path.relpath(path, root)), path
+
+
+def _needed_packages() -> list[metadata.Distribution]:
+    """The packages that ours depends on, directly or not, if they are installed here."""
+    packages: dict[str, metadata.Distribution] = {}
+    queue = [DISTRIBUTION]
+    while queue:
+        name = re.sub(r"[-_.]+", "-", queue.pop()).lower()
+        if name in packages:
+            continue
+        try:
+            packages[name] = metadata.distribution(name)
+        except metadata.PackageNotFoundError:
+            if name == DISTRIBUTION:
+                raise Setup(
+                    f"{DISTRIBUTION} is not installed here as a package.", "Install it: pip install ."
+                ) from None
+            continue
+        requirements = [text for text in packages[name].requires or () if "extra ==" not in text]
+        queue += [match[0] for text in requirements if (match := REQUIREMENT.match(text))]
+    return [packages[name] for name in sorted(packages) if name != DISTRIBUTION]

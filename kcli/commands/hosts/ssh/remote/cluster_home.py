@@ -1,0 +1,32 @@
+"""The cluster's `directory` at the last start of nodes on this host: the description may name another one today.
+
+It is recorded outside that directory, in the state folder of the user who logs in by ssh.
+"""
+
+import contextlib
+import os
+
+from kcli.commands.hosts.ssh.remote.files import read_text
+
+
+def _path(cluster_id: str) -> str:
+    return os.path.join(os.path.expanduser("~"), ".local/state/kcli-kafka/hosts", cluster_id)
+
+
+def former_home(cluster_id: str) -> str | None:
+    """None: no node of this cluster has been started here."""
+    return read_text(_path(cluster_id))
+
+
+def note_home(cluster_id: str, home: str) -> None:
+    path = _path(cluster_id)
+    # Without a home directory, or on a full disk, nodes still start; only this safeguard is missing.
+    with contextlib.suppress(OSError):
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(home)
+
+
+def forget_home(cluster_id: str) -> None:
+    with contextlib.suppress(OSError):
+        os.remove(_path(cluster_id))

@@ -1,0 +1,43 @@
+"""The loop of the agent: it reads requests and writes responses, each a line of JSON."""
+
+import json
+import os
+import sys
+from collections.abc import Callable
+
+from kcli.commands.hosts.ssh.remote import files, host_state, operator_lock, ports, service
+from kcli.commands.hosts.ssh.remote.messages import MARK, Answer, Refusal, Request
+
+
+def main() -> None:
+    open_ports, lock = ports.OpenPorts(), operator_lock.OperatorLock()
+    handlers: dict[str, Callable[[Request], Answer]] = {
+        "ping": lambda request: {},
+        "lock": lock.acquire,
+        "describe": host_state.describe,
+        "open-ports": open_ports.open,
+        "close-ports": open_ports.close,
+        "reach": ports.reach,
+        "write": files.write,
+        "unpack": files.unpack,
+        "call": service.call,
+        "serve": service.serve,
+        "failure": service.failure,
+        "retire": service.retire,
+    }
+    for line in iter(sys.stdin.buffer.readline, b""):
+        request = json.loads(line)
+        try:
+            answer = handlers[request["action"]](request)
+        except Refusal as refusal:
+            answer = {"refused": str(refusal)}
+        except EOFError:  # the session has ended
+            return
+        except OSError as error:
+            path = f"{error.filename}: " if error.filename else ""
+            answer = {"refused": f"{path}{error.strerror or error}"}
+        try:
+            sys.stdout.write(f"{MARK}{json.dumps(answer)}\n")
+            sys.stdout.flush()
+        except BrokenPipeError:  # the session has ended
+            os._exit(0)

@@ -1,0 +1,46 @@
+"""Only one operator at a time can change a cluster: the first one holds a lock until its session ends.
+
+Source: flock(2).
+"""
+
+import contextlib
+import fcntl
+import json
+import os
+
+from kcli.commands.hosts.ssh.remote.files import read_text
+from kcli.commands.hosts.ssh.remote.messages import Answer, Request
+from kcli.commands.hosts.ssh.remote.processes import wait_for
+
+PATIENCE_S = 20.0  # after an interrupt, the agent of the other operator still finishes its request
+
+
+class OperatorLock:
+    def __init__(self) -> None:
+        self._folder: int | None = None
+
+    def acquire(self, request: Request) -> Answer:
+        """Lock the cluster's folder, and record `operator` there for others.
+
+        taken_by, pid  another operator who has the lock, and the process of its agent; None: we have the lock
+        """
+        home = request["home"]
+        if not os.path.isdir(home):  # the cluster is new here
+            return {"taken_by": None}
+        if self._folder is None:
+            self._folder = os.open(home, os.O_RDONLY)  # stays open, and locked, until this process ends
+        note = os.path.join(home, ".operator")
+        if not wait_for(self._try_lock, PATIENCE_S):
+            other = json.loads(read_text(note) or "{}")
+            return {"taken_by": other.get("operator", "an unknown operator"), "pid": other.get("pid")}
+        with contextlib.suppress(OSError), open(note, "w", encoding="utf-8") as file:  # the lock works without it
+            file.write(json.dumps({"operator": request["operator"], "pid": os.getpid()}))
+        return {"taken_by": None}
+
+    def _try_lock(self) -> bool:
+        assert self._folder is not None
+        try:
+            fcntl.flock(self._folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return False
+        return True

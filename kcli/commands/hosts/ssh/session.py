@@ -1,0 +1,122 @@
+"""Requests to another host, which the agent (`kcli.commands.hosts.ssh.remote`) carries out there.
+
+The agent is sent over ssh and runs as long as the session. The host needs a shell and Python 3.11 or newer.
+"""
+
+import json
+import shlex
+import sys
+from importlib import resources
+from types import TracebackType
+from typing import Any, BinaryIO, Self
+
+from kcli.commands.hosts.ssh import openssh
+from kcli.commands.hosts.ssh.remote.messages import MARK
+from kcli.errors import Failure
+
+RESPONSE_S = 30.0
+NO_PYTHON = 97  # an exit code that no other program has
+CHUNK = 1 << 18
+# The minor version of this Python comes first: hosts with it can use our compiled packages.
+PYTHONS = tuple(
+    dict.fromkeys((f"python3.{sys.version_info.minor}", "python3", *(f"python3.{n}" for n in range(16, 10, -1))))
+)
+START_PYTHON = """for p in {pythons}; do
+if "$p" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
+then exec "$p" -c 'import sys; exec(sys.stdin.buffer.read({length}))'; fi; done; exit {code}"""
+# Each module comes after those that it imports.
+MODULES = (
+    "messages",
+    "files",
+    "processes",
+    "cluster_home",
+    "ports",
+    "service",
+    "host_state",
+    "operator_lock",
+    "main",
+)
+BOOTSTRAP = """\
+import sys, types
+for name, source in {sources!r}.items():
+    module = sys.modules[name] = types.ModuleType(name)
+    module.__path__ = []
+    exec(compile(source, name, "exec"), module.__dict__)
+module.main()
+"""
+
+
+def agent() -> bytes:
+    """The source of the agent: a program that defines its modules, and then runs it."""
+    sources = dict.fromkeys(
+        ("kcli", "kcli.commands", "kcli.commands.hosts", "kcli.commands.hosts.ssh", "kcli.commands.hosts.ssh.remote"),
+        "",
+    )
+    for name in MODULES:
+        sources[f"kcli.commands.hosts.ssh.remote.{name}"] = (
+            resources.files("kcli.commands.hosts.ssh.remote") / f"{name}.py"
+        ).read_text()
+    return BOOTSTRAP.format(sources=sources).encode()
+
+
+class Session:
+    def __init__(self, host: str) -> None:
+        source = agent()
+        find = START_PYTHON.format(pythons=" ".join(PYTHONS), length=len(source), code=NO_PYTHON)
+        self._ssh = openssh.Process(host, f"exec sh -c {shlex.quote(find)}")
+        self._unsent = source  # it is sent with the first request
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """End the session; the agent still finishes the present request."""
+        self._ssh.close()
+
+    def request(
+        self, action: str, *, timeout_s: float = RESPONSE_S, attachment: BinaryIO | None = None, **fields: Any
+    ) -> Any:
+        """Send a request to the agent, and return its response. Raises SshFailure, Failure: the agent refuses.
+
+        attachment  a file that is sent after the request
+        """
+        length = {} if attachment is None else {"bytes": attachment.seek(0, 2)}
+        line = json.dumps({"action": action, **length, **fields}).encode() + b"\n"
+        with self._ssh.time_limit(timeout_s):
+            try:
+                self._ssh.stdin.write(self._unsent + line)
+                self._unsent = b""
+                if attachment is not None:
+                    attachment.seek(0)
+                    while data := attachment.read(CHUNK):
+                        self._ssh.stdin.write(data)
+                self._ssh.stdin.flush()
+                response = self._read_response()
+            except BrokenPipeError:
+                response = None
+        if response is None:
+            raise self._failure()
+        if "refused" in response:
+            raise Failure(response["refused"])
+        return response
+
+    def _read_response(self) -> Any:
+        """None: the agent has ended."""
+        for line in self._ssh.stdout:
+            _, mark, response = line.partition(MARK.encode())
+            if mark:
+                return json.loads(response)
+        return None
+
+    def _failure(self) -> Failure:
+        """Why there is no response."""
+        code = self._ssh.wait()
+        if code == NO_PYTHON:
+            return Failure("there is no Python 3.11 or newer", "Install one, e.g. apt-get install python3.")
+        errors = self._ssh.errors().strip().splitlines()
+        return Failure(f"the agent of kcli there ended with {code}: {errors[-1] if errors else 'it printed nothing'}")

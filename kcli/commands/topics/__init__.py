@@ -1,0 +1,418 @@
+"""kcli topics: list, describe, create, alter, delete topics (bin/kafka-topics.sh)."""
+
+import sys
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
+
+import click
+
+from kcli.client.admin import PAGE, Admin
+from kcli.client.model import ZERO_ID, ConfigResource, NewTopic, Reassignment, Setting, Topic, TopicDescription
+from kcli.command_line import confirmation, options
+from kcli.command_line.lazy_subcommands import LazySubcommands
+from kcli.command_line.options import Given
+from kcli.command_line.printing import print_safely
+from kcli.errors import Failure, Refused, Setup, Unreachable, Usage
+from kcli.report import Report
+from kcli.text import spelling
+from kcli.text.java import hash_order, set_order
+from kcli.topics.plan import internal_topics
+from kcli.topics.plan import selection as plan
+from kcli.topics.render import topics as render
+from kcli_protocol.errors import ErrorCode
+
+ACTIONS = {
+    "list": "List the topics.",
+    "describe": "Describe the topics: partitions, leaders, replicas, settings.",
+    "create": "Create a topic.",
+    "alter": "Give topics more partitions.",
+    "delete": "Delete topics.",
+}
+EXAMPLES = """
+    kcli topics create --topic orders --partitions 3 --config retention.ms=3600000
+    kcli topics --list
+    kcli topics --describe --topic 'orders.*'
+    kcli topics --describe --under-replicated-partitions
+    kcli topics --alter --topic orders --partitions 6 --dry-run
+    kcli topics --delete --topic 'test-.*' --yes
+    kcli topics undo
+"""
+COLLISION = (
+    "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. "
+    "To avoid issues it is best to use either, but not both."
+)
+DELETE_CONFIG = (
+    "delete-config option is no longer supported and deprecated since version 4.0. "
+    "The config will be fully removed in future releases."
+)
+ID_WINS = "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID"
+MOVES_MS, SILENCE_MS = 2000, 1000
+
+
+def check_options(given: Given) -> None:
+    """Kafka's rules of usage, in its order."""
+    if given.has("delete-config"):
+        print_safely(DELETE_CONFIG, err=True)
+    if given.has("describe") and given.has("if-exists") and not (given.has("topic") or given.has("topic-id")):
+        raise Usage("--topic or --topic-id is required to describe a topic")
+    if not (given.has("list") or given.has("describe")):
+        given.need("topic")
+    if given.has("alter"):
+        if given.has("config"):
+            raise Usage(
+                'Option combination "[[bootstrap-server], [config]]" can\'t be used with option "[alter]" '
+                "(To alter topic configurations, the kafka-configs tool can be used.)",
+                "Type:",
+                command=_as_configs(given),
+            )
+        if given.has("replication-factor") and not given.has("partitions"):
+            raise Usage(
+                'Missing required argument "[partitions]"', "To change the replicas:", command=_as_set_rf(given)
+            )
+        given.need("partitions")
+    for option, allowed in (
+        ("config", ("create", "alter")),
+        ("partitions", ("create", "alter")),
+        ("replication-factor", ("create",)),
+        ("replica-assignment", ("create", "alter")),
+    ):
+        _only_with(given, option, allowed)
+    if given.has("create"):
+        given.forbid("replica-assignment", "partitions", "replication-factor")
+    for problem in plan.CONDITIONS:
+        _only_with(given, problem, ("describe",))
+        given.forbid(problem, "topics-with-overrides")
+    _only_with(given, "topics-with-overrides", ("describe",))
+    _only_with(given, "if-exists", ("alter", "delete", "describe"))
+    _only_with(given, "if-not-exists", ("create",))
+    _only_with(given, "exclude-internal", ("list", "describe"))
+    _only_with(given, "dry-run", ("create", "alter", "delete"))
+    _only_with(given, "yes", ("alter", "delete"))
+
+
+def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
+    for action in ACTIONS:
+        if action not in allowed and given.has(action) and given.has(option):
+            raise Usage(f'Option "[{option}]" can\'t be used with option "[{action}]"')
+
+
+@click.command(
+    cls=options.ToolWithSubcommands,
+    subcommands=LazySubcommands(dict.fromkeys(("history", "undo"), "kcli.commands.topics.journal")),
+    actions=ACTIONS,
+    check=check_options,
+    envelope="Error while executing topic command : ",
+    examples=EXAMPLES,
+    purpose="Create, delete, describe, or change a topic.",
+)
+@click.option(
+    "--topic",
+    metavar="REGEX",
+    shell_complete=options.topic_names,
+    help="The topics to act on; with --create, the name.",
+)
+@click.option("--topic-id", metavar="UUID", help="Describe the topic with this id.")
+@click.option("--partitions", type=options.INT, metavar="N", help="The number of partitions. Default: the broker's.")
+@click.option(
+    "--replication-factor", type=options.INT, metavar="N", help="Replicas of each partition. Default: the broker's."
+)
+@click.option("--replica-assignment", metavar="0:1,1:2,...", help="The brokers of partition 0, of partition 1, ...")
+@click.option(
+    "--config",
+    metavar="KEY=VALUE",
+    multiple=True,
+    shell_complete=options.setting_names("topic"),
+    help="A setting of the new topic; repeatable.",
+)
+@click.option("--delete-config", metavar="KEY", multiple=True, help="Has no effect; accepted as Kafka does.")
+@click.option("--if-exists", is_flag=True, help="No error if the topic does not exist (describe, alter, delete).")
+@click.option("--if-not-exists", is_flag=True, help="No error if the topic exists (create).")
+@click.option("--exclude-internal", is_flag=True, help="Leave out internal topics (list, describe).")
+@click.option("--topics-with-overrides", is_flag=True, help="Describe only topics with settings of their own.")
+@click.option("--under-replicated-partitions", is_flag=True, help="Describe only partitions with too few in sync.")
+@click.option("--unavailable-partitions", is_flag=True, help="Describe only partitions without a leader.")
+@click.option("--under-min-isr-partitions", is_flag=True, help="Describe only partitions below min.insync.replicas.")
+@click.option("--at-min-isr-partitions", is_flag=True, help="Describe only partitions at min.insync.replicas.")
+@click.option(
+    "--partition-size-limit-per-response",
+    type=options.INT,
+    default=PAGE,
+    metavar="N",
+    help=f"The number of partitions in one response, for describe. Default: {PAGE}.",
+)
+@click.option("--dry-run", is_flag=True, help="Let the brokers check the change, and change nothing.")
+@click.option("--yes", is_flag=True, help="Do not ask before a change by an expression, or of an internal topic.")
+@options.connection
+@options.output
+def command(admin: Admin, action: str, **given: Any) -> Report:
+    """List, describe, create, alter, delete topics."""
+    bodies: dict[str, Callable[..., Report]] = {
+        "list": list_,
+        "describe": describe,
+        "create": create,
+        "alter": alter,
+        "delete": delete,
+    }
+    admin.fail_over_quota()
+    return bodies[action](admin, **given)
+
+
+def list_(admin: Admin, *, topic: str | None, exclude_internal: bool, **_: Any) -> Report:
+    matches = plan.topic_matcher(topic, exclude_internal=exclude_internal)
+    topics = [listed for listed in admin.list_topics() if matches(listed.name)]
+    return Report(render.names(topics), {"topics": render.listing_data(topics)})
+
+
+def describe(admin: Admin, *, topics_with_overrides: bool, **given: Any) -> Report:
+    if given["if_exists"] and given["topic"] is not None and given["topic_id"] is not None:
+        options.print_notice(ID_WINS)
+    topics, unknown_reason = _describe_details(admin, _topics_to_describe(admin, **given))
+    silent_brokers = () if unknown_reason is None else _silent_brokers(admin)
+    problems = [name for name in plan.CONDITIONS if given[name.replace("-", "_")]]
+    text: dict[str, list[str]] = {topic.topic.name: [] for topic in topics}
+    data = []
+    if problems:
+        alive = frozenset(broker.id for broker in admin.describe_cluster().brokers if not broker.fenced)
+        for topic in topics:
+            partitions = plan.unhealthy_partitions(topic, problems, alive.difference(silent_brokers), silent_brokers)
+            text[topic.topic.name] = [render.partition(topic, partition) for partition in partitions]
+            data += [render.data(topic, partitions)] if partitions else []
+    else:
+        for topic in topics:
+            if topics_with_overrides and not topic.settings:
+                continue
+            lines = text[topic.topic.name]
+            lines.append(render.header(topic))
+            if not topics_with_overrides:
+                lines += [render.partition(topic, partition) for partition in topic.topic.partitions]
+            data.append(render.data(topic, topic.topic.partitions))
+    document = {"topics": data} if unknown_reason is None else {"topics": data, "reassignmentsKnown": False}
+    failures = () if unknown_reason is None else tuple(render.uncontrolled(unknown_reason, silent_brokers))
+    return Report("".join(line for name in hash_order(text) for line in text[name]), document, failures)
+
+
+def create(
+    admin: Admin,
+    *,
+    topic: str,
+    partitions: int | None,
+    replication_factor: int | None,
+    replica_assignment: str | None,
+    config: Sequence[str],
+    if_not_exists: bool,
+    dry_run: bool,
+    **_: Any,
+) -> Report:
+    assignment = plan.parse_assignment(replica_assignment) if replica_assignment else ()
+    configs = _check_configs(plan.parse_configs(config))
+    if not topic:
+        raise Failure("The given topic name '' cannot be represented in a request.")
+    if "." in topic or "_" in topic:
+        options.print_notice(COLLISION)
+    if replication_factor is not None and not 1 <= replication_factor <= plan.MAX_REPLICATION_FACTOR:
+        raise Failure(f"The replication factor must be between 1 and {plan.MAX_REPLICATION_FACTOR} inclusive")
+    if partitions is not None and partitions < 1:
+        raise Failure("The partitions must be greater than 0")
+    new_topic = NewTopic(topic, partitions, replication_factor, assignment, configs)
+    (created,) = admin.create_topics([new_topic], validate_only=dry_run)
+    if isinstance(created, Refused):
+        if if_not_exists and created.code == ErrorCode.TOPIC_ALREADY_EXISTS:
+            return Report("", {"created": [], "dryRun": dry_run})
+        raise created
+    if not dry_run:
+        from kcli.commands.topics import journal  # only changes need it
+
+        journal.record_creation(admin, created, configs)
+    return Report(
+        render.created(created, configs, dry_run=dry_run),
+        {"created": [render.created_data(created)], "dryRun": dry_run},
+    )
+
+
+def alter(
+    admin: Admin, *, partitions: int, replica_assignment: str | None, dry_run: bool, yes: bool, **given: Any
+) -> Report:
+    replicas = plan.parse_assignment(replica_assignment) if replica_assignment else ()
+    topics, by_expression = _topics_to_change(admin, **given)
+    _confirm_internal(admin, "Give more partitions to", topics, yes=yes, dry_run=dry_run)
+    if by_expression and not (yes or dry_run):
+        _confirm_matches(admin, topics, "Give more partitions to", "changed")
+    for topic in topics:
+        if ignored := plan.ignored_assignments(topic, replicas):
+            print_safely(render.ignored_assignments_note(topic.name, ignored), err=True)
+    counts = {topic.name: partitions for topic in topics}
+    # The option describes all partitions; the brokers want those of the added ones only.
+    assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
+    answers = admin.create_partitions(counts, assignments, validate_only=dry_run) if counts else {}
+    if not dry_run and (changed := [topic for topic in topics if not answers[topic.name]]):
+        from kcli.commands.topics import journal
+
+        journal.record_growth(admin, changed, partitions)
+    _raise_first_refusal(answers)
+    grown = [(topic.name, len(topic.partitions), partitions) for topic in topics]
+    return Report(
+        render.grown_topics(grown) if dry_run else "", {"altered": render.grown_data(grown), "dryRun": dry_run}
+    )
+
+
+def delete(admin: Admin, *, topic: str, yes: bool, dry_run: bool, **given: Any) -> Report:
+    topics, by_expression = _topics_to_change(admin, topic=topic, **given)
+    names = [deleted.name for deleted in topics]
+    _confirm_internal(admin, "Delete", topics, yes=yes, dry_run=dry_run)
+    if topics and not dry_run:
+        from kcli.commands.topics import journal
+
+        if by_expression and not yes:
+            _confirm_matches(admin, topics, "Delete", "deleted")
+        _raise_first_refusal(journal.delete_topics(admin, topics))
+    return Report(render.deleted(topics) if dry_run else "", {"deleted": names, "dryRun": dry_run})
+
+
+def _topics_to_change(
+    admin: Admin, *, topic: str, topic_id: str | None, if_exists: bool, **_: Any
+) -> tuple[tuple[Topic, ...], bool]:
+    """The topics to alter or to delete, and whether an expression matched some of them.
+
+    Reports which other matching topics do not change. Raises Failure: there is no topic to change, without --if-exists.
+    """
+    name = plan.single_name(topic)
+    choice = plan.TopicChoice((name,)) if name else plan.choose_topics(topic, admin.list_topics())
+    if choice.internal:
+        print_safely(render.internal_topics_note(choice.internal), err=True)
+    if choice.spared:
+        print_safely(render.spared_note(topic, choice.spared), err=True)
+    topics = admin.describe_topics(choice.names)
+    if topic_id is not None:
+        requested_id = plan.parse_topic_id(topic_id)
+        topics = tuple(described for described in topics if described.id == requested_id)
+    if topic and not topics and not if_exists:
+        if choice.internal:
+            raise Failure(f"'{topic}' matches internal topics only", "Name the one that is meant.")
+        raise _unknown_topic(admin, topic)
+    return topics, choice.matched
+
+
+def _unknown_topic(admin: Admin, topic: str) -> Failure:
+    """The failure for a topic that does not exist, with a suggestion."""
+    names = (listed.name for listed in admin.list_topics())
+    suggestion = spelling.did_you_mean(topic, names) if plan.listed_names(topic) else None
+    return Failure(f"Topic '{topic}' does not exist as expected", suggestion)
+
+
+def _confirm_internal(admin: Admin, action: str, topics: Sequence[Topic], *, yes: bool, dry_run: bool) -> None:
+    """Ask before a change of internal topics, if there are some among these. A dry run only warns."""
+    names = [topic.name for topic in topics if internal_topics.is_internal(topic.name, flagged=topic.internal)]
+    losses = [*map(internal_topics.warning, names)]
+    if losses and dry_run:
+        print_safely("\n".join(losses), err=True)
+    elif losses:
+        question = f"{action} {'it' if len(losses) == 1 else 'them'}?"
+        subject = confirmation.Subject(admin, [topic.name for topic in topics])
+        confirmation.require_confirmation(losses, question, yes=yes, subject=subject)
+
+
+def _topics_to_describe(
+    admin: Admin,
+    *,
+    topic: str | None,
+    topic_id: str | None,
+    if_exists: bool,
+    exclude_internal: bool,
+    partition_size_limit_per_response: int,
+    **_: Any,
+) -> tuple[Topic, ...]:
+    """Raises Failure: there is no such topic, without --if-exists."""
+    topic_id = ZERO_ID if topic_id is None else plan.parse_topic_id(topic_id)
+    if topic_id != ZERO_ID:
+        topics = admin.describe_topics_by_id([topic_id])
+        if not topics and not if_exists:
+            raise Failure(f"TopicId '{topic_id}' does not exist as expected")
+        return topics
+    matches = plan.topic_matcher(topic, exclude_internal=exclude_internal)
+    name = plan.single_name(topic)
+    if topic is None:
+        names = None
+    else:
+        names = [name] if name else [listed.name for listed in admin.list_topics() if matches(listed.name)]
+    topics = admin.describe_topics(names, page=partition_size_limit_per_response)
+    topics = tuple(described for described in topics if matches(described.name))
+    if topic and not topics and not if_exists:
+        raise _unknown_topic(admin, topic)
+    return topics
+
+
+def _silent_brokers(admin: Admin) -> tuple[int, ...]:
+    """The brokers that do not answer. Without a controller, the other brokers still consider them alive."""
+    brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
+    with admin.within(SILENCE_MS):
+        answers = admin.describe_configs(brokers, ["broker.id"])
+    codes = {broker: answer.code for broker, answer in answers.items() if isinstance(answer, Refused)}
+    return tuple(int(broker.name) for broker in brokers if codes.get(broker) == ErrorCode.NETWORK_EXCEPTION)
+
+
+def _describe_details(admin: Admin, topics: Sequence[Topic]) -> tuple[tuple[TopicDescription, ...], str | None]:
+    """The topics with settings and reassignments; and why the reassignments are unknown, or None."""
+    if not topics:
+        return (), None
+    answers = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], defaults=[plan.MIN_ISR])
+    settings: dict[str, Sequence[Setting]] = {}
+    for resource, answer in answers.items():
+        if isinstance(answer, Refused):
+            raise answer
+        settings[resource.name] = answer
+    reassignments: Iterable[Reassignment] = ()
+    unknown_reason = None
+    try:
+        # Only the controller knows the reassignments; without one, brokers would wait for it to be elected.
+        with admin.within(MOVES_MS):
+            reassignments = admin.list_partition_reassignments()
+    except (Refused, Unreachable) as failure:
+        # Users without the right to see reassignments may describe topics, too.
+        if not (
+            isinstance(failure, Refused)
+            and failure.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION)
+        ):
+            unknown_reason = failure.message if isinstance(failure, Refused) else "no controller answers"
+    return plan.combine_descriptions(topics, settings.__getitem__, reassignments), unknown_reason
+
+
+def _raise_first_refusal(answers: Mapping[str, Refused | None]) -> None:
+    refusals = {name: answer for name in set_order(answers) if (answer := answers[name])}
+    if refusals:
+        first, *others = refusals
+        if others:
+            refusals[first].advice = f"These topics failed, too: {render.few_names(others)}."
+        raise refusals[first]
+
+
+def _confirm_matches(admin: Admin, topics: Sequence[Topic], action: str, done: str) -> None:
+    """Ask a user at a terminal, who may not know what an expression matches. A script is not asked."""
+    if not topics or not sys.stdin.isatty():
+        return
+    names = [topic.name for topic in topics]
+    if not confirmation.ask(render.question(action, names), subject=confirmation.Subject(admin, names)):
+        raise Setup(f"Nothing was {done}.")
+
+
+def _as_configs(given: Given) -> tuple[str, ...]:
+    """The command that changes settings."""
+    pairs = (text.partition("=") for text in given.values("config"))
+    new = ",".join(f"{name}=[{value}]" if "," in value else f"{name}={value}" for name, _, value in pairs)
+    return ("configs", "--alter", "--topic", (given.values("topic") or ["TOPIC"])[-1], "--add-config", new)
+
+
+def _as_set_rf(given: Given) -> tuple[str, ...]:
+    """The command that plans another replication factor."""
+    topic, replicas = (
+        (given.values(name) or [word])[-1] for name, word in (("topic", "TOPIC"), ("replication-factor", "N"))
+    )
+    return ("reassign", "set-rf", "--topic", topic, replicas)
+
+
+def _check_configs(configs: Mapping[str, str]) -> Mapping[str, str]:
+    """Check the settings of a new topic before anything is sent. Raises Failure in Kafka's words."""
+    if configs:
+        from kcli import server_files  # the table of settings is needed only here
+
+        server_files.check_topic_configs(configs)
+    return configs

@@ -1,1 +1,0 @@
-"""What several commands share, by subject. Commands never import one another: what two of them need is here."""

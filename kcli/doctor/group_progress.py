@@ -1,0 +1,86 @@
+"""The committed offsets of consumer groups, and how long their oldest unread records have been waiting.
+
+Most groups are always close to the end. Time indexes show which ones are not, and a record is read only for groups
+that lag far behind, to get its age.
+"""
+
+from collections.abc import Mapping
+
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset, FailedItem
+from kcli.client.model.offsets import EARLIEST, LATEST
+from kcli.doctor.model import GroupProgress, UnreadPartition
+from kcli.doctor.plan.consumer_groups import OLD_MS
+from kcli.errors import Refused
+from kcli.groups import lookup, unread_records
+from kcli.groups.plan.unread_records import KnownLog, count_unread
+
+MAX_PARTITIONS_READ = 200  # each response has up to 64 kB
+Failed = dict[FailedItem, Refused]
+
+
+def group_progress(admin: Admin, now_ms: int, failed: Failed) -> tuple[GroupProgress, ...]:
+    names = [listing.id for listing in lookup.list_groups(admin, failed)]
+    answers = admin.describe_groups(names) if names else {}
+    groups = {name: group for name, group in answers.items() if not isinstance(group, Refused)}
+    offset_answers = admin.list_group_offsets(list(groups)) if groups else {}
+    for errors in (answers, offset_answers):
+        failed.update({name: error for name, error in errors.items() if isinstance(error, Refused)})
+    committed = {name: offsets for name, offsets in offset_answers.items() if not isinstance(offsets, Refused)}
+    partitions = sorted({partition for offsets in committed.values() for partition in offsets})
+    ends = lookup.list_offsets(admin, partitions, LATEST, failed)
+    unread_partitions = _unread_partitions(admin, committed, ends, now_ms, failed)
+    return tuple(
+        GroupProgress(
+            name,
+            groups[name].state,
+            len(groups[name].members),
+            {partition: committed.offset for partition, committed in offsets.items()},
+            tuple(
+                unread_partitions[partition, committed.offset]
+                for partition, committed in sorted(offsets.items())
+                if (partition, committed.offset) in unread_partitions
+            ),
+        )
+        for name, offsets in committed.items()
+    )
+
+
+def _unread_partitions(
+    admin: Admin,
+    committed: Mapping[str, Mapping[TopicPartition, CommittedOffset]],
+    ends: Mapping[TopicPartition, int],
+    now_ms: int,
+    failed: Failed,
+) -> dict[tuple[TopicPartition, int], UnreadPartition]:
+    """By partition and committed offset; groups with the same offset share the result."""
+    positions: dict[TopicPartition, set[int]] = {}
+    for offsets in committed.values():
+        for partition, committed_offset in offsets.items():
+            if committed_offset.offset < ends.get(partition, 0):
+                positions.setdefault(partition, set()).add(committed_offset.offset)
+    starts = lookup.list_offsets(admin, sorted(positions), EARLIEST, failed)
+    first_recent = lookup.list_offsets(admin, sorted(starts), now_ms - OLD_MS, failed) if starts else {}
+    old_positions = {}
+    for partition, recent in first_recent.items():
+        end_of_old = ends[partition] if recent < 0 else recent  # -1: there is no recent record
+        old_positions[partition] = sorted(
+            {max(offset, starts[partition]) for offset in positions[partition] if offset < end_of_old}
+        )
+    furthest_behind = sorted(
+        (partition for partition, offsets in old_positions.items() if offsets),
+        key=lambda partition: old_positions[partition][0] - ends[partition],
+    )[:MAX_PARTITIONS_READ]
+    to_read = {partition: old_positions[partition] for partition in furthest_behind}
+    pieces_read = unread_records.read_pieces(admin, to_read, failed) if to_read else {}
+    logs = {
+        partition: KnownLog(starts[partition], ends[partition], pieces) for partition, pieces in pieces_read.items()
+    }
+    result = {}
+    for partition, start in starts.items():
+        for offset in positions[partition]:
+            is_old = max(offset, start) in old_positions.get(partition, ())
+            since_ms = count_unread(logs[partition], offset).since_ms if is_old and partition in logs else None
+            result[partition, offset] = UnreadPartition(*partition, offset, start, ends[partition], is_old, since_ms)
+    return result

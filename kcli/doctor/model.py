@@ -1,0 +1,249 @@
+"""The state of a cluster at one time, as `kcli doctor` sees it, and the problems that it finds there.
+
+The names of topics, groups and clients are in a finding's facts, never in its message: whatever shows the finding
+escapes them as a terminal or a web page needs it.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple, Union
+
+from kcli.client.model import Broker, Cluster, Partition, Quorum, Setting, TopicDescription, TopicPartition
+from kcli.client.model.moves import LogDirectory
+from kcli.client.model.quotas import Entity
+from kcli.client.model.transactions import BlockingTransaction, HangingTransaction
+
+CRITICAL, WARNING, NOTE = "critical", "warning", "note"
+SEVERITIES = (CRITICAL, WARNING, NOTE)  # the most serious first
+
+# Kinds of connection problems: the host name does not resolve here, nothing answers, TLS or the login fails, or the
+# answer does not arrive in time.
+NO_NAME, NO_ANSWER, NO_LOGIN, TOO_SLOW = "no name", "no answer", "no login", "too slow"
+
+
+class ByteSize(int):
+    """A number of bytes."""
+
+
+class Duration(int):
+    """A number of milliseconds."""
+
+
+class Timestamp(int):
+    """A time, in ms since 1970."""
+
+
+class Name(str):
+    """The name of a topic, partition, group or client. Messages quote it, because it may be any text."""
+
+
+Fact = Union[str, int, ByteSize, Duration, Timestamp, Sequence[str], Sequence[int]]  # noqa: UP007  also used at run time
+
+
+class ConnectionProblem(NamedTuple):
+    """Why an address, or a broker, could not be contacted. `kind`: one of NO_NAME, NO_ANSWER, NO_LOGIN, TOO_SLOW."""
+
+    kind: str
+    message: str
+    advice: str | None = None
+
+
+class UnreadPartition(NamedTuple):
+    """A partition with records that a group has not read yet.
+
+    start     the first offset that still exists
+    is_old    whether the oldest unread record has been waiting for a long time
+    since_ms  when that record was written; None: it was not read
+    """
+
+    topic: str
+    partition: int
+    committed: int
+    start: int
+    end: int
+    is_old: bool = False
+    since_ms: int | None = None
+
+
+class GroupProgress(NamedTuple):
+    """A consumer group. `committed`: its offsets; `unread`: the partitions with unread records."""
+
+    group: str
+    state: str
+    members: int
+    committed: Mapping[TopicPartition, int] = {}
+    unread: tuple[UnreadPartition, ...] = ()
+
+
+class DeadLetterSetup(NamedTuple):
+    """A group that names a topic for its dead letters, and that topic.
+
+    copies_records  whether the letters have the keys and values of their records
+    topic_settings  None: there is no such topic
+    is_legal_name   whether a topic can have this name
+    """
+
+    group: str
+    topic: str
+    copies_records: bool = False
+    topic_settings: Mapping[str, str | None] | None = None
+    is_legal_name: bool = True
+
+
+class ResourceUse(NamedTuple):
+    """How many of something a process uses, and how many it may use."""
+
+    count: int  # type: ignore[assignment]  # a field, where tuples have a method
+    limit: int
+
+
+class BrokerProcess(NamedTuple):
+    """A broker's process on this machine. None: the system does not say, or says it only to the process's owner.
+
+    open_files   files and sockets
+    memory_maps  files that are mapped into memory: a log has two or three for each segment
+    """
+
+    broker: int
+    pid: int
+    open_files: ResourceUse | None
+    memory_maps: ResourceUse | None
+
+
+class LocalMachine(NamedTuple):
+    """This machine, if brokers run on it. Its memory is None if the system does not report it."""
+
+    processes: tuple[BrokerProcess, ...] = ()
+    total_bytes: int | None = None
+    available_bytes: int | None = None
+
+
+class ClockReading(NamedTuple):
+    """The time by a node's clock, which was read between `before_ms` and `after_ms` by the clock of this machine."""
+
+    node: int
+    reported_ms: int
+    before_ms: int
+    after_ms: int
+
+
+class DiskSpace(NamedTuple):
+    """The free space of a log directory and the size of its logs, at a time by a monotonic clock."""
+
+    seen_ms: int
+    usable_bytes: int
+    log_bytes: int
+
+
+class EarlierSnapshots(NamedTuple):
+    """Earlier states of the cluster, to compare with. None or empty: there are none yet.
+
+    previous    the snapshot before this one
+    older       one that is old enough for any active group to have committed offsets since
+    disk_space  the space of log directories an hour ago or more, by broker and path
+    """
+
+    previous: "Snapshot | None" = None
+    older: "Snapshot | None" = None
+    disk_space: Mapping[tuple[int, str], DiskSpace] = {}
+
+
+NO_EARLIER_SNAPSHOTS = EarlierSnapshots()
+
+
+class Snapshot(NamedTuple):
+    """The state of a cluster at one time. A field that is None or empty was not requested, or could not be read.
+
+    now_ms                 the time by this machine's clock; seen_ms: the same by a monotonic clock
+    addresses              the addresses that the user gave, each with its problem if it has one
+    clusters               the id of the cluster at each of them
+    cluster                the cluster with its brokers; those that are fenced are registered, but not alive
+    reachable_addresses    addresses of brokers that answer and know the current state of the cluster
+    contact_problems       live brokers that do not answer at the addresses that they advertise
+    cut_off                brokers that answer here, but are not alive according to the cluster
+    certificates           the expiry dates of the brokers' certificates, in ms
+    versions               the requests that each broker supports, by API key: the oldest and the newest version
+    has_no_controller      whether the brokers find no active controller
+    broker_clocks          the newest timestamps in __consumer_offsets, by the clocks of the leaders there
+    reassignments_known    whether `topics` include the reassignments of their partitions
+    topic_settings         the effective settings of each topic
+    broker_settings        the settings of each broker, by name
+    hanging_transactions   open transactions that no coordinator will end
+    blocking_transactions  open transactions that hold up readers of committed records
+    quotas                 of users and clients
+    dead_letters           the groups that name a topic for them; share_version: the feature's level, if there are any
+    unknown                the parts of the snapshot that could not be read, with the reasons
+    """
+
+    now_ms: int
+    seen_ms: int = 0
+    protocol: str = "PLAINTEXT"
+    addresses: Mapping[str, ConnectionProblem | None] = {}
+    clusters: Mapping[str, str | None] = {}
+    cluster: Cluster | None = None
+    reachable_addresses: tuple[tuple[str, int], ...] = ()
+    contact_problems: Mapping[int, ConnectionProblem] = {}
+    cut_off: tuple[int, ...] = ()
+    certificates: Mapping[int, int] = {}
+    versions: Mapping[int, Mapping[int, tuple[int, int]]] = {}
+    quorum: Quorum | None = None
+    has_no_controller: bool = False
+    controller_clock: ClockReading | None = None
+    broker_clocks: tuple[ClockReading, ...] = ()
+    topics: tuple[TopicDescription, ...] | None = None
+    reassignments_known: bool = True
+    topic_settings: Mapping[str, Mapping[str, str | None]] = {}
+    broker_settings: Mapping[int, Mapping[str, Setting]] = {}
+    directories: Mapping[int, tuple[LogDirectory, ...]] = {}
+    groups: tuple[GroupProgress, ...] | None = None
+    hanging_transactions: tuple[HangingTransaction, ...] = ()
+    blocking_transactions: tuple[BlockingTransaction, ...] = ()
+    quotas: Mapping[Entity, Mapping[str, float]] = {}
+    dead_letters: tuple[DeadLetterSetup, ...] = ()
+    share_version: int | None = None
+    machine: LocalMachine | None = None
+    unknown: Mapping[str, Sequence[str]] = {}
+    earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS
+
+    @property
+    def brokers(self) -> tuple[Broker, ...]:
+        """All registered brokers."""
+        return self.cluster.brokers if self.cluster else ()
+
+    @property
+    def alive(self) -> frozenset[int]:
+        """The brokers that are alive according to the cluster."""
+        return frozenset(broker.id for broker in self.brokers if not broker.fenced)
+
+    @property
+    def reachable(self) -> frozenset[int]:
+        """The live brokers that answer here."""
+        return self.alive - self.contact_problems.keys()
+
+    @property
+    def unreachable(self) -> frozenset[int]:
+        """The live brokers that clients here cannot use. One that was only too slow may answer the next time."""
+        return frozenset(broker for broker, problem in self.contact_problems.items() if problem.kind != TOO_SLOW)
+
+    @property
+    def partitions(self) -> list[tuple[TopicPartition, Partition]]:
+        """The partitions of all topics."""
+        return [((topic.topic.name, row.id), row) for topic in self.topics or () for row in topic.topic.partitions]
+
+
+class Finding(NamedTuple):
+    """A problem, or something worth knowing.
+
+    message   a sentence; `{name}` is replaced by a fact, `{name noun}` by a fact with a noun: "3 partitions"
+    facts     the values, as programs get them
+    advice    what to do, with facts in the same way
+    commands  kcli commands, word by word and without the cluster's address, that fix the problem or show more
+    fixable   whether the commands fix the problem without losing data or copying much: then --fix runs them
+    """
+
+    check: str
+    severity: str
+    message: str
+    facts: Mapping[str, Fact] = {}
+    advice: str | None = None
+    commands: tuple[tuple[str, ...], ...] = ()
+    fixable: bool = False

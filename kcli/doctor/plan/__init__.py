@@ -1,0 +1,112 @@
+"""The checks of kcli doctor: each is a pure function that finds problems in a snapshot of a cluster.
+
+`CHECKS` lists them, with the parts of the snapshot that each needs, so that only these are requested from the cluster.
+`kcli/doctor/model.py` defines snapshots and findings.
+"""
+
+from collections.abc import Callable, Collection, Iterable
+from typing import NamedTuple
+
+from kcli.doctor.model import SEVERITIES, Finding, Snapshot
+from kcli.doctor.plan import (
+    balance,
+    capacity,
+    consumer_groups,
+    controllers,
+    dead_letters,
+    partitions,
+    quotas,
+    reachability,
+    settings,
+    unfinished_work,
+)
+
+# The parts of a snapshot.
+BROKERS, CERTIFICATES, QUORUM, CLOCKS = "brokers", "certificates", "quorum", "clocks"
+TOPICS, SETTINGS, DIRECTORIES = "topics", "broker settings", "log directories"
+GROUPS, TRANSACTIONS, QUOTAS, MACHINE = "groups", "transactions", "quotas", "machine"
+DEAD_LETTERS = "dead-letter topics"
+# Parts that may be reported as unknown. A broker that does not answer is not an unknown part but a finding.
+OPTIONAL_PARTS = (
+    TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,
+)  # fmt: skip
+
+
+class Check(NamedTuple):
+    """`needs`: the parts of a snapshot without which the check finds nothing."""
+
+    about: str
+    needs: tuple[str, ...]
+    find: Callable[[Snapshot], Iterable[Finding]]
+
+
+# Causes come before effects, and current problems before possible ones: the first finding is the headline.
+CHECKS = {
+    "names": Check("Host names of brokers that do not resolve here.", (BROKERS,), reachability.names),
+    "listeners": Check(
+        "Brokers that do not answer at the address that they advertise.", (BROKERS,), reachability.listeners
+    ),
+    "login": Check(
+        "TLS, certificates and SASL: brokers that reject this client.", (BROKERS, CERTIFICATES), reachability.login
+    ),
+    "disks": Check("Disks that have failed, or are or will soon be full.", (DIRECTORIES,), capacity.disks),
+    "machine": Check("Open files and memory, if brokers run on this machine.", (MACHINE,), capacity.machine),
+    "brokers": Check("Brokers that are registered, but not alive.", (BROKERS, TOPICS), reachability.brokers),
+    "versions": Check("Brokers that run different versions.", (BROKERS,), reachability.versions),
+    "clocks": Check("Clocks that differ.", (QUORUM, CLOCKS), controllers.clocks),
+    "quorum": Check("Controllers that are down or lag behind.", (QUORUM,), controllers.quorum),
+    "offline": Check("Partitions without a leader, and why.", (TOPICS,), partitions.offline),
+    "min-isr": Check("Partitions that refuse writes with acks=all.", (TOPICS,), partitions.under_min_isr),
+    "under-replicated": Check("Replicas that are not in sync, and why.", (TOPICS,), partitions.under_replicated),
+    "transactions": Check(
+        "Open transactions that hold up readers of committed records.", (TRANSACTIONS,), unfinished_work.transactions
+    ),
+    "groups": Check("Groups that make no progress, or have no members.", (GROUPS,), consumer_groups.groups),
+    "retention": Check(
+        "Records that are deleted before groups have read them.",
+        (TOPICS, GROUPS, DIRECTORIES),
+        consumer_groups.retention,
+    ),
+    "dead-letters": Check(
+        "Share groups whose dead letters are lost.", (DEAD_LETTERS, SETTINGS), dead_letters.dead_letters
+    ),
+    "reassignments": Check("Reassignments that cannot finish.", (TOPICS,), unfinished_work.reassignments),
+    "throttles": Check(
+        "Throttles that a finished reassignment has left.", (TOPICS, SETTINGS), unfinished_work.throttles
+    ),
+    "quotas": Check("Client quotas that are very small.", (QUOTAS,), quotas.quotas),
+    "replication": Check("Topics that do not survive a failure, or refuse writes.", (TOPICS,), partitions.replication),
+    "internal-topics": Check(
+        "Internal topics for groups and transactions that do not survive a failure.",
+        (TOPICS, SETTINGS),
+        partitions.internal,
+    ),
+    "leaders": Check("Partitions that are not led by their preferred replica.", (TOPICS, SETTINGS), balance.leaders),
+    "skew": Check("Brokers with more than their share of replicas or leaders.", (TOPICS,), balance.skew),
+    "racks": Check("Partitions with all replicas in one rack.", (TOPICS,), balance.racks),
+    "settings": Check("Dangerous settings.", (TOPICS, SETTINGS, DIRECTORIES), settings.settings),
+}
+CONNECTION_CHECKS = ("names", "listeners", "login")
+
+
+def parts_needed(checks: Collection[str]) -> frozenset[str]:
+    """The parts of a snapshot that these checks need."""
+    return frozenset(part for name in checks for part in CHECKS[name].needs)
+
+
+def run_checks(snapshot: Snapshot, checks: Collection[str]) -> tuple[Finding, ...]:
+    """The findings of these checks: the most serious first, and causes before their effects.
+
+    If no broker answers, the checks of the connection run too: they say why.
+    """
+    checks = checks if snapshot.cluster else (*checks, *CONNECTION_CHECKS)
+    findings = [finding for name in CHECKS if name in checks for finding in CHECKS[name].find(snapshot)]
+    return tuple(sorted(findings, key=lambda finding: SEVERITIES.index(finding.severity)))
+
+
+def checks_affected(snapshot: Snapshot, checks: Collection[str]) -> dict[str, tuple[str, ...]]:
+    """For each part of the snapshot that could not be read, the checks that need it."""
+    return {
+        part: tuple(name for name in CHECKS if name in checks and part in CHECKS[name].needs)
+        for part in snapshot.unknown
+    }

@@ -1,0 +1,99 @@
+"""Checks of how leaders and replicas are spread over brokers and racks."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+
+from kcli.doctor.model import NOTE, WARNING, Fact, Finding, Snapshot
+from kcli.doctor.plan.naming import partition_names
+from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.plan.replica_placement import BrokerLoads
+
+MAX_IMBALANCE = (
+    0.10  # share of a broker's leaderships: above it the controller acts (leader.imbalance.per.broker.percentage)
+)
+AUTO_REBALANCE = "auto.leader.rebalance.enable"
+MAX_SKEW = 1.25  # how much more than the average a broker may have
+MAX_EXTRA = 5  # replicas or leaders: with few partitions, ratios mean little
+
+
+def leaders(snapshot: Snapshot) -> Iterator[Finding]:
+    """Partitions that their preferred replica could lead: its broker is alive, and it is in sync."""
+    partitions = [(key, row) for key, row in snapshot.partitions if row.replicas]
+    preferred_leaders = {
+        key: row.replicas[0]
+        for key, row in partitions
+        if row.leader not in (None, row.replicas[0])
+        and row.replicas[0] in snapshot.alive
+        and row.replicas[0] in row.isr
+    }
+    if not preferred_leaders or snapshot.has_no_controller:  # without a controller there are no elections
+        return
+    preferred, lost = Counter(row.replicas[0] for _, row in partitions), Counter(preferred_leaders.values())
+    is_imbalanced = any(lost[broker] > MAX_IMBALANCE * preferred[broker] for broker in lost)
+    facts: dict[str, Fact] = {
+        "count": len(preferred_leaders),
+        "total": len(partitions),
+        "brokers": sorted(lost),
+        "partitions": partition_names(preferred_leaders),
+    }
+    message = "Not led by the preferred replica: {count} of {total partition}. These replicas are on {brokers broker}."
+    # This is normal for a while after a broker has restarted.
+    is_automatic = is_imbalanced and any(
+        AUTO_REBALANCE in settings and settings[AUTO_REBALANCE].value == "true"
+        for settings in snapshot.broker_settings.values()
+    )
+    advice = "The controller moves them back within minutes. To do it now:" if is_automatic else None
+    command = ("leader-election", "--election-type", "preferred", "--all-topic-partitions")
+    severity = WARNING if is_imbalanced and not is_automatic else NOTE
+    yield Finding("leaders", severity, message, facts, advice, (command,), fixable=True)
+
+
+def skew(snapshot: Snapshot) -> Iterator[Finding]:
+    """Brokers with too many replicas or preferred leaders; the current leaders are for `leaders`."""
+    if len(snapshot.alive) < 2:
+        return
+    live_brokers = {broker.id: broker for broker in snapshot.brokers if not broker.fenced}
+    loads = BrokerLoads(ReplicaLayout(live_brokers, {key: row.replicas for key, row in snapshot.partitions}))
+    if overloaded := _overloaded(loads.replicas):
+        message = "More than a fair share of replicas is on {brokers broker}: {most}, while other brokers have {least}."
+        yield Finding(
+            "skew", NOTE, message, overloaded, "To see what a better balance would copy:", (("reassign", "balance"),)
+        )
+    elif overloaded := _overloaded(loads.leaders):  # balancing the replicas also balances the leaders
+        message = "More than a fair share of leaders is on {brokers broker}: {most}, while other brokers have {least}."
+        command = ("reassign", "balance", "--leaders-only", "--yes")
+        yield Finding("skew", NOTE, message, overloaded, None, (command,), fixable=True)
+
+
+def _overloaded(counts: Mapping[int, int]) -> dict[str, Fact]:
+    """The brokers that have more than their share, as facts; empty if the load is balanced."""
+    average = sum(counts.values()) / len(counts)
+    brokers = sorted(broker for broker, count in counts.items() if count > max(MAX_SKEW * average, average + MAX_EXTRA))
+    return {"brokers": brokers, "most": max(counts.values()), "least": min(counts.values())} if brokers else {}
+
+
+def racks(snapshot: Snapshot) -> Iterator[Finding]:
+    rack_of = {broker.id: broker.rack for broker in snapshot.brokers if not broker.fenced}
+    without_rack = sorted(broker for broker, rack in rack_of.items() if rack is None)
+    if len(without_rack) == len(rack_of):
+        return
+    if without_rack:
+        message = (
+            "No rack is set on {brokers broker}, though other brokers have one: replicas are not spread over racks."
+        )
+        advice = "Set broker.rack in server.properties, and restart."
+        yield Finding("racks", WARNING, message, {"brokers": without_rack}, advice)
+    if len({*rack_of.values()}) < 2:
+        return
+    in_one_rack = {
+        key
+        for key, row in snapshot.partitions
+        if len(row.replicas) > 1
+        and rack_of.get(row.replicas[0]) is not None
+        and len({rack_of.get(broker, broker) for broker in row.replicas}) == 1
+    }
+    if in_one_rack:
+        message = "All replicas are in one rack, and would fail with it: {partitions}."
+        facts: dict[str, Fact] = {"partitions": partition_names(in_one_rack)}
+        advice = "To see an assignment that is spread over racks:"
+        yield Finding("racks", WARNING, message, facts, advice, (("reassign", "--generate"),))

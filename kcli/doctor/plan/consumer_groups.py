@@ -1,0 +1,242 @@
+"""Checks of consumer groups: whether they make progress, and whether records are deleted before they are read."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+
+from kcli.client.model import TopicPartition
+from kcli.doctor.model import (
+    CRITICAL,
+    NOTE,
+    WARNING,
+    ByteSize,
+    Duration,
+    Fact,
+    Finding,
+    GroupProgress,
+    Name,
+    Snapshot,
+    Timestamp,
+    UnreadPartition,
+)
+from kcli.doctor.plan.naming import alter_topic, names, partition_names
+from kcli.groups.plan.unread_records import is_plausible
+
+CONSOLE_CONSUMER = re.compile(r"console-consumer-\d+")  # the group of a console consumer without --group
+REBALANCING = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling")
+OLD_MS = 600_000  # live consumers ask for records at least every five minutes (max.poll.interval.ms)
+MIN_INTERVAL_MS = 10_000  # between two snapshots that are compared: consumers commit every 5 s by default
+MAX_GROUPS = 10  # that get a finding of their own; the others are counted
+SOON = 0.2  # of retention.ms or retention.bytes
+MAX_SOON_MS = 86_400_000
+
+
+def groups(snapshot: Snapshot) -> Iterator[Finding]:
+    rebalancing = [group for group in snapshot.groups or () if _is_stuck_in_rebalance(group, snapshot)]
+    yield from (_rebalancing_group(group, snapshot) for group in rebalancing[:MAX_GROUPS])
+    lagging = [group for group in snapshot.groups or () if group not in rebalancing and any(map(_is_old, group.unread))]
+    abandoned = [group.group for group in lagging if CONSOLE_CONSUMER.fullmatch(group.group) and not group.members]
+    lagging = sorted((group for group in lagging if group.group not in abandoned), key=_by_age)
+    yield from (_lagging_group(group, snapshot) for group in lagging[:MAX_GROUPS])
+    if others := [group.group for group in lagging[MAX_GROUPS:]]:
+        facts: dict[str, Fact] = {"count": len(others), "groups": names(others)}
+        yield Finding("groups", WARNING, "Another {count group} lag behind: {groups}.", facts, None, (("lag",),))
+    if abandoned:
+        options = [word for name in abandoned[:MAX_GROUPS] for word in ("--group", name)]
+        facts = {"count": len(abandoned), "groups": names(abandoned)}
+        message = "Console consumers have left {count group} behind: {groups}."
+        yield Finding("groups", NOTE, message, facts, "To delete them:", (("consumer-groups", "--delete", *options),))
+
+
+def _rebalancing_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
+    previous = snapshot.earlier.previous
+    facts: dict[str, Fact] = {
+        "group": Name(group.group),
+        "lag": _lag(group),
+        "apart": Duration(snapshot.seen_ms - previous.seen_ms if previous else 0),
+    }
+    message = "Group {group} has been rebalancing for {apart}, and reads nothing until that ends"
+    message += "; its lag is {lag record}." if group.unread else "."
+    advice = "It waits up to max.poll.interval.ms for a member that processes records and does not poll. Its members:"
+    return Finding("groups", WARNING, message, facts, advice, (_describe_members(group),))
+
+
+def _lagging_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
+    since_ms = _oldest_unread_ms(group)
+    facts: dict[str, Fact] = {
+        "group": Name(group.group),
+        "lag": _lag(group),
+        "behind": Duration(OLD_MS if since_ms is None else snapshot.now_ms - since_ms),
+    }
+    lag = "lags behind by {lag record}; the oldest has waited for "
+    lag += "{behind}." if since_ms is not None else "more than {behind}."
+    older = _same_group(group, snapshot, snapshot.earlier.older)
+    watch_lag = ("lag", "--group", group.group, "--interval", "10")
+    if older and older.committed != group.committed:  # consumers that are not members may commit, too
+        message = f"Group {{group}} {lag}"
+        return Finding(
+            "groups", WARNING, message, facts, "It makes progress. To see whether it catches up:", (watch_lag,)
+        )
+    if not group.members:
+        message = f"Group {{group}} has no members, and {lag}"
+        command = ("lag", "--group", group.group, "--partitions")
+        return Finding("groups", WARNING, message, facts, "Start its consumers. To see its offsets:", (command,))
+    if older:
+        message = f"Group {{group}} makes no progress, and {lag}"
+        advice = "Its members commit nothing: read their logs. To see who they are:"
+        return Finding("groups", CRITICAL, message, facts, advice, (_describe_members(group),))
+    message = f"Group {{group}} {lag}"
+    return Finding("groups", WARNING, message, facts, "To see whether it catches up:", (watch_lag,))
+
+
+def _describe_members(group: GroupProgress) -> tuple[str, ...]:
+    return "consumer-groups", "--describe", "--members", "--verbose", "--group", group.group
+
+
+def _lag(group: GroupProgress) -> int:
+    return sum(row.end - max(row.start, row.committed) for row in group.unread)
+
+
+def _is_old(row: UnreadPartition) -> bool:
+    """Whether a record has been unread for long. With an impossible timestamp that is unknown: see `retention`."""
+    return row.is_old and (row.since_ms is None or is_plausible(row.since_ms))
+
+
+def _by_age(group: GroupProgress) -> tuple[bool, int, str]:
+    since_ms = _oldest_unread_ms(group)
+    return since_ms is None, since_ms or 0, group.group
+
+
+def _oldest_unread_ms(group: GroupProgress) -> int | None:
+    """When the group's oldest unread record was written; None: that record was not read."""
+    return min((row.since_ms for row in group.unread if row.since_ms is not None and _is_old(row)), default=None)
+
+
+def _same_group(group: GroupProgress, snapshot: Snapshot, earlier: Snapshot | None) -> GroupProgress | None:
+    """The group in an earlier snapshot; None: it is not there, or that snapshot is too recent."""
+    if earlier is None or earlier.groups is None or snapshot.seen_ms - earlier.seen_ms < MIN_INTERVAL_MS:
+        return None
+    return next((other for other in earlier.groups if other.group == group.group), None)
+
+
+def _is_stuck_in_rebalance(group: GroupProgress, snapshot: Snapshot) -> bool:
+    """Whether it was rebalancing in both snapshots and committed nothing in between, though it has records to read."""
+    previous = _same_group(group, snapshot, snapshot.earlier.previous)
+    if previous is None or previous.state not in REBALANCING or group.state not in REBALANCING:
+        return False
+    may_have_unread = bool(group.unread) or not group.committed  # without committed offsets the lag is unknown
+    return may_have_unread and previous.committed == group.committed
+
+
+def retention(snapshot: Snapshot) -> Iterator[Finding]:
+    """Records that are deleted because of their age or their partition's size; compacted topics keep the newest."""
+    yield from _wrong_timestamps(snapshot)
+    sizes = _partition_sizes(snapshot)
+    for group in snapshot.groups or ():
+        rows = [row for row in group.unread if _cleanup_policy(snapshot, row.topic) != "compact"]
+        if not CONSOLE_CONSUMER.fullmatch(group.group):
+            yield from _lost_records(group, rows)
+            if finding := _expiring_records(group, rows, snapshot) or _displaced_records(group, rows, snapshot, sizes):
+                yield finding
+
+
+def _wrong_timestamps(snapshot: Snapshot) -> Iterator[Finding]:
+    """Topics with impossible timestamps, as far as a group has unread records there."""
+    newest: dict[str, int] = defaultdict(int)
+    for row in (row for group in snapshot.groups or () for row in group.unread):
+        if row.since_ms is not None and not is_plausible(row.since_ms):
+            newest[row.topic] = max(row.since_ms, newest[row.topic])
+    if newest:
+        is_deleted = any(_cleanup_policy(snapshot, topic) != "compact" for topic in newest)
+        facts: dict[str, Fact] = {"topics": names(sorted(newest)), "at": Timestamp(max(newest.values()))}
+        message = "Records have wrong timestamps, such as {at}: {topics}."
+        message += " Retention deletes them within minutes." if is_deleted else ""
+        advice = "Their producers send seconds, but Kafka expects milliseconds. "
+        advice += "Until that is corrected, brokers can set the timestamps:"
+        change = ("--add-config", "message.timestamp.type=LogAppendTime")
+        commands = tuple(alter_topic(topic, *change) for topic in sorted(newest))
+        yield Finding("retention", CRITICAL if is_deleted else WARNING, message, facts, advice, commands)
+
+
+def _lost_records(group: GroupProgress, rows: Iterable[UnreadPartition]) -> Iterator[Finding]:
+    lost = [row for row in rows if row.committed < row.start]
+    if lost:
+        facts: dict[str, Fact] = {
+            "group": Name(group.group),
+            "count": sum(row.start - row.committed for row in lost),
+            "partitions": partition_names((row.topic, row.partition) for row in lost),
+        }
+        message = "Group {group} has missed {count record} that were deleted before it read them: {partitions}."
+        advice = (
+            "Raise retention.ms or retention.bytes, so that records are kept for longer than consumers may be down."
+        )
+        yield Finding("retention", CRITICAL if group.members else WARNING, message, facts, advice)
+
+
+def _expiring_records(group: GroupProgress, rows: Iterable[UnreadPartition], snapshot: Snapshot) -> Finding | None:
+    """Unread records that will soon exceed retention.ms."""
+    expiring = []
+    for row in rows:
+        retention_ms = _limit(snapshot, row.topic, "retention.ms")
+        if retention_ms is None or row.since_ms is None or not is_plausible(row.since_ms) or row.committed < row.start:
+            continue
+        deleted_at_ms = row.since_ms + retention_ms
+        if deleted_at_ms - snapshot.now_ms < min(SOON * retention_ms, MAX_SOON_MS):
+            expiring.append((deleted_at_ms, row.topic, retention_ms))
+    if not expiring:
+        return None
+    deleted_at_ms, topic, retention_ms = min(expiring)
+    facts: dict[str, Fact] = {"group": Name(group.group), "topic": Name(topic), "at": Timestamp(deleted_at_ms)}
+    facts["left"] = Duration(max(0, deleted_at_ms - snapshot.now_ms))
+    message = "In {left}, at {at}, records of {topic} that group {group} has not read will be deleted."
+    if deleted_at_ms <= snapshot.now_ms:
+        message = (
+            "Records of {topic} that group {group} has not read are past their retention, and may be deleted any time."
+        )
+    advice = f"{'Speed up' if group.members else 'Start'} its consumers, or keep the records for longer:"
+    command = alter_topic(topic, "--add-config", f"retention.ms={2 * retention_ms}")
+    return Finding("retention", CRITICAL, message, facts, advice, (command,))
+
+
+def _displaced_records(
+    group: GroupProgress, rows: Iterable[UnreadPartition], snapshot: Snapshot, sizes: Mapping[TopicPartition, int]
+) -> Finding | None:
+    """Unread records that will be deleted when a little more is written, because of retention.bytes."""
+    nearly_full = []
+    for row in rows:
+        partition = row.topic, row.partition
+        limit = _limit(snapshot, row.topic, "retention.bytes")
+        if limit is not None and partition in sizes and row.start <= row.committed < row.end:
+            bytes_left = limit - sizes[partition] * (row.end - row.committed) // (row.end - row.start)
+            if bytes_left < SOON * limit:
+                nearly_full.append((max(0, bytes_left), partition))
+    if not nearly_full:
+        return None
+    bytes_left, (topic, index) = min(nearly_full)
+    facts: dict[str, Fact] = {
+        "group": Name(group.group),
+        "partition": Name(f"{topic}-{index}"),
+        "left": ByteSize(bytes_left),
+    }
+    message = "After another {left} in {partition}, records that group {group} has not read will be deleted."
+    return Finding("retention", WARNING, message, facts, "Start its consumers, or raise retention.bytes.")
+
+
+def _partition_sizes(snapshot: Snapshot) -> dict[TopicPartition, int]:
+    """The size of each partition in bytes: that of its largest replica."""
+    sizes: dict[TopicPartition, int] = {}
+    for directories in snapshot.directories.values():
+        for replica in (replica for directory in directories for replica in directory.replicas):
+            partition = replica.topic, replica.partition
+            sizes[partition] = max(replica.size, sizes.get(partition, 0))
+    return sizes
+
+
+def _cleanup_policy(snapshot: Snapshot, topic: str) -> str | None:
+    return snapshot.topic_settings.get(topic, {}).get("cleanup.policy")
+
+
+def _limit(snapshot: Snapshot, topic: str, setting: str) -> int | None:
+    """A limit of a topic; None: there is none, or it is unknown."""
+    value = int(snapshot.topic_settings.get(topic, {}).get(setting) or -1)
+    return None if value < 0 else value

@@ -1,0 +1,85 @@
+"""Checks of the controllers: whether they have a majority, and whether clocks agree."""
+
+from collections.abc import Iterator
+
+from kcli.client.model import Quorum, QuorumReplica
+from kcli.doctor.model import CRITICAL, NOTE, WARNING, ClockReading, Duration, Fact, Finding, Snapshot
+
+MAX_CLOCK_DIFFERENCE_MS = 5_000  # more than between synchronized clocks, and less than typical timeouts
+MAX_SILENCE_MS = 30_000  # controllers fetch twice a second
+USE_NTP = "Timeouts, retention and offsets by time depend on clocks: synchronize them with chrony or ntpd."
+DESCRIBE_QUORUM = (("metadata-quorum", "describe", "--replication", "--human-readable"),)
+
+
+def clocks(snapshot: Snapshot) -> Iterator[Finding]:
+    difference_ms = _difference(snapshot.controller_clock) if snapshot.controller_clock else 0
+    if snapshot.controller_clock and abs(difference_ms) > MAX_CLOCK_DIFFERENCE_MS:
+        direction = "ahead of" if difference_ms > 0 else "behind"
+        message = f"The clock of controller {{controller}} is {{apart}} {direction} the clock of this machine."
+        facts: dict[str, Fact] = {
+            "controller": snapshot.controller_clock.node,
+            "apart": Duration(abs(difference_ms)),
+        }
+        yield Finding("clocks", WARNING, message, facts, USE_NTP)
+        return
+    ahead = {clock.node: _difference(clock) for clock in snapshot.broker_clocks}
+    ahead = {broker: ms for broker, ms in ahead.items() if ms > MAX_CLOCK_DIFFERENCE_MS}
+    if ahead:
+        facts = {"brokers": sorted(ahead), "apart": Duration(max(ahead.values()))}
+        message = (
+            "Timestamps that were written on {brokers broker} are up to {apart} ahead of the clock of this machine."
+        )
+        yield Finding("clocks", WARNING, message, facts, USE_NTP)
+
+
+def _difference(clock: ClockReading) -> int:
+    """How far a clock is ahead of this machine's, in ms; negative: behind. The time of the request does not count."""
+    if clock.reported_ms > clock.after_ms:
+        return clock.reported_ms - clock.after_ms
+    return min(0, clock.reported_ms - clock.before_ms)
+
+
+def quorum(snapshot: Snapshot) -> Iterator[Finding]:
+    if snapshot.has_no_controller:
+        yield _no_active_controller(snapshot)
+    if snapshot.quorum is None:
+        return
+    voters = snapshot.quorum.voters
+    clock = snapshot.controller_clock  # None before Kafka 3.3
+    late = late_voters(snapshot.quorum, clock.reported_ms) if clock else []
+    if late:
+        tolerated = (len(voters) - 1) // 2 - len(late)  # more controllers that may fail before the majority is lost
+        message = "Down or lagging behind: {late controller}, of {voters}."
+        message += " If another one fails, nothing in the cluster can be changed any more." if tolerated < 1 else ""
+        advice = "Start them. To see how far each of them is:"
+        yield Finding("quorum", WARNING, message, {"late": late, "voters": len(voters)}, advice, DESCRIBE_QUORUM)
+    elif len(voters) == 2:
+        message = "There are two controllers: if one of them fails, nothing in the cluster can be changed any more."
+        advice = "Three controllers survive the failure of one."
+        yield Finding("quorum", NOTE, message, {"voters": 2}, advice, DESCRIBE_QUORUM)
+
+
+def _no_active_controller(snapshot: Snapshot) -> Finding:
+    advice = "Start controllers until more than half of them are up and can reach one another."
+    if not snapshot.contact_problems:
+        message = (
+            "There is no active controller: nothing can be changed, and brokers that fail now still count as alive."
+        )
+        return Finding("quorum", CRITICAL, message, {}, advice)
+    message = "There is no active controller according to {known broker}; {away broker} cannot be reached from here."
+    facts: dict[str, Fact] = {"known": sorted(snapshot.reachable), "away": sorted(snapshot.contact_problems)}
+    return Finding("quorum", CRITICAL, message, facts, advice)
+
+
+def late_voters(quorum: Quorum, leader_time_ms: int) -> list[int]:
+    """Voters that have not been up to date for a while, or never since the present leader was elected.
+
+    leader_time_ms  the time by the leader's clock
+    """
+
+    def is_late(voter: QuorumReplica) -> bool:
+        if voter.last_caught_up_timestamp_ms > 0:
+            return leader_time_ms - voter.last_caught_up_timestamp_ms > MAX_SILENCE_MS
+        return voter.log_end_offset < quorum.high_watermark
+
+    return [voter.id for voter in quorum.voters if voter.id != quorum.leader and is_late(voter)]

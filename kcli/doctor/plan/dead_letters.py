@@ -1,0 +1,80 @@
+"""The check of dead-letter topics. If one is not right, brokers drop the letters, and tell no client (KIP-1191)."""
+
+import re
+from collections.abc import Iterator, Sequence
+
+from kcli.doctor.model import WARNING, DeadLetterSetup, Fact, Finding, Name, Snapshot
+from kcli.doctor.plan.naming import alter_topic, names
+
+CHECK = "dead-letters"
+TOPIC_NAME, COPIES = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable"
+ENABLE, POLICY = "errors.deadletterqueue.group.enable", "cleanup.policy"
+PREFIX, AUTO_CREATE = "errors.deadletterqueue.topic.name.prefix", "errors.deadletterqueue.auto.create.topics.enable"
+GROUP_SETTINGS, TOPIC_SETTINGS, BROKER_SETTINGS = (TOPIC_NAME, COPIES), (ENABLE, POLICY), (PREFIX, AUTO_CREATE)
+SHARE_VERSION, FIRST_LEVEL = "share.version", 2
+LOST = "Dead letters of {groups group} are lost: "
+ILLEGAL_CHARACTER = re.compile(r"[^a-zA-Z0-9._-]")
+MAX_NAME_LENGTH = 249
+
+
+def dead_letters(snapshot: Snapshot) -> Iterator[Finding]:
+    setups = snapshot.dead_letters
+    if setups and snapshot.share_version is not None and snapshot.share_version < FIRST_LEVEL:
+        facts: dict[str, Fact] = {"groups": names(setup.group for setup in setups), "level": snapshot.share_version}
+        message = f"{LOST}they need {SHARE_VERSION} {FIRST_LEVEL}, and the cluster has {{level}}."
+        command = ("features", "upgrade", "--feature", f"{SHARE_VERSION}={FIRST_LEVEL}")
+        yield Finding(CHECK, WARNING, message, facts, "When all nodes run Kafka 4.4 or later:", (command,))
+    by_topic: dict[str, list[DeadLetterSetup]] = {}
+    for setup in setups:
+        by_topic.setdefault(setup.topic, []).append(setup)
+    for topic in sorted(by_topic):
+        yield from _topic_findings(snapshot, by_topic[topic])
+
+
+def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> Iterator[Finding]:
+    """setups: of the groups that name the same topic."""
+    topic, settings = setups[0].topic, setups[0].topic_settings
+    facts: dict[str, Fact] = {"groups": names(setup.group for setup in setups), "topic": Name(topic)}
+    prefixes = _broker_values(snapshot, PREFIX)
+    missing_prefixes = [prefix for prefix in prefixes if not topic.startswith(prefix)]
+    if missing_prefixes or not setups[0].is_legal_name:
+        yield _wrong_name(setups, facts, max(prefixes, key=len, default=""), lacks_prefix=bool(missing_prefixes))
+    elif settings is None:
+        if "false" in _broker_values(snapshot, AUTO_CREATE):
+            message = f"{LOST}the topic {{topic}} does not exist, and brokers may not create it."
+            yield Finding(CHECK, WARNING, message, facts, "Create it:", (_create_topic(topic),), fixable=True)
+    else:
+        if settings.get(ENABLE) == "false":
+            message = f"{LOST}the topic {{topic}} is not enabled for them."
+            command = alter_topic(topic, "--add-config", f"{ENABLE}=true")
+            yield Finding(CHECK, WARNING, message, facts, "If it is the right topic, enable it:", (command,))
+        keyless = names(setup.group for setup in setups if not setup.copies_records)
+        if keyless and "compact" in (settings.get(POLICY) or ""):
+            message = f"{LOST}the topic {{topic}} is compacted, so it refuses them, as they have no keys."
+            command = alter_topic(topic, "--add-config", f"{POLICY}=delete")
+            advice = "If its records may be deleted by age:"
+            yield Finding(CHECK, WARNING, message, facts | {"groups": keyless}, advice, (command,))
+
+
+def _wrong_name(
+    setups: Sequence[DeadLetterSetup], facts: dict[str, Fact], prefix: str, *, lacks_prefix: bool
+) -> Finding:
+    better_name = (prefix + ILLEGAL_CHARACTER.sub("-", setups[0].topic.removeprefix(prefix)))[:MAX_NAME_LENGTH]
+    reason = "the name {topic} does not begin with {prefix}." if lacks_prefix else "no topic can have the name {topic}."
+    changes = (
+        ("configs", "--alter", "--entity-type", "groups", "--entity-name", setup.group,
+         "--add-config", f"{TOPIC_NAME}={better_name}")
+        for setup in setups
+    )  # fmt: skip
+    commands = (_create_topic(better_name), *changes)
+    return Finding(CHECK, WARNING, LOST + reason, facts | {"prefix": Name(prefix)}, "Use another topic:", commands)
+
+
+def _create_topic(topic: str) -> tuple[str, ...]:
+    return "topics", "--create", "--if-not-exists", "--topic", topic, "--config", f"{ENABLE}=true"
+
+
+def _broker_values(snapshot: Snapshot, name: str) -> set[str]:
+    """The values that brokers have for a setting; empty: it is not known."""
+    settings = (by_name[name] for by_name in snapshot.broker_settings.values() if name in by_name)
+    return {setting.value for setting in settings if setting.value is not None}

@@ -1,0 +1,26 @@
+"""How findings name partitions and topics."""
+
+from collections.abc import Iterable
+
+from kcli.client.model import TopicPartition
+from kcli.doctor.model import Name
+
+
+def partition_names(partitions: Iterable[TopicPartition]) -> list[Name]:
+    """orders-0, orders-1, as Kafka writes them; those of internal topics last."""
+    in_order = sorted(partitions, key=lambda partition: (partition[0].startswith("__"), partition))
+    return [Name(f"{topic}-{index}") for topic, index in in_order]
+
+
+def names(texts: Iterable[str]) -> list[Name]:
+    return [Name(text) for text in texts]
+
+
+def topic_regex(topics: Iterable[str]) -> str:
+    """A regular expression for --topic that matches exactly these topics; in topic names only the dot is special."""
+    return "|".join(topic.replace(".", r"\.") for topic in topics)
+
+
+def alter_topic(topic: str, option: str, change: str) -> tuple[str, ...]:
+    """The command that changes a setting of a topic. `option`: --add-config or --delete-config."""
+    return "configs", "--alter", "--entity-type", "topics", "--entity-name", topic, option, change

@@ -1,0 +1,222 @@
+"""Checks of partitions: whether they have a leader, are in sync, and survive failures."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from kcli.client.model import Partition, TopicDescription, TopicPartition
+from kcli.doctor.model import CRITICAL, NOTE, WARNING, Fact, Finding, Name, Snapshot
+from kcli.doctor.plan.naming import alter_topic, names, partition_names, topic_regex
+from kcli.topics.plan import selection as plan
+
+SAFE_FACTOR = 3
+LOG_DIRS: tuple[tuple[str, ...], ...] = (("log-dirs",),)
+TOPICS_PER_COMMAND = 20
+# Since Kafka 3.7 brokers accept writes if all replicas of a partition are in sync, even if min.insync.replicas is
+# larger. These brokers support version 10 of Produce. Source: KAFKA-15583, KIP-951.
+PRODUCE, PRODUCE_OF_3_7 = 0, 10
+REPLICATION_OF_INTERNAL_TOPICS = {  # the setting with the replication factor that each will be created with
+    "__consumer_offsets": "offsets.topic.replication.factor",
+    "__transaction_state": "transaction.state.log.replication.factor",
+}
+CONTENTS = {
+    "__consumer_offsets": "the offsets of groups",
+    "__transaction_state": "open transactions",
+    "__share_group_state": "the progress of share groups",
+}
+
+
+class LeaderlessPartition(NamedTuple):
+    """Why partitions have no leader.
+
+    brokers     the brokers that have all records if `in_sync`, else all brokers with a replica
+    has_others  whether a live broker has another replica, which may lack records
+    """
+
+    brokers: tuple[int, ...]
+    in_sync: bool
+    has_others: bool
+
+
+def offline(snapshot: Snapshot) -> Iterator[Finding]:
+    """Partitions without a leader, by the brokers that could lead them; and those whose leader is out of reach."""
+    for broker in sorted(snapshot.unreachable):
+        if led := [key for key, row in snapshot.partitions if row.leader == broker]:
+            message = "The leader, broker {broker}, cannot be reached from here: {partitions}."
+            facts: dict[str, Fact] = {"broker": broker, "partitions": partition_names(led)}
+            yield Finding("offline", CRITICAL, message, facts)
+    causes: dict[LeaderlessPartition, list[TopicPartition]] = defaultdict(list)
+    for key, partition in _unhealthy(snapshot, plan.UNAVAILABLE):
+        complete = partition.isr or partition.elr or partition.last_known_elr or ()
+        brokers = complete or partition.replicas
+        has_others = not _usable_brokers(snapshot).isdisjoint({*partition.replicas} - {*brokers})
+        causes[LeaderlessPartition(tuple(sorted(brokers)), bool(complete), has_others)].append(key)
+    for cause, keys in causes.items():
+        yield _leaderless(sorted(keys), cause, snapshot)
+
+
+def _leaderless(partitions: list[TopicPartition], cause: LeaderlessPartition, snapshot: Snapshot) -> Finding:
+    facts: dict[str, Fact] = {"partitions": partition_names(partitions), "brokers": cause.brokers}
+    has_failed_disk = not _usable_brokers(snapshot).isdisjoint(cause.brokers)
+    message = "No leader: {partitions}. "
+    if has_failed_disk:
+        message += "The logs are missing on {brokers broker}, which is alive."
+        repair = "Repair the disk, or free space on it, and restart the broker"
+    else:
+        is_cut_off = {*cause.brokers} <= {*snapshot.cut_off}
+        role = "which was last in sync" if cause.in_sync else "which has the replicas"
+        message += f"{'Cut off' if is_cut_off else 'Not alive'}: {{brokers broker}}, {role}."
+        repair = "Start one of them" if len(cause.brokers) > 1 else "Start it"
+        repair = "Repair the network to it" if is_cut_off else repair
+    if cause.has_others:
+        advice = f"{repair}. If that is impossible, an unclean election makes another replica the leader. "
+        advice += "Records that this replica lacks are then lost:"
+        election = ("leader-election", "--election-type", "unclean")
+        commands = tuple((*election, "--topic", topic, "--partition", str(index)) for topic, index in partitions)
+        return Finding("offline", CRITICAL, message, facts, advice, commands)
+    if has_failed_disk:
+        return Finding("offline", CRITICAL, message, facts, f"{repair}. To see the log directories:", LOG_DIRS)
+    return Finding("offline", CRITICAL, message, facts, f"{repair}: no live broker has another replica.")
+
+
+def under_min_isr(snapshot: Snapshot) -> Iterator[Finding]:
+    """Partitions with a leader and too few replicas in sync. `brokers` and `replication` report the causes."""
+    refusing = {key: partition for key, partition in _refusing_writes(snapshot) if partition.leader is not None}
+    if refusing:
+        missing = sorted({broker for row in refusing.values() for broker in {*row.replicas} - {*row.isr}})
+        facts: dict[str, Fact] = {"partitions": partition_names(refusing), "missing": missing}
+        message = "Writes with acks=all fail because fewer replicas than min.insync.replicas are in sync: {partitions}."
+        yield Finding("min-isr", CRITICAL, message, facts, "Bring the replicas on {missing broker} back into sync.")
+
+
+def brokers_blocking_partitions(snapshot: Snapshot) -> frozenset[int]:
+    """The brokers whose missing replicas leave partitions without a leader, or without writes with acks=all."""
+    leaderless = (partition for _, partition in _unhealthy(snapshot, plan.UNAVAILABLE))
+    brokers = {broker for row in leaderless for broker in row.isr or row.elr or row.last_known_elr or row.replicas}
+    return frozenset(brokers).union(*({*row.replicas} - {*row.isr} for _, row in _refusing_writes(snapshot)))
+
+
+def _refusing_writes(snapshot: Snapshot) -> Iterator[tuple[TopicPartition, Partition]]:
+    """Partitions with fewer replicas in sync than writes with acks=all need."""
+    min_isr = {topic.topic.name: topic.min_isr for topic in snapshot.topics or ()}
+    for key, partition in snapshot.partitions:
+        is_known = partition.leader not in snapshot.unreachable  # otherwise `offline` reports it
+        if is_known and len(partition.isr) < min(min_isr[key[0]], len(partition.replicas)):
+            yield key, partition
+
+
+def _usable_brokers(snapshot: Snapshot) -> frozenset[int]:
+    """Brokers that are alive and can be reached: one that has just died still counts as alive for a while."""
+    return snapshot.alive - snapshot.unreachable
+
+
+def under_replicated(snapshot: Snapshot) -> Iterator[Finding]:
+    """Replicas that are not in sync, by broker: dead brokers, and live ones that lag behind."""
+    out_of_sync: dict[int, list[TopicPartition]] = defaultdict(list)
+    for key, partition in _unhealthy(snapshot, plan.UNDER_REPLICATED):
+        has_leader = partition.leader is not None and partition.leader not in snapshot.unreachable  # else see `offline`
+        for broker in {*partition.replicas} - {*partition.isr} if has_leader else ():
+            out_of_sync[broker].append(key)
+    for broker, keys in sorted(out_of_sync.items()):
+        facts: dict[str, Fact] = {"broker": broker, "partitions": partition_names(keys), "count": len(keys)}
+        if broker in _usable_brokers(snapshot):
+            message = "Not in sync on broker {broker}: {partitions}."
+            has_failed_disk = any(directory.error_code for directory in snapshot.directories.get(broker, ()))
+            advice = "It is catching up, or its disk or network is slow. To see how far its replicas are:"
+            advice = "One of its log directories is offline:" if has_failed_disk else advice
+            yield Finding("under-replicated", WARNING, message, facts, advice, LOG_DIRS)
+        else:
+            is_cut_off = broker in snapshot.cut_off
+            state = "cut off" if is_cut_off else "out of reach" if broker in snapshot.alive else "not alive"
+            message = f"Not in sync on broker {{broker}}, which is {state}: {{partitions}}."
+            advice = "Repair the network to it." if is_cut_off else "Start it."
+            yield Finding("under-replicated", WARNING, message, facts, advice)
+
+
+def replication(snapshot: Snapshot) -> Iterator[Finding]:
+    """Topics by their replication factor and min.insync.replicas. A single broker can only have one replica."""
+    has_old_brokers = any(PRODUCE in apis and apis[PRODUCE][1] < PRODUCE_OF_3_7 for apis in snapshot.versions.values())
+    topics_by_safety: dict[tuple[int, int], list[str]] = defaultdict(list)
+    for topic in snapshot.topics or ():
+        if topic.topic.partitions and not topic.topic.internal:
+            factor = min(map(topic.factor, topic.topic.partitions))
+            min_isr = topic.min_isr if has_old_brokers else min(topic.min_isr, factor)
+            topics_by_safety[factor, min_isr].append(topic.topic.name)
+    for (factor, min_isr), topics in sorted(topics_by_safety.items()):
+        facts: dict[str, Fact] = {"topics": names(topics), "factor": factor, "least": min_isr}
+        if min_isr > factor:
+            message = (
+                "All writes with acks=all fail: min.insync.replicas={least}, but there is {factor replica}: {topics}."
+            )
+            message = message.replace("there is", "there are") if factor > 1 else message
+            commands = _set_min_isr(topics, factor - 1 if factor >= SAFE_FACTOR else factor)
+            advice = "Add replicas, or lower min.insync.replicas:"
+            yield Finding("replication", CRITICAL, message, facts, advice, commands, fixable=True)
+        elif factor == 1 and len(snapshot.alive) > 1:
+            message = "There is only one replica: if its broker fails, the records are lost: {topics}."
+            advice = "To see what it takes to add replicas:"
+            yield Finding("replication", WARNING, message, facts, advice, _add_replicas(snapshot, topics))
+        elif min_isr == factor > 1:
+            message = (
+                "Each restart of a broker stops writes, because all {factor} replicas have to be in sync: {topics}."
+            )
+            if factor >= SAFE_FACTOR:
+                commands = _set_min_isr(topics, factor - 1)
+                yield Finding("replication", WARNING, message, facts, None, commands, fixable=True)
+            elif _count_registered(snapshot) > factor:  # lowering min.insync.replicas to 1 would risk losing records
+                advice = "To see what it takes to add a third replica:"
+                yield Finding("replication", WARNING, message, facts, advice, _add_replicas(snapshot, topics))
+            else:
+                yield Finding("replication", WARNING, message, facts, "Add a third broker, and a replica there.")
+
+
+def internal(snapshot: Snapshot) -> Iterator[Finding]:
+    """The brokers' own topics. A missing one will be created with the replication factor that is set for it."""
+    existing = {topic.topic.name: topic for topic in snapshot.topics or ()}
+    unsafe = sorted(name for name, topic in existing.items() if topic.topic.internal and _has_one_replica(topic))
+    if unsafe and len(snapshot.alive) > 1:
+        message = "There is only one replica: if its broker fails, {losses} are lost: {topics}."
+        contents = [CONTENTS.get(topic, "its records") for topic in unsafe]
+        facts: dict[str, Fact] = {"topics": names(unsafe), "losses": contents}
+        commands = tuple((*command, "--yes") for command in _add_replicas(snapshot, unsafe))
+        yield Finding("internal-topics", WARNING, message, facts, None, commands, fixable=True)
+    brokers = _count_registered(snapshot)
+    for topic, setting in REPLICATION_OF_INTERNAL_TOPICS.items():
+        factors = [int(rows[setting].value or 0) for rows in snapshot.broker_settings.values() if setting in rows]
+        factor = max(factors, default=0)
+        if topic not in existing and factor > brokers:
+            facts = {"topic": Name(topic), "factor": factor, "brokers": brokers, "setting": setting}
+            is_for_groups = topic == "__consumer_offsets"
+            message = f"{'Groups' if is_for_groups else 'Transactions'} do not work: "
+            message += "{topic} needs {factor broker}, but the cluster has only {brokers}."
+            advice = "Start the others. If there are none, set {setting}={brokers} in server.properties, and restart."
+            yield Finding("internal-topics", CRITICAL if is_for_groups else NOTE, message, facts, advice)
+
+
+def _count_registered(snapshot: Snapshot) -> int:
+    """The number of brokers, dead ones included; older clusters list only live ones, but replicas name the others."""
+    with_replicas = {broker for _, partition in snapshot.partitions for broker in partition.replicas}
+    return len(with_replicas | {broker.id for broker in snapshot.brokers}) if snapshot.cluster else 0
+
+
+def _has_one_replica(topic: TopicDescription) -> bool:
+    return bool(topic.topic.partitions) and min(map(topic.factor, topic.topic.partitions)) == 1
+
+
+def _unhealthy(snapshot: Snapshot, condition: str) -> Iterator[tuple[TopicPartition, Partition]]:
+    for topic in snapshot.topics or ():
+        for partition in plan.unhealthy_partitions(topic, (condition,), snapshot.alive):
+            yield (topic.topic.name, partition.id), partition
+
+
+def _set_min_isr(topics: Iterable[str], min_isr: int) -> tuple[tuple[str, ...], ...]:
+    return tuple(alter_topic(topic, "--add-config", f"{plan.MIN_ISR}={min_isr}") for topic in topics)
+
+
+def _add_replicas(snapshot: Snapshot, topics: list[str]) -> tuple[tuple[str, ...], ...]:
+    """Commands that show what it takes to give topics more replicas."""
+    factor = str(min(SAFE_FACTOR, _count_registered(snapshot)))
+    return tuple(
+        ("reassign", "set-rf", "--topic", topic_regex(topics[start : start + TOPICS_PER_COMMAND]), factor)
+        for start in range(0, len(topics), TOPICS_PER_COMMAND)
+    )

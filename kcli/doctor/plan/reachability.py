@@ -1,0 +1,157 @@
+"""Checks of the connection to the brokers: addresses, logins, whether brokers are alive, and their versions."""
+
+from collections.abc import Iterator, Mapping
+
+from kcli.client.connection import Connection
+from kcli.client.model import Broker
+from kcli.doctor.model import (
+    CRITICAL,
+    NO_ANSWER,
+    NO_LOGIN,
+    NO_NAME,
+    NOTE,
+    TOO_SLOW,
+    WARNING,
+    ConnectionProblem,
+    Fact,
+    Finding,
+    Snapshot,
+    Timestamp,
+)
+from kcli.doctor.plan.partitions import brokers_blocking_partitions
+
+LOOPBACK = ("localhost", "127.", "::1", "0.0.0.0", "::")
+DAY_MS = 86_400_000
+EXPIRES_SOON_MS = 21 * DAY_MS  # time to renew a certificate by hand
+
+
+def names(snapshot: Snapshot) -> Iterator[Finding]:
+    for address, problem in snapshot.addresses.items():
+        if problem and problem.kind == NO_NAME:
+            severity = WARNING if snapshot.cluster else CRITICAL
+            message = "You connect to {address}, but this host name does not resolve here."
+            advice = "Correct --bootstrap-server or the context, or add the name to DNS or /etc/hosts."
+            yield Finding("names", severity, message, {"address": address}, advice)
+    for broker in _brokers_with(NO_NAME, snapshot):
+        message = "Broker {broker} tells clients to connect to {address}, but this host name does not resolve here."
+        yield _wrong_advertised_address("names", message, broker, snapshot)
+
+
+def listeners(snapshot: Snapshot) -> Iterator[Finding]:
+    reported = {
+        _address(broker) for broker in snapshot.brokers if broker.fenced or broker.id in snapshot.contact_problems
+    }
+    for address, problem in snapshot.addresses.items():
+        if problem and problem.kind in (NO_ANSWER, TOO_SLOW) and address not in reported:
+            if snapshot.cluster:
+                message = "Nothing answers at {address}, one of the addresses that you connect to."
+                yield Finding(
+                    "listeners", WARNING, message, {"address": address}, "Start that broker, or leave it out."
+                )
+            else:
+                yield _original_error("listeners", "{reason}.", problem, {"address": address})
+    if len({cluster for cluster in snapshot.clusters.values() if cluster is not None}) > 1:
+        message = "The addresses that you connect to belong to different clusters: {clusters}"
+        clusters = [f"{address} of {cluster}" for address, cluster in snapshot.clusters.items()]
+        yield Finding("listeners", CRITICAL, message, {"clusters": clusters}, "Use addresses of only one cluster.")
+    for broker in _brokers_with(NO_ANSWER, snapshot):
+        message = "Broker {broker} tells clients to connect to {address}, but does not answer there."
+        yield _wrong_advertised_address("listeners", message, broker, snapshot)
+    for broker in _brokers_with(TOO_SLOW, snapshot):
+        message = "Broker {broker} is alive, but did not answer in time at {address}."
+        advice = "It is very busy, or something such as a firewall drops the packets."
+        yield Finding("listeners", WARNING, message, {"broker": broker.id, "address": _address(broker)}, advice)
+
+
+def _wrong_advertised_address(check: str, message: str, broker: Broker, snapshot: Snapshot) -> Finding:
+    facts: dict[str, Fact] = {"broker": broker.id, "address": _address(broker)}
+    working_address = next((address for address, problem in snapshot.addresses.items() if problem is None), None)
+    if working_address is not None and len(snapshot.alive) == 1:  # the only broker: so it is the one that answered
+        facts["setting"] = f"advertised.listeners={snapshot.protocol}://{working_address}"
+        advice = "Set {setting} in its server.properties, and restart it. Clients on other machines need an address "
+        advice += "that they can reach, too."
+        return Finding(check, CRITICAL, message, facts, advice)
+    advice = "Start it. If it is running, set its advertised.listeners to an address that can be reached from here."
+    if broker.host.startswith(LOOPBACK) and working_address and not working_address.startswith(LOOPBACK):
+        advice = (
+            "This address is each client's own machine. Set advertised.listeners in the broker's server.properties "
+        )
+        advice += "to the name of its host."
+    return Finding(check, CRITICAL, message, facts, advice)
+
+
+def login(snapshot: Snapshot) -> Iterator[Finding]:
+    problems = {address: problem for address, problem in snapshot.addresses.items() if problem}
+    problems |= {f"broker {broker}": problem for broker, problem in snapshot.contact_problems.items()}
+    places_by_problem: dict[ConnectionProblem, list[str]] = {}
+    for place, problem in problems.items():
+        if problem.kind == NO_LOGIN:
+            places_by_problem.setdefault(problem, []).append(place)
+    for problem, places in places_by_problem.items():
+        message = "The login fails at {places}, though other brokers accept it: {reason}."
+        message = message if snapshot.reachable else "The login fails: {reason}."
+        yield _original_error("login", message, problem, {"places": places})
+    for broker, expiry_ms in snapshot.certificates.items():
+        if expiry_ms - snapshot.now_ms < EXPIRES_SOON_MS:
+            facts: dict[str, Fact] = {"broker": broker, "until": Timestamp(expiry_ms)}
+            message = "The certificate of broker {broker} expires at {until}; after that, clients cannot connect."
+            severity = CRITICAL if expiry_ms - snapshot.now_ms < DAY_MS else WARNING
+            yield Finding("login", severity, message, facts, "Renew it, and set ssl.keystore.location to the new one.")
+
+
+def _original_error(check: str, message: str, problem: ConnectionProblem, facts: Mapping[str, Fact]) -> Finding:
+    """A finding with the words of the error itself. They are facts, because they may contain anything."""
+    error: dict[str, Fact] = {"reason": problem.message.rstrip("."), "todo": problem.advice or ""}
+    return Finding(check, CRITICAL, message, {**facts, **error}, "{todo}" if problem.advice else None)
+
+
+def brokers(snapshot: Snapshot) -> Iterator[Finding]:
+    """Brokers that are not alive according to the cluster; critical if partitions depend on them."""
+    if not snapshot.cluster:
+        return
+    registered = {broker.id for broker in snapshot.brokers}
+    with_replicas = {broker for _, partition in snapshot.partitions for broker in partition.replicas}
+    blocking = brokers_blocking_partitions(snapshot)
+    for broker in sorted((registered | with_replicas) - snapshot.alive):
+        severity = CRITICAL if broker in blocking else WARNING
+        facts: dict[str, Fact] = {"broker": broker}
+        if broker in snapshot.cut_off:
+            facts["others"] = sorted(snapshot.reachable)
+            message = "Broker {broker} is cut off from {others broker}: it answers here, but for them it is dead."
+            advice = "Repair the network between them. If the broker has just been started, wait a moment."
+            yield Finding("brokers", severity, message, facts, advice)
+        elif broker in with_replicas:
+            message = "Broker {broker} is not alive, and has replicas."
+            advice = "Start it. If it is lost for good, move its replicas to other brokers:"
+            yield Finding("brokers", severity, message, facts, advice, (("reassign", "drain", str(broker)),))
+        else:
+            message = "Broker {broker} is registered, but not alive; it has no replicas."
+            command = ("cluster", "unregister", "--id", str(broker))
+            yield Finding("brokers", NOTE, message, facts, "Start it, or remove it from the cluster:", (command,))
+
+
+def versions(snapshot: Snapshot) -> Iterator[Finding]:
+    brokers_by_apis: dict[tuple[tuple[int, tuple[int, int]], ...], list[int]] = {}
+    for broker, apis in sorted(snapshot.versions.items()):
+        brokers_by_apis.setdefault(tuple(sorted(apis.items())), []).append(broker)
+    if len(brokers_by_apis) > 1:
+        oldest, *newer = (brokers_by_apis[apis] for apis in sorted(brokers_by_apis, key=_newness))
+        facts: dict[str, Fact] = {"older": oldest, "others": [broker for brokers in newer for broker in brokers]}
+        message = "The software of {older broker} is older than that of {others broker}, or different."
+        advice = "Finish the upgrade. To see which requests each broker supports:"
+        yield Finding("versions", WARNING, message, facts, advice, (("broker-api-versions",),))
+
+
+def _newness(apis: tuple[tuple[int, tuple[int, int]], ...]) -> tuple[int, int]:
+    """Newer software supports more APIs, and newer versions of them."""
+    return len(apis), sum(newest for _, (_, newest) in apis)
+
+
+def _address(broker: Broker) -> str:
+    return Connection(((broker.host, broker.port),), {}).named
+
+
+def _brokers_with(kind: str, snapshot: Snapshot) -> list[Broker]:
+    """The live brokers with this kind of connection problem."""
+    problems = snapshot.contact_problems
+    return [broker for broker in snapshot.brokers if broker.id in problems and problems[broker.id].kind == kind]

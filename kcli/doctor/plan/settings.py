@@ -1,0 +1,166 @@
+"""The check of dangerous settings: one rule for each, and settings that should be the same on all brokers."""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from typing import NamedTuple
+
+from kcli.client.model import Setting
+from kcli.doctor.model import CRITICAL, NOTE, WARNING, Finding, Snapshot
+from kcli.doctor.plan.naming import alter_topic, names
+
+Values = Mapping[str, str | None]
+NO_LIMIT = 1 << 62
+OFFSETS_TOPIC = "__consumer_offsets"
+UNCLEAN, POLICY, FLUSH = "unclean.leader.election.enable", "cleanup.policy", "flush.messages"
+MIN_FLUSH_MESSAGES = 1000  # with fewer records between two flushes, each write waits for the disk
+DAY_MINUTES = 24 * 60
+TOLERANCE = 1.1  # by default a batch may be 12 bytes larger than a fetch
+
+
+class SettingRule(NamedTuple):
+    """A dangerous setting.
+
+    is_broken  takes the name of a topic or broker and its settings
+    message    names the topics or brokers as {them}
+    change     the option and the value of `kcli configs --alter` that correct the setting of a topic
+    """
+
+    is_broken: Callable[[str, Values], bool]
+    severity: str
+    message: str
+    advice: str | None = None
+    change: tuple[str, str] | None = None
+
+
+def _number(values: Values, name: str, default: int) -> int:
+    """A setting; `default` if it is unknown, or -1 for no limit."""
+    value = int(values.get(name) or -1)
+    return default if value < 0 else value
+
+
+TOPIC_RULES = (
+    SettingRule(
+        lambda name, values: name == OFFSETS_TOPIC and "delete" in (values.get(POLICY) or ""),
+        CRITICAL,
+        "Groups lose their offsets, because these are deleted by age: {them}.",
+        change=("--add-config", f"{POLICY}=compact"),
+    ),
+    SettingRule(
+        lambda _, values: values.get(UNCLEAN) == "true",
+        WARNING,
+        f"Leader elections may lose records, because of {UNCLEAN}=true: {{them}}.",
+        change=("--add-config", f"{UNCLEAN}=false"),
+    ),
+    SettingRule(
+        lambda _, values: _number(values, FLUSH, NO_LIMIT) < MIN_FLUSH_MESSAGES,
+        NOTE,
+        f"Writes wait for the disk, because {FLUSH} is low; replicas keep records safe without it: {{them}}.",
+        change=("--delete-config", FLUSH),
+    ),
+    SettingRule(
+        lambda _, values: (
+            values.get(POLICY) != "compact"
+            and _number(values, "retention.bytes", NO_LIMIT) < _number(values, "segment.bytes", 0)
+        ),
+        NOTE,
+        "More is kept than retention.bytes, because at least one segment is always kept: {them}.",
+        "Lower segment.bytes as well.",
+    ),
+)
+BROKER_RULES = (
+    SettingRule(
+        lambda _, values: _number(values, "offsets.retention.minutes", NO_LIMIT) < DAY_MINUTES,
+        WARNING,
+        "Groups that are down for less than a day lose their offsets: {them broker}.",
+        "Raise offsets.retention.minutes in server.properties; the default is 7 days.",
+    ),
+    SettingRule(
+        lambda _, values: (
+            _number(values, "message.max.bytes", 0) > TOLERANCE * _number(values, "replica.fetch.max.bytes", NO_LIMIT)
+        ),
+        NOTE,
+        "Large batches are replicated one by one, because message.max.bytes is above replica.fetch.max.bytes: "
+        "{them broker}.",
+        "Raise replica.fetch.max.bytes in server.properties as well.",
+    ),
+)
+# Settings that should be the same on all brokers: the leader of a partition, or the creator of a topic, uses its own.
+SHARED_SETTINGS = (
+    "auto.create.topics.enable",
+    "default.replication.factor",
+    "log.retention.bytes",
+    "log.retention.ms",
+    "message.max.bytes",
+    "min.insync.replicas",
+    "offsets.retention.minutes",
+    UNCLEAN,
+)
+TOPIC_SETTINGS = (UNCLEAN, POLICY, FLUSH, "retention.ms", "retention.bytes", "segment.bytes")
+# Three settings for the same limit, and the ms in each unit. The first one that is set wins.
+RETENTION_UNITS = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
+BROKER_SETTINGS = (*SHARED_SETTINGS, *RETENTION_UNITS, "replica.fetch.max.bytes", "auto.leader.rebalance.enable")
+
+
+def settings(snapshot: Snapshot) -> Iterator[Finding]:
+    for rule in TOPIC_RULES:
+        topics = sorted(name for name, values in snapshot.topic_settings.items() if rule.is_broken(name, values))
+        if topics:
+            commands = tuple(alter_topic(name, *rule.change) for name in topics) if rule.change else ()
+            facts = {"them": names(topics)}
+            yield Finding("settings", rule.severity, rule.message, facts, rule.advice, commands, fixable=bool(commands))
+    broker_values = {
+        broker: {name: setting.value for name, setting in settings.items()}
+        for broker, settings in snapshot.broker_settings.items()
+    }
+    for rule in BROKER_RULES:
+        brokers = sorted(broker for broker, values in broker_values.items() if rule.is_broken(str(broker), values))
+        if brokers:
+            yield Finding("settings", rule.severity, rule.message, {"them": brokers}, rule.advice)
+    yield from _differences(snapshot.broker_settings)
+    paths = {directory.path for directories in snapshot.directories.values() for directory in directories}
+    if temporary := sorted(path for path in paths if path.startswith("/tmp/")):
+        message = "Records are stored below /tmp, which many systems empty at startup: {directories}."
+        advice = "Stop the broker, move the files to a permanent place, and set log.dirs to it."
+        yield Finding("settings", WARNING, message, {"directories": temporary}, advice)
+
+
+def _differences(broker_settings: Mapping[int, Mapping[str, Setting]]) -> Iterator[Finding]:
+    for name in SHARED_SETTINGS:
+        brokers_by_value: dict[str, list[int]] = defaultdict(list)
+        for broker, settings in sorted(broker_settings.items()):
+            value = _retention_ms(settings) if name in RETENTION_UNITS else _value(settings, name)
+            if value is not None:
+                brokers_by_value[value].append(broker)
+        if len(brokers_by_value) > 1:
+            message = "{setting} differs between brokers, so it changes with the leader: {values}."
+            values = [f"{value} on {', '.join(map(str, brokers))}" for value, brokers in brokers_by_value.items()]
+            commands = tuple(
+                (
+                    "configs",
+                    "--alter",
+                    "--entity-type",
+                    "brokers",
+                    "--entity-name",
+                    str(broker),
+                    "--delete-config",
+                    name,
+                )
+                for broker, settings in sorted(broker_settings.items())
+                if name in settings and settings[name].source == "DYNAMIC_BROKER_CONFIG"
+            )
+            advice = "Set the same value on all brokers in server.properties."
+            if commands:
+                advice = "It was changed at run time for single brokers. To remove these changes:"
+            yield Finding("settings", WARNING, message, {"setting": name, "values": values}, advice, commands)
+
+
+def _value(settings: Mapping[str, Setting], name: str) -> str | None:
+    return settings[name].value if name in settings else None
+
+
+def _retention_ms(settings: Mapping[str, Setting]) -> str | None:
+    """How long a broker keeps records, in ms, whichever setting says so; None: unknown."""
+    for name, unit_ms in RETENTION_UNITS.items():
+        if (value := _value(settings, name)) is not None:
+            return str(int(value) * unit_ms) if int(value) >= 0 else "-1"
+    return None

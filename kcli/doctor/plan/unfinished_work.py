@@ -1,0 +1,95 @@
+"""Checks of work that should have ended: reassignments, their throttles, and transactions."""
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from kcli.client.model import ConfigResource, TopicPartition
+from kcli.client.model.transactions import BlockingTransaction
+from kcli.doctor.model import CRITICAL, NOTE, WARNING, Duration, Fact, Finding, Name, Snapshot
+from kcli.doctor.plan.naming import names, partition_names
+from kcli.reassignments.plan.throttles import find_leftover
+from kcli.topics.plan.transactions import MINUTE_MS
+
+LIST = ("reassign", "--list")
+CANCEL = ("reassign", "--cancel", "--reassignment-json-file", "PLAN")
+IDLE_MS = MINUTE_MS  # a producer that has written nothing for this long may be dead; it is also the default timeout
+LONG_MS = 5 * MINUTE_MS  # for a transaction whose producer still writes
+
+
+def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
+    """A reassignment ends when all new replicas are in sync, so one to a dead broker does not end."""
+    blocked: dict[tuple[int, ...], list[TopicPartition]] = defaultdict(list)
+    moves = [move for topic in snapshot.topics or () for move in topic.moves.values()]
+    for move in moves:
+        if dead_brokers := tuple(sorted({*move.adding} - snapshot.alive)):
+            blocked[dead_brokers].append((move.topic, move.partition))
+    for brokers, partitions in blocked.items():
+        message = "Reassignments cannot finish because {brokers broker} is not alive: {partitions}."
+        facts: dict[str, Fact] = {"brokers": brokers, "partitions": partition_names(partitions)}
+        advice = "Start it. To list the reassignments, and to cancel them with their plan:"
+        yield Finding("reassignments", WARNING, message, facts, advice, (LIST, CANCEL))
+    if in_progress := len(moves) - sum(map(len, blocked.values())):
+        message = "A reassignment of {count partition} is in progress."
+        yield Finding("reassignments", NOTE, message, {"count": in_progress}, None, (LIST,))
+
+
+def throttles(snapshot: Snapshot) -> Iterator[Finding]:
+    if not snapshot.reassignments_known or any(topic.moves for topic in snapshot.topics or ()):
+        return  # the throttles may still be needed
+    settings = {ConfigResource("topic", topic.topic.name): topic.settings for topic in snapshot.topics or ()}
+    for broker, broker_settings in snapshot.broker_settings.items():
+        settings[ConfigResource("broker", str(broker))] = tuple(broker_settings.values())
+    throttled = find_leftover(settings)
+    if throttled.brokers or throttled.topics:
+        places = ["{brokers broker}"] * bool(throttled.brokers) + ["{topics topic}"] * bool(throttled.topics)
+        message = "A finished reassignment has left throttles, which slow down replication: "
+        message += f"on {' and '.join(places)}."
+        facts: dict[str, Fact] = {"brokers": throttled.brokers, "topics": names(throttled.topics)}
+        yield Finding("throttles", WARNING, message, facts, None, (("reassign", "unthrottle"),), fixable=True)
+
+
+def transactions(snapshot: Snapshot) -> Iterator[Finding]:
+    """Open transactions hold up readers of committed records, and log compaction."""
+    if hanging := snapshot.hanging_transactions:
+        message = "Hanging transactions, open for up to {oldest}, hold up readers of committed records: {partitions}."
+        facts: dict[str, Fact] = {
+            "oldest": Duration(max(transaction.minutes for transaction in hanging) * MINUTE_MS),
+            "partitions": partition_names({(transaction.topic, transaction.partition) for transaction in hanging}),
+        }
+        commands = tuple(
+            (
+                *("transactions", "abort", "--topic", transaction.topic, "--partition", str(transaction.partition)),
+                *("--start-offset", str(transaction.producer.start)),
+            )
+            for transaction in hanging
+        )
+        yield Finding("transactions", CRITICAL, message, facts, None, commands, fixable=True)
+    for transaction in snapshot.blocking_transactions:
+        if transaction.quiet_ms >= IDLE_MS:
+            yield _open_transaction(transaction, is_idle=True)
+        elif transaction.open_ms >= LONG_MS:
+            yield _open_transaction(transaction, is_idle=False)
+
+
+def _open_transaction(transaction: BlockingTransaction, *, is_idle: bool) -> Finding:
+    """is_idle: its producer has stopped writing."""
+    facts: dict[str, Fact] = {
+        "transaction": Name(transaction.id),
+        "open": Duration(transaction.open_ms),
+        "quiet": Duration(transaction.quiet_ms),
+        "records": transaction.records,
+        "partitions": partition_names(transaction.partitions),
+        "left": Duration(transaction.left_ms),
+    }
+    message = "Transaction {transaction} has been open for {open}. "
+    message += "Readers of committed records have to wait for {records record}: {partitions}."
+    end = (
+        "It times out in {left}."
+        if transaction.left_ms
+        else "It has timed out, but its coordinator has not ended it yet."
+    )
+    if not is_idle:
+        return Finding("transactions", NOTE, message, facts, f"Its producer is still writing. {end}")
+    advice = f"Its producer has written nothing for {{quiet}}. {end} To abort it now, which discards its records:"
+    command = ("transactions", "forceTerminateTransaction", "--transactionalId", transaction.id)
+    return Finding("transactions", WARNING, message, facts, advice, (command,))

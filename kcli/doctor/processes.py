@@ -1,0 +1,54 @@
+"""The open files and the memory of this machine, if brokers run on it. Source: proc(5)."""
+
+import os
+from collections.abc import Sequence
+
+from kcli.client.model import Broker
+from kcli.cluster import ports
+from kcli.doctor.model import BrokerProcess, LocalMachine, ResourceUse
+
+LOOPBACK_NAMES = ("localhost", "127.0.0.1", "::1")
+
+
+def local_machine(brokers: Sequence[Broker]) -> LocalMachine | None:
+    """None: no broker runs here, or the system has no /proc."""
+    if not os.path.isdir("/proc/self/fd"):
+        return None
+    local_names = {*LOOPBACK_NAMES, os.uname().nodename}
+    pids = {broker.id: ports.listening_pid(broker.port) for broker in brokers if broker.host in local_names}
+    processes = tuple(_process(broker, pid) for broker, pid in sorted(pids.items()) if pid is not None)
+    if not processes:
+        return None
+    memory = {line.split(":")[0]: int(line.split()[1]) * 1024 for line in _lines("/proc/meminfo")}
+    return LocalMachine(processes, memory.get("MemTotal"), memory.get("MemAvailable"))
+
+
+def _process(broker: int, pid: int) -> BrokerProcess:
+    limits = [line.split() for line in _lines(f"/proc/{pid}/limits") if line.startswith("Max open files")]
+    return BrokerProcess(
+        broker,
+        pid,
+        _resource_use(_count_files(f"/proc/{pid}/fd"), limits[0][3] if limits else ""),
+        _resource_use(len(_lines(f"/proc/{pid}/maps")), "".join(_lines("/proc/sys/vm/max_map_count")).strip()),
+    )
+
+
+def _resource_use(count: int, limit: str) -> ResourceUse | None:
+    """None: the count could not be read, or there is no limit."""
+    return ResourceUse(count, int(limit)) if count and limit.isdigit() else None
+
+
+def _count_files(folder: str) -> int:
+    try:
+        return len(os.listdir(folder))
+    except OSError:  # the process has ended, or belongs to another user
+        return 0
+
+
+def _lines(path: str) -> list[str]:
+    """The lines of a file; none if it cannot be read."""
+    try:
+        with open(path, encoding="utf-8", errors="replace") as file:
+            return file.readlines()
+    except OSError:
+        return []

@@ -1,0 +1,240 @@
+"""The requests for each part of a snapshot. What a broker, group or partition does not answer is added to `failed`."""
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import TypeVar
+
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, Reassignment, TopicPartition
+from kcli.client.model.groups import FailedItem
+from kcli.client.model.moves import LogDirectory
+from kcli.client.model.offsets import LATEST, MAX_TIMESTAMP, LogPosition
+from kcli.client.model.quotas import CLIENT, USER, Entity
+from kcli.client.transport import parallel
+from kcli.doctor import processes
+from kcli.doctor.group_progress import group_progress
+from kcli.doctor.model import ClockReading, DeadLetterSetup, Snapshot
+from kcli.doctor.plan import dead_letters
+from kcli.doctor.plan.partitions import REPLICATION_OF_INTERNAL_TOPICS
+from kcli.doctor.plan.settings import BROKER_SETTINGS, TOPIC_SETTINGS
+from kcli.errors import Failure, Refused
+from kcli.reassignments.plan import throttles
+from kcli.topics.plan import transactions
+from kcli.topics.plan.selection import MIN_ISR, combine_descriptions
+from kcli_protocol.errors import ErrorCode
+
+OFFSETS_TOPIC = "__consumer_offsets"
+HANGING_MINUTES = 15  # transaction.max.timeout.ms: no coordinator keeps a transaction open for longer
+# The answers of brokers that find no active controller.
+NO_CONTROLLER_ERRORS = (
+    ErrorCode.NOT_CONTROLLER,
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    ErrorCode.REQUEST_TIMED_OUT,
+    ErrorCode.BROKER_NOT_AVAILABLE,
+)
+QUORUM_RETRIES, QUORUM_RETRY_S = 3, 1.0  # after an election; controllers fetch twice a second
+Failed = dict[FailedItem, Refused]
+Update = Callable[[Snapshot], Snapshot]  # adds what a query has read
+Query = Callable[[Admin, Snapshot, Failed], Update]
+Key = TypeVar("Key", str, int, TopicPartition)
+Answer = TypeVar("Answer")
+
+
+def no_update(snapshot: Snapshot) -> Snapshot:
+    return snapshot
+
+
+def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    topics = admin.describe_topics()
+    names = (MIN_ISR, *TOPIC_SETTINGS, *throttles.TOPIC_SETTINGS)
+    resources = [ConfigResource("topic", topic.name) for topic in topics]
+    answers = admin.describe_configs(resources, names) if topics else {}
+    settings = _successful({resource.name: answer for resource, answer in answers.items()}, failed)
+    moves: Sequence[Reassignment] | None = None
+    try:
+        moves = admin.list_partition_reassignments()
+    except Failure as failure:  # this needs more rights than describing topics, and a controller
+        failed["reassignments"] = _as_refused(failure)
+    return lambda snapshot: snapshot._replace(
+        topics=combine_descriptions(topics, lambda name: settings.get(name, ()), moves or ()),
+        reassignments_known=moves is not None,
+        topic_settings={name: {setting.name: setting.value for setting in rows} for name, rows in settings.items()},
+    )
+
+
+def groups(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    groups = group_progress(admin, snapshot.now_ms, failed)
+    return lambda snapshot: snapshot._replace(groups=groups)
+
+
+def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    admin.describe_cluster()  # the threads below must not all look for the brokers
+
+    def log_directories(broker: int) -> tuple[LogDirectory, ...] | Refused:
+        try:
+            return admin.describe_log_dirs(broker)
+        except Failure as failure:
+            return _as_refused(failure)
+
+    answers = parallel.run_all({broker: partial(log_directories, broker) for broker in snapshot.reachable})
+    directories = _successful(answers, failed)
+    failed |= _unanswered(snapshot)
+    return lambda snapshot: snapshot._replace(directories=directories)
+
+
+def settings(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    names = (
+        *BROKER_SETTINGS,
+        *REPLICATION_OF_INTERNAL_TOPICS.values(),
+        *throttles.BROKER_SETTINGS,
+        *dead_letters.BROKER_SETTINGS,
+    )
+    answers = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in snapshot.reachable], names)
+    settings = _successful({int(resource.name): answer for resource, answer in answers.items()}, failed)
+    failed |= _unanswered(snapshot)
+    by_name = {broker: {setting.name: setting for setting in rows} for broker, rows in settings.items()}
+    return lambda snapshot: snapshot._replace(broker_settings=by_name)
+
+
+def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    before_ms = _now_ms()
+    try:
+        quorum = admin.describe_quorum()
+        for _ in range(QUORUM_RETRIES):
+            if all(voter.log_end_offset >= 0 for voter in quorum.voters):
+                break
+            time.sleep(QUORUM_RETRY_S)  # a leader that has just been elected does not know the state of all voters yet
+            before_ms, quorum = _now_ms(), admin.describe_quorum()
+    except Failure as failure:
+        if isinstance(failure, Refused) and failure.code == ErrorCode.UNSUPPORTED_VERSION:
+            return no_update  # a cluster with ZooKeeper
+        if isinstance(failure, Refused) and failure.code not in NO_CONTROLLER_ERRORS:
+            raise
+        return lambda snapshot: snapshot._replace(has_no_controller=True)  # brokers wait for a controller, then give up
+    after_ms = _now_ms()
+    # For itself the leader reports the present time by its own clock.
+    leader_ms = next((voter.last_caught_up_timestamp_ms for voter in quorum.voters if voter.id == quorum.leader), -1)
+    clock = ClockReading(quorum.leader, leader_ms, before_ms, after_ms) if leader_ms > 0 else None
+    return lambda snapshot: snapshot._replace(quorum=quorum, controller_clock=clock)
+
+
+def broker_clocks(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    """The newest timestamps that brokers have written, with the time here when they answered."""
+    topics = admin.describe_topics([OFFSETS_TOPIC])
+    leaders = {(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
+    partitions = [partition for partition, leader in leaders.items() if leader in snapshot.reachable]
+    before_ms = _now_ms()
+    answers = admin.list_offsets(dict.fromkeys(partitions, MAX_TIMESTAMP)) if partitions else {}
+    after_ms = _now_ms()
+    newest_ms: dict[int, int] = {}
+    for partition, position in answers.items():
+        leader = leaders[partition]
+        if isinstance(position, LogPosition) and leader is not None:  # old brokers refuse this request
+            newest_ms[leader] = max(position.timestamp_ms, newest_ms.get(leader, 0))
+    clocks = tuple(ClockReading(leader, ms, before_ms, after_ms) for leader, ms in sorted(newest_ms.items()) if ms > 0)
+    return lambda snapshot: snapshot._replace(broker_clocks=clocks)
+
+
+def open_transactions(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    """The transactions that hold back committed records; others do no harm."""
+    topics = admin.describe_topics() if snapshot.topics is None else [topic.topic for topic in snapshot.topics]
+    partitions = [
+        (topic.name, row.id) for topic in topics for row in topic.partitions if row.leader in snapshot.reachable
+    ]
+    records_held_back = _records_held_back(admin, partitions, failed) if partitions else {}
+    producers = _successful(admin.describe_producers([*records_held_back]), failed) if records_held_back else {}
+    ids = {row.producer_id for rows in producers.values() for row in rows if row.start is not None}
+    if not ids:
+        return no_update
+    errors: Failed = {}
+    listed = admin.list_transactions(errors, producers=sorted(ids))
+    described = _successful(admin.describe_transactions([row.id for row in listed]) if listed else {}, errors)
+    errors = {item: error for item, error in errors.items() if error.code != ErrorCode.TRANSACTIONAL_ID_NOT_FOUND}
+    failed |= errors
+    now_ms = _now_ms()
+    # A coordinator that does not answer may know the transactions that seem to hang: aborting them would be wrong.
+    candidates = () if errors else transactions.long_open_transactions(producers, now_ms, HANGING_MINUTES)
+    hanging = transactions.hanging_transactions(candidates, listed, described, now_ms)
+    blocking = transactions.blocking_transactions(records_held_back, producers, described.values(), now_ms)
+    return lambda snapshot: snapshot._replace(hanging_transactions=hanging, blocking_transactions=blocking)
+
+
+def _records_held_back(admin: Admin, partitions: Sequence[TopicPartition], failed: Failed) -> dict[TopicPartition, int]:
+    """For each partition with open transactions, the number of records that read_committed consumers do not get yet."""
+    stable = _successful(admin.list_offsets(dict.fromkeys(partitions, LATEST), committed_only=True), failed)
+    ends = admin.list_offsets(dict.fromkeys(stable, LATEST)) if stable else {}
+    return {
+        partition: end.offset - stable[partition].offset
+        for partition, end in ends.items()
+        if isinstance(end, LogPosition) and stable[partition].offset < end.offset
+    }
+
+
+def quotas(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    quotas: dict[Entity, Mapping[str, float]] = {}
+    for kinds in ((USER,), (CLIENT,), (USER, CLIENT)):
+        quotas |= admin.describe_client_quotas(dict.fromkeys(kinds, True))
+    return lambda snapshot: snapshot._replace(quotas=quotas)
+
+
+def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    """The groups that name a dead-letter topic. The topic is requested by name: lists omit those without rights."""
+    try:
+        group_ids = admin.list_config_resources("group")
+    except Refused as refused:
+        if refused.code == ErrorCode.UNSUPPORTED_VERSION:  # such old brokers have no dead letters either
+            return no_update
+        raise
+    groups = _successful(_values(admin, "group", group_ids, dead_letters.GROUP_SETTINGS), failed)
+    topic_of = {group: name for group, values in groups.items() if (name := values.get(dead_letters.TOPIC_NAME))}
+    if not topic_of:
+        return no_update
+    topics = _values(admin, "topic", sorted({*topic_of.values()}), dead_letters.TOPIC_SETTINGS)
+    setups = []
+    for group, name in topic_of.items():
+        setup, answer = DeadLetterSetup(group, name, groups[group].get(dead_letters.COPIES) == "true"), topics[name]
+        if not isinstance(answer, Refused):
+            setups.append(setup._replace(topic_settings=answer))
+        elif answer.code in (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION):
+            setups.append(setup._replace(is_legal_name=answer.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
+        else:
+            failed[name] = answer
+    levels = {feature.name: feature.level for feature in admin.describe_features().features}
+    share_version = levels.get(dead_letters.SHARE_VERSION)
+    return lambda snapshot: snapshot._replace(dead_letters=tuple(setups), share_version=share_version)
+
+
+def _values(
+    admin: Admin, kind: str, resource_names: Sequence[str], setting_names: Sequence[str]
+) -> dict[str, dict[str, str | None] | Refused]:
+    """The effective values of some settings, for each resource."""
+    resources = [ConfigResource(kind, name) for name in resource_names]
+    answers = admin.describe_configs(resources, setting_names) if resources else {}
+    return {
+        resource.name: answer if isinstance(answer, Refused) else {setting.name: setting.value for setting in answer}
+        for resource, answer in answers.items()
+    }
+
+
+def machine(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    machine = processes.local_machine([broker for broker in snapshot.brokers if not broker.fenced])
+    return lambda snapshot: snapshot._replace(machine=machine)
+
+
+def _successful(answers: Mapping[Key, Answer | Refused], failed: Failed) -> dict[Key, Answer]:
+    """The successful answers; errors are added to `failed`."""
+    failed.update({key: answer for key, answer in answers.items() if isinstance(answer, Refused)})
+    return {key: answer for key, answer in answers.items() if not isinstance(answer, Refused)}
+
+
+def _as_refused(failure: Failure) -> Refused:
+    return failure if isinstance(failure, Refused) else Refused(ErrorCode.NETWORK_EXCEPTION, failure.message)
+
+
+def _unanswered(snapshot: Snapshot) -> Failed:
+    return dict.fromkeys(snapshot.contact_problems, Refused(ErrorCode.NETWORK_EXCEPTION))
+
+
+def _now_ms() -> int:
+    return time.time_ns() // 1_000_000

@@ -1,0 +1,144 @@
+"""Find out which brokers can be reached: at the addresses that the user gave, and at those that brokers advertise.
+
+Brokers may disagree about which of them are alive, because a broker that is cut off from the controllers keeps its old
+view of the cluster. So the view of the broker with the newest metadata counts, whichever broker the user named.
+"""
+
+import socket
+import ssl
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from typing import NamedTuple, TypeVar
+
+from kcli.client.admin import Admin
+from kcli.client.connection import Address, Connection
+from kcli.client.model import Broker, Cluster
+from kcli.client.transport import parallel, sockets
+from kcli.doctor.model import NO_ANSWER, NO_LOGIN, NO_NAME, TOO_SLOW, ConnectionProblem, Snapshot
+from kcli.errors import Failure, HungUp, Setup
+
+ANSWER_TIMEOUT_MS = 3_000
+CERTIFICATE_TIMEOUT_S = 2.0
+Connect = Callable[[Connection], Admin]
+Answer = TypeVar("Answer")
+
+
+class BrokerAnswer(NamedTuple):
+    """What a broker answers at the address that it advertises.
+
+    versions         the requests that it supports, by API key: the oldest and the newest version
+    metadata_offset  how much of the cluster's metadata it knows; -1: it does not say
+    cluster          the brokers as it sees them
+    """
+
+    versions: Mapping[int, tuple[int, int]]
+    metadata_offset: int
+    cluster: Cluster
+
+
+def contact_brokers(
+    snapshot: Snapshot, connect: Connect, connection: Connection, other_addresses: Callable[[], Sequence[Address]]
+) -> Snapshot:
+    """Ask each address for its cluster, and each broker of the cluster for its versions and its view of the cluster.
+
+    other_addresses  finds addresses to try if none of those that the user gave answers
+    """
+    answers = _clusters(connect, connection, connection.bootstrap)
+    snapshot = snapshot._replace(
+        addresses={
+            _text(address): answer if isinstance(answer, ConnectionProblem) else None
+            for address, answer in answers.items()
+        },
+        clusters={_text(address): answer.id for address, answer in answers.items() if isinstance(answer, Cluster)},
+    )
+    if not snapshot.clusters:
+        answers = _clusters(connect, connection, other_addresses())
+    clusters = {address: answer for address, answer in answers.items() if isinstance(answer, Cluster)}
+    if not clusters:
+        return snapshot
+    cluster = next(iter(clusters.values()))
+    results = _broker_answers(connect, connection, cluster.brokers)
+    if answered := [result for result in results.values() if isinstance(result, BrokerAnswer)]:
+        cluster = max(answered, key=lambda answer: answer.metadata_offset).cluster
+        new_brokers = [broker for broker in cluster.brokers if broker.id not in results]
+        results |= _broker_answers(connect, connection, new_brokers)
+    broker_answers = {broker: result for broker, result in results.items() if isinstance(result, BrokerAnswer)}
+    problems = {broker: result for broker, result in results.items() if isinstance(result, ConnectionProblem)}
+    alive = [broker for broker in cluster.brokers if not broker.fenced]
+    reachable = [(broker.host, broker.port) for broker in alive if broker.id in broker_answers]
+    return snapshot._replace(
+        cluster=cluster,
+        reachable_addresses=tuple(reachable) or tuple(clusters),
+        contact_problems={broker.id: problems[broker.id] for broker in alive if broker.id in problems},
+        cut_off=tuple(sorted(broker_answers.keys() - {broker.id for broker in alive})),
+        versions={broker.id: broker_answers[broker.id].versions for broker in alive if broker.id in broker_answers},
+    )
+
+
+def _clusters(
+    connect: Connect, connection: Connection, addresses: Iterable[Address]
+) -> dict[Address, Cluster | ConnectionProblem]:
+    """The cluster as each address describes it."""
+
+    def describe_cluster(address: Address) -> Cluster:
+        with connect(connection._replace(bootstrap=(address,))) as admin, admin.within(ANSWER_TIMEOUT_MS):
+            return admin.describe_cluster(fenced=True)
+
+    return parallel.run_all({address: partial(_try, partial(describe_cluster, address)) for address in addresses})
+
+
+def _broker_answers(
+    connect: Connect, connection: Connection, brokers: Iterable[Broker]
+) -> dict[int, BrokerAnswer | ConnectionProblem]:
+    def contact(broker: Broker) -> BrokerAnswer:
+        own_connection = connection._replace(bootstrap=((broker.host, broker.port),))
+        with connect(own_connection) as admin, admin.within(ANSWER_TIMEOUT_MS):
+            cluster = admin.describe_cluster(fenced=True)
+            features = admin.describe_features(broker.id)
+            metadata_offset = -1 if features.epoch is None else features.epoch
+            return BrokerAnswer(admin.api_versions(broker.id), metadata_offset, cluster)
+
+    return parallel.run_all({broker.id: partial(_try, partial(contact, broker)) for broker in brokers if broker.host})
+
+
+def _text(address: Address) -> str:
+    return Connection((address,), {}).named
+
+
+def certificates(snapshot: Snapshot, connection: Connection) -> dict[int, int]:
+    """The expiry times of the brokers' certificates, in ms, if they use TLS and accept this client."""
+    if not connection.settings.get("security.protocol", "").upper().endswith("SSL"):
+        return {}
+
+    def expiry_ms(broker: Broker) -> int | None:
+        address = (broker.host, broker.port)
+        try:
+            opened = sockets.open_session(address, connection.settings, CERTIFICATE_TIMEOUT_S).socket
+        except Failure:
+            return None  # `contact_brokers` has already reported it
+        with opened:
+            certificate = opened.getpeercert() if isinstance(opened, ssl.SSLSocket) else None
+        return round(ssl.cert_time_to_seconds(str(certificate["notAfter"])) * 1000) if certificate else None
+
+    reachable = [broker for broker in snapshot.brokers if broker.id in snapshot.reachable]
+    expiries = parallel.run_all({broker.id: partial(expiry_ms, broker) for broker in reachable})
+    return {broker: ms for broker, ms in expiries.items() if ms is not None}
+
+
+def _try(request: Callable[[], Answer]) -> Answer | ConnectionProblem:
+    try:
+        return request()
+    except Failure as failure:
+        return ConnectionProblem(_kind(failure), failure.message, failure.advice)
+
+
+def _kind(failure: Failure) -> str:
+    """The kind of a connection problem, by the errors of the system that caused it."""
+    causes: list[BaseException] = [failure]
+    while (cause := causes[-1].__cause__) is not None:
+        causes.append(cause)
+    if any(isinstance(cause, socket.gaierror) for cause in causes):
+        return NO_NAME
+    if any(isinstance(cause, Setup | HungUp) for cause in causes):
+        return NO_LOGIN
+    return TOO_SLOW if any(isinstance(cause, TimeoutError) for cause in causes) else NO_ANSWER

@@ -1,0 +1,169 @@
+"""The output of kcli doctor: a finding in one line, then the advice and the commands that fix it; and as JSON.
+
+Names of topics, groups and clients may contain any characters. Control characters are escaped, because a terminal
+would obey them.
+"""
+
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
+
+from kcli.client.connection import Connection
+from kcli.doctor.model import CRITICAL, SEVERITIES, ByteSize, Duration, Fact, Finding, Name, Snapshot, Timestamp
+from kcli.errors import few_of
+from kcli.report import printable
+from kcli.text.format_timestamps import format_utc
+from kcli.text.shell_commands import line
+from kcli.text.units import count_of, format_duration, format_size
+from kcli.text.wrapping import wrap_command, wrap_sentence
+
+INDENT = " " * (max(map(len, SEVERITIES)) + 2)
+PLACEHOLDER = re.compile(r"\{(\w+)(?: (\w+))?\}")
+BOOTSTRAP_OPTION = "--bootstrap-server"
+MAX_COMMANDS = 3  # that are printed for a finding
+
+
+def working_options(cluster_options: Sequence[str], snapshot: Snapshot) -> Sequence[str]:
+    """The options that name the cluster in a command; with addresses that work, if the user's do not."""
+    options = [*cluster_options]
+    if has_working_address(snapshot) or BOOTSTRAP_OPTION not in options:
+        return cluster_options
+    options[options.index(BOOTSTRAP_OPTION) + 1] = Connection(snapshot.reachable_addresses, {}).named
+    return options
+
+
+def has_working_address(snapshot: Snapshot) -> bool:
+    """Whether an address of the user leads to the current state of the cluster, or no better address is known."""
+    cut_off = {
+        Connection(((broker.host, broker.port),), {}).named
+        for broker in snapshot.brokers
+        if broker.id in snapshot.cut_off
+    }
+    works = any(problem is None and address not in cut_off for address, problem in snapshot.addresses.items())
+    return works or not snapshot.reachable_addresses
+
+
+def _quoted(name: str) -> str:
+    return f"'{printable(name)}'"
+
+
+def format_message(text: str, facts: Mapping[str, Fact], mark: Callable[[str], str] = _quoted) -> str:
+    """Replace the placeholders of a finding's message or advice by its facts. mark: writes a Name"""
+    return PLACEHOLDER.sub(lambda placeholder: _format_fact(facts[placeholder[1]], placeholder[2], mark), text)
+
+
+def _format_fact(fact: Fact, noun: str | None, mark: Callable[[str], str]) -> str:
+    if isinstance(fact, ByteSize):
+        return format_size(fact)
+    if isinstance(fact, Duration):
+        return format_duration(fact / 1000)
+    if isinstance(fact, Timestamp):
+        return format_utc(fact, "seconds")
+    if isinstance(fact, int):
+        return count_of(fact, noun) if noun else str(fact)
+    if isinstance(fact, str):
+        return _format_value(fact, mark)
+    prefix = f"{noun}{'s' if len(fact) > 1 else ''} " if noun else ""
+    return f"{prefix}{few_of([_format_value(value, mark) for value in fact])}"
+
+
+def _format_value(value: str | int, mark: Callable[[str], str]) -> str:
+    return mark(value) if isinstance(value, Name) else printable(str(value))
+
+
+def text(
+    findings: Sequence[Finding],
+    snapshot: Snapshot,
+    checks: Collection[str],
+    cluster_options: Sequence[str],
+    columns: int | None = None,
+) -> str:
+    lines = [line for finding in findings for line in finding_lines(finding, cluster_options, columns)]
+    return "".join(f"{line}\n" for line in (*lines, *wrap_sentence(summary(findings, snapshot, checks), columns)))
+
+
+def finding_lines(finding: Finding, cluster_options: Sequence[str], columns: int | None = None) -> list[str]:
+    """columns: the width of the terminal; None: the lines are not wrapped"""
+    message = format_message(finding.message, finding.facts)
+    lines = wrap_sentence(f"{finding.severity:{len(INDENT) - 2}}  {finding.check}: {message}", columns, INDENT)
+    if finding.advice:
+        lines += wrap_sentence(INDENT + format_message(finding.advice, finding.facts), columns, INDENT)
+    for command in command_lines(finding, cluster_options):
+        lines += wrap_command(command, columns, INDENT)
+    if omitted := len(finding.commands[MAX_COMMANDS:]):
+        lines.append(f"{INDENT}and {omitted} more such commands")
+    return lines
+
+
+def command_lines(finding: Finding, cluster_options: Sequence[str]) -> list[str]:
+    """The first of a finding's commands, as shell commands."""
+    return [line(words, cluster_options) for words in finding.commands[:MAX_COMMANDS]]
+
+
+def summary(findings: Sequence[Finding], snapshot: Snapshot, checks: Collection[str]) -> str:
+    subjects = [count_of(len(snapshot.alive), "broker")]
+    if snapshot.topics is not None:
+        subjects.append(count_of(len(snapshot.partitions), "partition"))
+    if snapshot.groups is not None:
+        subjects.append(count_of(len(snapshot.groups), "group"))
+    scope = f"{count_of(len(checks), 'check')} of {', '.join(subjects)}"
+    if not findings:
+        return f"No problems in what could be checked: {scope}." if snapshot.unknown else f"No problems: {scope}."
+    counts = [(severity, sum(finding.severity == severity for finding in findings)) for severity in SEVERITIES]
+    by_severity = ", ".join(
+        f"{number} {severity}" if severity == CRITICAL else count_of(number, severity)
+        for severity, number in counts
+        if number
+    )
+    fixable = sum(finding.fixable for finding in findings)
+    return f"{by_severity}; {scope}." + (f" --fix can fix {fixable} of {len(findings)}." if fixable else "")
+
+
+def listing(checks: Mapping[str, str], columns: int | None = None) -> str:
+    """A table of the checks, with a sentence about each."""
+    width = max(map(len, checks))
+    rows = [f"{name:{width}}  {about}" for name, about in checks.items()]
+    return "".join(f"{line}\n" for row in rows for line in wrap_sentence(row, columns, " " * (width + 2)))
+
+
+def unknown(snapshot: Snapshot) -> tuple[str, ...]:
+    """The parts of the snapshot that could not be read, one line for each reason."""
+    parts_by_reason: dict[str, list[str]] = {}
+    for part, reasons in snapshot.unknown.items():
+        for reason in reasons:
+            parts_by_reason.setdefault(reason, []).append(part)
+    return tuple(f"Unknown: {', '.join(parts)}. {printable(reason)}" for reason, parts in parts_by_reason.items())
+
+
+def data(
+    findings: Sequence[Finding],
+    snapshot: Snapshot,
+    checks: Sequence[str],
+    affected_checks: Mapping[str, Sequence[str]],
+    cluster_options: Sequence[str],
+) -> dict[str, object]:
+    """For --output json, under schemas/output/doctor.schema.json."""
+    return {
+        "findings": [finding_data(finding, cluster_options) for finding in findings],
+        "checks": list(checks),
+        "unknown": [
+            {"part": part, "checks": list(affected_checks[part]), "reasons": list(reasons)}
+            for part, reasons in snapshot.unknown.items()
+        ],
+    }
+
+
+def finding_data(finding: Finding, cluster_options: Sequence[str]) -> dict[str, object]:
+    return {
+        "check": finding.check,
+        "severity": finding.severity,
+        "message": format_message(finding.message, finding.facts),
+        "advice": format_message(finding.advice, finding.facts) if finding.advice else None,
+        "facts": {name: _fact_value(fact) for name, fact in finding.facts.items()},
+        "commands": [["kcli", *words] for words in finding.commands],
+        "lines": [line(words, cluster_options) for words in finding.commands],
+        "mends": finding.fixable,
+    }
+
+
+def _fact_value(fact: Fact) -> object:
+    return int(fact) if isinstance(fact, int) else fact if isinstance(fact, str) else list(fact)

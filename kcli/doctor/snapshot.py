@@ -1,0 +1,120 @@
+"""Take a snapshot of a cluster: the parts that checks need, requested in parallel over a connection for each part.
+
+A part that cannot be read is reported as unknown, and does not delay the others.
+"""
+
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.connection import Address, Connection
+from kcli.client.model.groups import FailedItem
+from kcli.client.transport import parallel
+from kcli.cluster import default_cluster
+from kcli.command_line import unknown
+from kcli.doctor import plan, queries, reachability
+from kcli.doctor.model import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
+from kcli.errors import Failure, Refused
+from kcli_protocol.errors import ErrorCode
+
+# A broker that does not answer must not delay what the others report.
+TIMEOUTS = {
+    "request.timeout.ms": "10000",
+    "default.api.timeout.ms": "15000",
+    "socket.connection.setup.timeout.ms": "3000",
+}
+TIMEOUT_WITH_DEAD_BROKERS_MS = 2_000  # a dead broker is a finding: do not wait until another one has replaced it
+TOPICS_QUERY = {plan.TOPICS: queries.topics}  # comes first, because the other queries use its result
+QUERIES = {
+    plan.GROUPS: queries.groups,
+    plan.TRANSACTIONS: queries.open_transactions,
+    plan.QUOTAS: queries.quotas,
+    plan.DEAD_LETTERS: queries.dead_letter_topics,
+    plan.DIRECTORIES: queries.directories,
+    plan.SETTINGS: queries.settings,
+    plan.QUORUM: queries.quorum,
+    plan.CLOCKS: queries.broker_clocks,
+    plan.MACHINE: queries.machine,
+}
+# Parts that need answers from particular brokers; any broker can answer for the others.
+BROKER_PARTS = frozenset({plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.SETTINGS, plan.CLOCKS})
+
+
+class _Answer(NamedTuple):
+    """The result of a query, and why parts of it are missing."""
+
+    update: queries.Update
+    problems: tuple[str, ...]
+
+
+def take_snapshot(
+    connect: Callable[[Connection], Admin],
+    connection: Connection,
+    parts: Collection[str],
+    earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS,
+) -> Snapshot:
+    """Request these parts, which are named in `kcli.doctor.plan`, from a cluster."""
+    connection = connection._replace(settings={**TIMEOUTS, **connection.settings})
+    snapshot = Snapshot(
+        now_ms=time.time_ns() // 1_000_000,
+        seen_ms=time.monotonic_ns() // 1_000_000,
+        protocol=connection.settings.get("security.protocol", "PLAINTEXT").upper(),
+        earlier=earlier,
+    )
+
+    def other_addresses() -> Sequence[Address]:
+        previous = earlier.previous
+        return previous.reachable_addresses if previous else default_cluster.other_brokers(connection.bootstrap)
+
+    snapshot = reachability.contact_brokers(snapshot, connect, connection, other_addresses)
+    if snapshot.cluster is None:
+        missing = [part for part in plan.OPTIONAL_PARTS if part in parts]
+        return snapshot._replace(unknown=dict.fromkeys(missing, ("No broker can be reached",)))
+    connection = connection._replace(bootstrap=snapshot.reachable_addresses)
+    if plan.CERTIFICATES in parts:
+        snapshot = snapshot._replace(certificates=reachability.certificates(snapshot, connection))
+    problems: dict[str, tuple[str, ...]] = {}
+    for round_queries in (TOPICS_QUERY, QUERIES):
+        tasks = {
+            part: partial(_run_query, part, query, snapshot, connect, connection)
+            for part, query in round_queries.items()
+            if part in parts
+        }
+        for part, answer in parallel.run_all(tasks).items():
+            snapshot = answer.update(snapshot)
+            problems[part] = answer.problems
+    return snapshot._replace(unknown={part: problems[part] for part in plan.OPTIONAL_PARTS if problems.get(part)})
+
+
+def _run_query(
+    part: str,
+    query: queries.Query,
+    snapshot: Snapshot,
+    connect: Callable[[Connection], Admin],
+    connection: Connection,
+) -> _Answer:
+    if part in BROKER_PARTS and not snapshot.reachable:
+        return _Answer(queries.no_update, ("No broker can be reached at the address that it advertises",))
+    failed: queries.Failed = {}
+    try:
+        with connect(connection) as admin:
+            if not snapshot.contact_problems:
+                return _Answer(query(admin, snapshot, failed), _reasons(failed))
+            with admin.within(TIMEOUT_WITH_DEAD_BROKERS_MS):
+                return _Answer(query(admin, snapshot, failed), _reasons(failed))
+    except Failure as failure:
+        return _Answer(queries.no_update, (*_reasons(failed), failure.message.rstrip(".")))
+
+
+def _reasons(failed: Mapping[FailedItem, Refused]) -> tuple[str, ...]:
+    """One line for each reason; the checks of the connection explain why a broker does not answer.
+
+    Topics that were deleted in the meantime are not missing.
+    """
+    no_answer = Refused(ErrorCode.NETWORK_EXCEPTION, "no answer")
+    errors = {item: error for item, error in failed.items() if error.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
+    return unknown.error_lines(
+        {item: no_answer if error.code == no_answer.code else error for item, error in errors.items()}
+    )

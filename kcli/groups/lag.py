@@ -1,0 +1,129 @@
+"""Reading the lag of groups: groups, committed offsets, ends of partitions, and the first unread records.
+
+A group or partition that cannot be read does not stop the others: it is added to `failed`.
+"""
+
+import re
+import time
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
+from kcli.client.model.offsets import EARLIEST, LATEST, MAX_TIMESTAMP, LogPosition
+from kcli.errors import Failure, Refused
+from kcli.groups import unread_records
+from kcli.groups.plan import groups as groups_plan
+from kcli.groups.plan import lag as plan
+from kcli.groups.plan.unread_records import KnownLog
+from kcli.text.spelling import did_you_mean
+from kcli.topics.plan.selection import topic_matcher
+from kcli_protocol.errors import ErrorCode
+
+# Characters of regular expressions, which are rare in the names of groups.
+EXPRESSION = re.compile(r"[*+?|^$\\()\[\]{}]")
+UNKNOWN = "Unknown"  # Kafka's name for a state that brokers do not report
+Failed = dict[FailedItem, Refused]
+
+
+class Polled(NamedTuple):
+    groups: Mapping[str, Group]
+    offsets: plan.OffsetSnapshot
+    failed: Failed
+
+
+def poll(admin: Admin, names: Sequence[str], topic_matches: Callable[[str], bool]) -> Polled:
+    """Read the groups, their committed offsets, and the ends of the partitions.
+
+    names   the requested groups; empty: all
+    raises  Failure: a requested group does not exist
+    """
+    failed: Failed = {}
+    groups = _describe_groups(admin, names, failed)
+    committed: dict[str, Mapping[TopicPartition, CommittedOffset]] = {}
+    for name, answer in (admin.list_group_offsets(list(groups)) if groups else {}).items():
+        if isinstance(answer, Refused):
+            failed[name] = answer
+        else:
+            committed[name] = {key: offset for key, offset in answer.items() if topic_matches(key[0])}
+    members = [member for group in groups.values() for member in group.members]
+    assigned = {key for member in members for key in member.assignment if topic_matches(key[0])}
+    partitions = sorted(assigned.union(*committed.values()))
+    now_ms = time.monotonic_ns() // 1_000_000
+    ends = offsets_at(admin, partitions, LATEST, failed)
+    return Polled(groups, plan.OffsetSnapshot(now_ms, committed, ends), failed)
+
+
+def lags(admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None) -> tuple[GroupLag, ...]:
+    """How far each group lags behind; what cannot be read is added to the failures of `polled`."""
+    groups, after, failed = polled
+    failed.update(plan.offsets_beyond_end(after))
+    unread_offsets = plan.unread_offsets(after)
+    starts = offsets_at(
+        admin, sorted(plan.uncommitted_partitions(groups, after).union(unread_offsets)), EARLIEST, failed
+    )
+    logs = {key: KnownLog(start, after.ends[key]) for key, start in starts.items()}
+    positions = {
+        key: sorted({max(offset, starts[key]) for offset in offsets})
+        for key, offsets in unread_offsets.items()
+        if key in starts
+    }
+    for key, pieces in unread_records.read_pieces(admin, positions, failed).items():
+        logs[key] = logs[key]._replace(pieces=pieces)
+    failed.update(plan.wrong_timestamps(after, logs))
+    now_ms = time.time_ns() // 1_000_000
+    future = plan.future_timestamps(logs, after, now_ms)
+    for key, newest in _positions(admin, future, MAX_TIMESTAMP, {}).items():
+        logs[key] = logs[key]._replace(newest_ms=newest.timestamp_ms)
+    not_described = [
+        GroupLag(item, UNKNOWN, None, None) for item in failed if isinstance(item, str) and item not in groups
+    ]
+    return plan.worst_first((*not_described, *plan.group_lags(groups, before, after, logs, now_ms)))
+
+
+def _describe_groups(admin: Admin, names: Sequence[str], failed: Failed) -> dict[str, Group]:
+    requested = sorted(set(names))
+    if not names or any(map(EXPRESSION.search, names)):
+        missing: Failed = {}
+        group_ids = [group.id for group in groups_plan.only_consumer_groups(admin.list_groups(missing))]
+        failed |= groups_plan.incomplete_list_errors(missing)
+        requested = _select_groups(names, group_ids) if names else group_ids
+    groups = {}
+    for name, answer in (admin.describe_groups(requested) if requested else {}).items():
+        if not isinstance(answer, Refused):
+            groups[name] = answer
+        elif answer.code != ErrorCode.GROUP_ID_NOT_FOUND:
+            failed[name] = answer
+        elif names:
+            suggestion = did_you_mean(name, [group.id for group in admin.list_groups()])
+            command = () if suggestion else ("groups", "--list")
+            raise Failure(answer.message, suggestion or "See which groups exist:", command=command) from answer
+    return groups
+
+
+def _select_groups(names: Sequence[str], group_ids: Sequence[str]) -> list[str]:
+    """The groups that were typed by name or as a regular expression. One without a match is taken for a name."""
+    selected: set[str] = set()
+    for name in names:
+        matches = topic_matcher(name) if EXPRESSION.search(name) and name not in group_ids else None
+        selected.update(filter(matches, group_ids) if matches and any(map(matches, group_ids)) else [name])
+    return sorted(selected)
+
+
+def _positions(
+    admin: Admin, partitions: Collection[TopicPartition], place: int, failed: Failed
+) -> dict[TopicPartition, LogPosition]:
+    positions = {}
+    for key, answer in (admin.list_offsets(dict.fromkeys(partitions, place)) if partitions else {}).items():
+        if isinstance(answer, Refused):
+            failed[key] = answer
+        else:
+            positions[key] = answer
+    return positions
+
+
+def offsets_at(
+    admin: Admin, partitions: Iterable[TopicPartition], place: int, failed: Failed
+) -> dict[TopicPartition, int]:
+    return {key: position.offset for key, position in _positions(admin, [*partitions], place, failed).items()}

@@ -1,0 +1,1 @@
+"""Decisions about groups, their lag and their new offsets, as pure functions."""

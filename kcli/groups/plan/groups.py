@@ -1,0 +1,121 @@
+"""Consumer groups: parse the options that select groups and partitions, and compute their progress."""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+
+from kcli.client.model import Topic, TopicPartition
+from kcli.client.model.groups import (
+    CLASSIC_TYPE,
+    CONSUMER_PROTOCOL,
+    CONSUMER_TYPE,
+    CommittedOffset,
+    FailedItem,
+    Group,
+    GroupListing,
+    PartitionProgress,
+)
+from kcli.errors import Refused, Usage
+
+TYPES = ("Classic", "Consumer", "Share", "Streams")
+CONSUMER_TYPES = ("Consumer", "Classic")
+STATES = ("Dead", "CompletingRebalance", "Stable", "Reconciling", "Assigning", "PreparingRebalance", "Empty")
+SHARE_STATES = ("Stable", "Dead", "Empty")
+STREAMS_STATES = ("Empty", "Dead", "Assigning", "NotReady", "Reconciling", "Stable")
+REBALANCING = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling")
+Scope = tuple[str, tuple[int, ...] | None]  # a topic and its partitions; None: all
+
+
+def incomplete_list_errors(errors: Mapping[FailedItem, Refused], what: str = "groups") -> dict[FailedItem, Refused]:
+    """Errors that say why groups (or `what`) may be missing in a list: their coordinator is down, or has no leader."""
+    no_leader = f"{what} may be missing because their coordinator has no leader"
+    return {
+        item: Refused(error.code, no_leader if isinstance(item, tuple) else f"{what} may be missing. {error.message}")
+        for item, error in errors.items()
+    }
+
+
+def filter_by_type(groups: Iterable[GroupListing], type_: str | None, protocol: str | None) -> tuple[GroupListing, ...]:
+    """The groups of a type, in any case, and of a protocol, exactly as it is written. None: all."""
+    return tuple(
+        group
+        for group in groups
+        if (type_ is None or group.type.lower() == type_.lower()) and (protocol is None or group.protocol == protocol)
+    )
+
+
+def only_consumer_groups(groups: Iterable[GroupListing]) -> tuple[GroupListing, ...]:
+    """The groups of consumers: of both protocols, and those that only have committed offsets."""
+    return tuple(
+        group
+        for group in groups
+        if group.type == CONSUMER_TYPE or (group.type == CLASSIC_TYPE and group.protocol in ("", CONSUMER_PROTOCOL))
+    )
+
+
+def parse_states(text: str, known: Sequence[str] = STATES) -> frozenset[str]:
+    """Parse `stable, empty`, in any case. Raises Usage with Kafka's message."""
+    return _parse_list(text, known, f"Invalid state list '{text}'. Valid states are: {', '.join(known)}")
+
+
+def parse_types(text: str) -> frozenset[str]:
+    """Parse `classic, consumer`, in any case. Raises Usage with Kafka's message."""
+    error = f"Invalid types list '{text}'. Valid types are: {', '.join(CONSUMER_TYPES)}"
+    return _parse_list(text, CONSUMER_TYPES, error)
+
+
+def _parse_list(text: str, known: Sequence[str], error: str) -> frozenset[str]:
+    if text and not text.strip(","):
+        return frozenset(known)  # Java splits it into an empty list, which filters nothing
+    by_lower_case = {name.lower(): name for name in known}
+    words = text.split(",")
+    while words and not words[-1].strip() and len(words) > 1:
+        words.pop()
+    if not all(word.strip().lower() in by_lower_case for word in words):
+        raise Usage(error)
+    return frozenset(by_lower_case[word.strip().lower()] for word in words)
+
+
+def parse_scopes(texts: Iterable[str]) -> tuple[Scope, ...]:
+    """Parse the values of --topic: `orders` or `orders:0,1`. Raises Usage with Kafka's message."""
+    scopes: list[Scope] = []
+    for text in texts:
+        topic, colon, numbers = text.partition(":")
+        if not colon:
+            scopes.append((topic, None))
+            continue
+        if not numbers or ":" in numbers:
+            raise Usage(f"Invalid topic arg '{text}', expected topic name and partitions")
+        for number in numbers.split(","):
+            if not re.fullmatch(r"[+-]?[0-9]{1,10}", number):
+                raise Usage(f"Invalid partition '{number}' specified in topic arg '{text}''")
+        scopes.append((topic, tuple(dict.fromkeys(map(int, numbers.split(","))))))
+    return tuple(scopes)
+
+
+def partitions_in(scopes: Iterable[Scope], topics: Iterable[Topic]) -> tuple[TopicPartition, ...]:
+    """All partitions in these scopes, each once. `topics`: the existing ones, for scopes with whole topics."""
+    all_partitions = {topic.name: tuple(partition.id for partition in topic.partitions) for topic in topics}
+    rows = [(topic, index) for topic, indexes in scopes for index in indexes or all_partitions.get(topic, ())]
+    return tuple(dict.fromkeys(rows))
+
+
+def partition_progress(
+    group: Group, committed: Mapping[TopicPartition, CommittedOffset], ends: Mapping[TopicPartition, int]
+) -> tuple[PartitionProgress, ...]:
+    """The progress of a group, ordered as in Kafka's tool: members with many partitions first, unassigned last."""
+    assigned = [
+        (partition, member)
+        for member in sorted(group.members, key=lambda member: (-len(member.assignment), member.id))
+        for partition in sorted(member.assignment)
+    ]
+    assigned_partitions = {partition for partition, _ in assigned}
+    unassigned = [(partition, None) for partition in sorted(committed) if partition not in assigned_partitions]
+    return tuple(
+        PartitionProgress(*partition, committed.get(partition), ends.get(partition), member)
+        for partition, member in (*assigned, *unassigned)
+    )
+
+
+def known_partitions(group: Group, committed: Mapping[TopicPartition, CommittedOffset]) -> set[TopicPartition]:
+    """The partitions that are assigned to members, or have a committed offset."""
+    return {partition for member in group.members for partition in member.assignment} | set(committed)

@@ -1,0 +1,199 @@
+"""The lag of consumer groups in records and in time, their read and write rates, and when they will catch up.
+
+Rates come from two snapshots of the same partitions. The lag in time is how long the oldest unread record has been
+waiting: it grows while a group makes no progress, whether or not anything is written.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag, PartitionLag
+from kcli.errors import Refused
+from kcli.groups.plan.unread_records import KnownLog, count_unread, is_plausible
+from kcli_protocol.errors import ErrorCode
+
+COMMIT_INTERVAL_MS = 5_000  # the default of consumers: what they have read since is not visible
+Offsets = Mapping[TopicPartition, CommittedOffset]
+
+
+class OffsetSnapshot(NamedTuple):
+    """The committed offsets of each group and the ends of partitions at a time, in ms by a monotonic clock."""
+
+    now_ms: int
+    committed: Mapping[str, Offsets]
+    ends: Mapping[TopicPartition, int]
+
+
+def unread_offsets(snapshot: OffsetSnapshot) -> dict[TopicPartition, list[int]]:
+    """For each partition that a group has not read completely, the committed offsets of such groups, in order."""
+    offsets: dict[TopicPartition, set[int]] = {}
+    for committed in snapshot.committed.values():
+        for partition, row in committed.items():
+            if partition in snapshot.ends and row.offset < snapshot.ends[partition]:
+                offsets.setdefault(partition, set()).add(row.offset)
+    return {partition: sorted(offsets[partition]) for partition in sorted(offsets)}
+
+
+def uncommitted_partitions(groups: Mapping[str, Group], snapshot: OffsetSnapshot) -> set[TopicPartition]:
+    """Partitions with records that are assigned to a member, but have no committed offset."""
+    return {
+        partition
+        for name, committed in snapshot.committed.items()
+        for member in groups[name].members
+        for partition in member.assignment
+        if snapshot.ends.get(partition) and partition not in committed
+    }
+
+
+def offsets_beyond_end(snapshot: OffsetSnapshot) -> dict[FailedItem, Refused]:
+    """Errors for partitions that end before a committed offset."""
+    reason = "the log ends before the committed offset; the topic was created again, or has lost records"
+    return {
+        partition: Refused(ErrorCode.OFFSET_OUT_OF_RANGE, reason)
+        for committed in snapshot.committed.values()
+        for partition, row in committed.items()
+        if partition in snapshot.ends and row.offset > snapshot.ends[partition]
+    }
+
+
+def wrong_timestamps(snapshot: OffsetSnapshot, logs: Mapping[TopicPartition, KnownLog]) -> dict[FailedItem, Refused]:
+    """Errors for partitions whose unread records have impossible timestamps, so that their age is unknown."""
+    reason = "its records have wrong timestamps: producers send seconds, but Kafka expects milliseconds"
+    times = {
+        partition: [count_unread(logs[partition], offset).since_ms for offset in offsets]
+        for partition, offsets in unread_offsets(snapshot).items()
+        if partition in logs
+    }
+    return {
+        partition: Refused(ErrorCode.INVALID_TIMESTAMP, reason)
+        for partition, since in times.items()
+        if any(ms is not None and not is_plausible(ms) for ms in since)
+    }
+
+
+def group_lags(
+    groups: Mapping[str, Group],
+    before: OffsetSnapshot | None,
+    after: OffsetSnapshot,
+    logs: Mapping[TopicPartition, KnownLog],
+    now_ms: int,
+) -> tuple[GroupLag, ...]:
+    """The lag of each group.
+
+    before  an earlier snapshot; None: rates are unknown
+    logs    what is known of the partitions that a group has not read completely
+    now_ms  the time since 1970
+    """
+    lags = []
+    for name, group in groups.items():
+        if name not in after.committed:
+            lags.append(GroupLag(name, group.state, len(group.members), None))
+            continue
+        committed = after.committed[name]
+        assigned = {partition for member in group.members for partition in member.assignment if partition in after.ends}
+        partitions = tuple(
+            _partition_lag(partition, committed.get(partition), after, logs, now_ms)
+            for partition in sorted(assigned | {*committed})
+        )
+        rates = _rates(name, before, after, has_members=bool(group.members))
+        lags.append(GroupLag(name, group.state, len(group.members), partitions, *rates))
+    return tuple(lags)
+
+
+def worst_first(lags: Iterable[GroupLag]) -> tuple[GroupLag, ...]:
+    """First groups whose lag is unknown, then those with the largest lag in time, then in records."""
+    return tuple(
+        sorted(
+            lags,
+            key=lambda lag: (lag.is_complete or lag.lag is not None, -(lag.lag_ms or 0), -(lag.lag or 0), lag.group),
+        )
+    )
+
+
+def _partition_lag(
+    partition: TopicPartition,
+    committed: CommittedOffset | None,
+    snapshot: OffsetSnapshot,
+    logs: Mapping[TopicPartition, KnownLog],
+    now_ms: int,
+) -> PartitionLag:
+    end = snapshot.ends.get(partition)
+    if committed is None:
+        is_empty = not end or (partition in logs and logs[partition].start >= end)
+        lag = 0 if is_empty else None
+        return PartitionLag(*partition, None, end, lag, lag)
+    offset = committed.offset
+    if end is None or offset > end:
+        return PartitionLag(*partition, offset, end, None, None)
+    if offset == end:
+        return PartitionLag(*partition, offset, end, 0, 0)
+    if partition not in logs:
+        return PartitionLag(*partition, offset, None, None, None)
+    log = logs[partition]
+    count, is_exact, since_ms = count_unread(log, offset)
+    if not count:
+        return PartitionLag(*partition, offset, end, 0, 0, None, is_exact)
+    if since_ms is None or not is_plausible(since_ms):
+        return PartitionLag(*partition, offset, end, count, None, None, is_exact)
+    lag_ms = max(0, now_ms - since_ms, log.newest_ms - since_ms)
+    return PartitionLag(*partition, offset, end, count, lag_ms, since_ms, is_exact)
+
+
+def future_timestamps(
+    logs: Mapping[TopicPartition, KnownLog], snapshot: OffsetSnapshot, now_ms: int
+) -> list[TopicPartition]:
+    """Partitions whose unread records have timestamps in the future: the clocks of producers or brokers are ahead."""
+    return [
+        partition
+        for partition, offsets in unread_offsets(snapshot).items()
+        if partition in logs
+        and any((count_unread(logs[partition], offset).since_ms or 0) > now_ms for offset in offsets)
+    ]
+
+
+def exceeded_limits(lags: Sequence[GroupLag], max_lag: int | None, max_seconds: float | None) -> tuple[str, ...]:
+    """A line for each group and limit that it exceeds."""
+    lines = []
+    for group in lags:
+        if max_lag is not None and (group.lag or 0) > max_lag:
+            at_least = "" if group.is_complete else "at least "
+            lines.append(f"{group.group} is {at_least}{group.lag} record(s) behind, more than {max_lag}")
+        if max_seconds is not None and (group.lag_ms or 0) > max_seconds * 1000:
+            lines.append(f"{group.group} is {(group.lag_ms or 0) / 1000:.15g} s behind, more than {max_seconds:g} s")
+    return tuple(lines)
+
+
+def unknown_lags(lags: Iterable[GroupLag], max_lag: int | None, max_seconds: float | None) -> dict[str, list[str]]:
+    """Partitions whose lag is unknown, so that they may exceed a limit, by the reason."""
+    partitions: dict[str, list[str]] = {}
+    for group in lags:
+        for row in group.partitions or ():
+            name = f"{group.group} at {row.topic}-{row.partition}"
+            if row.lag is None and row.committed is None and (max_lag, max_seconds) != (None, None):
+                partitions.setdefault("no committed offset yet", []).append(name)
+            elif row.lag and row.lag_ms is None and max_seconds is not None:
+                partitions.setdefault("the age of its oldest unread record is unknown", []).append(name)
+    return partitions
+
+
+def _rates(
+    group: str, before: OffsetSnapshot | None, after: OffsetSnapshot, *, has_members: bool
+) -> tuple[float | None, float | None, bool]:
+    """Records per second that are written and read, over the partitions in both snapshots; None: unknown.
+
+    And whether less is read than written, by more than members may have read and not committed yet.
+    """
+    if before is None or group not in before.committed or after.now_ms <= before.now_ms:
+        return None, None, False
+    passed_ms = after.now_ms - before.now_ms
+    earlier, later = before.committed[group], after.committed[group]
+    written = [after.ends[key] - before.ends[key] for key in later if key in after.ends and key in before.ends]
+    read = [later[key].offset - earlier[key].offset for key in later if key in earlier]
+    rate_in = sum(written) * 1000 / passed_ms if written else None
+    if not read or (has_members and not any(read) and passed_ms < 2 * COMMIT_INTERVAL_MS):
+        return rate_in, None, False
+    rate_out = sum(read) * 1000 / passed_ms
+    lag_growth = sum(written) - sum(read)
+    uncommitted = sum(written) * COMMIT_INTERVAL_MS / passed_ms if has_members and any(read) else 0
+    return rate_in, rate_out, lag_growth > uncommitted if uncommitted else lag_growth >= 0

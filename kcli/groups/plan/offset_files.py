@@ -1,0 +1,130 @@
+"""Plans of new offsets as CSV files: topic,partition,offset for one group; group,topic,partition,offset for several.
+
+Spreadsheets and editors write CSV differently. Byte order marks, semicolons or tabs, spaces, a header, empty lines
+and numbers like 5.00 are accepted. Anything else is refused, with its line and its text.
+"""
+
+import csv
+import re
+from collections.abc import Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import OffsetReset
+from kcli.errors import Failure
+from kcli.topics.plan.selection import LEGAL
+
+MAX_BYTES, MAX_ROWS = 256 * 1024 * 1024, 1_000_000
+MAX_UNQUOTED = 24  # characters: a longer field is quoted, as in Kafka's tool
+COLUMNS = {3: "topic,partition,offset", 4: "group,topic,partition,offset"}
+HEADINGS = frozenset({"offset", "new-offset"})
+SEPARATORS = ",;\t"
+# Python parses no more than 4,300 digits. Three zeros after a point or a comma may be thousands, so two are the limit.
+WHOLE_NUMBER = re.compile(r"([0-9]{1,40})(?:[.,]00?)?|(0)(?:[.,]0+)?[eE]\+0+")
+SCIENTIFIC = re.compile(r"[0-9.,]+[eE]\+?[0-9]+")
+GROUPED_DIGITS = re.compile(r"[0-9]{1,3}(?:[,.'\u2019\s][0-9]{3})+")
+FORMAT_ADVICE = "Format the column as a number without decimals and separators, and save the file again."
+MAX_SHOWN = 100  # characters of a wrong field
+LINE_END = re.compile(r"\r\n|\n|\r")
+Plan = dict[TopicPartition, int]
+
+
+def format_csv(plans: Mapping[str, Sequence[OffsetReset]], *, with_group: bool) -> str:
+    """A plan as CSV, with an empty line at the end, as Kafka's tool prints it."""
+    lines = [
+        ",".join([*([_quote(group)] if with_group else []), _quote(row.topic), str(row.partition), str(row.new_offset)])
+        for group, rows in plans.items()
+        for row in rows
+    ]
+    return "".join(f"{line}\n" for line in lines) + "\n"
+
+
+def _quote(text: str) -> str:
+    if len(text) > MAX_UNQUOTED or any(char < "-" for char in text):
+        return '"' + text.replace('"', '""') + '"'
+    return text
+
+
+def decode_text(data: bytes, file_name: str) -> str:
+    """The text of a file. Raises Failure: it is too large, or its encoding is unknown."""
+    if len(data) > MAX_BYTES:
+        raise Failure(f"{file_name} is larger than {MAX_BYTES >> 20} MB, which is too large for a plan of offsets")
+    # UTF-16 is recognized by its byte order mark, or by the zero bytes between ASCII letters.
+    has_mark = data.startswith((b"\xff\xfe", b"\xfe\xff"))
+    without_mark = "utf-16-le" if data[1:2] == b"\0" else "utf-16-be" if data[:1] == b"\0" else "utf-8-sig"
+    try:
+        return data.decode("utf-16" if has_mark else without_mark)
+    except UnicodeDecodeError as error:
+        line = data.count(b"\n", 0, error.start) + 1
+        raise Failure(f"{file_name}, line {line}: it is not UTF-8 text", "Save it again in UTF-8.") from error
+
+
+def parse_csv(text: str, file_name: str, groups: Sequence[str]) -> dict[str, Plan]:
+    """The plans for these groups; rows of other groups are ignored. Raises Failure with the line and column."""
+    plans: dict[str, Plan] = {}
+    lines = LINE_END.split(text)
+    if lines[0].lower().startswith("sep="):  # tells a spreadsheet the separator
+        lines[0] = ""
+    first = next((index for index, line in enumerate(lines) if line.strip(f"{SEPARATORS} ")), None)
+    if first is None:
+        raise Failure(f"{file_name} is empty", f"A plan has lines of {COLUMNS[3]} or {COLUMNS[4]}.")
+    if len(lines) > MAX_ROWS + 1:
+        raise Failure(f"{file_name} has {len(lines)} lines; a plan has at most {MAX_ROWS}")
+    widths = (3, 4) if len(groups) == 1 else (4,)
+    separator, width = _detect_columns(lines[first], f"{file_name}, line {first + 1}", widths)
+    reader = csv.reader(lines, delimiter=separator, strict=True)
+    try:
+        for fields in reader:
+            row = _trim(fields)
+            if not row or (reader.line_num == first + 1 and row[-1].lower() in HEADINGS):
+                continue
+            place = f"{file_name}, line {reader.line_num}"
+            if len(row) != width:
+                raise Failure(f"{place}: it has {len(row)} column(s), and {width} are expected: {COLUMNS[width]}")
+            group, topic, partition_text, offset_text = row if width == 4 else (groups[0], *row)
+            if not LEGAL.fullmatch(topic):
+                raise Failure(f"{place}, column {width - 2} (topic): '{topic}' is not the name of a topic")
+            partition = (topic, _parse_number(partition_text, place, width - 1, "partition", 31))
+            offset = _parse_number(offset_text, place, width, "offset", 63)
+            plan = plans.setdefault(group, {})
+            if partition in plan:
+                raise Failure(f"{place}: {topic}-{partition[1]} is in the file twice")
+            plan[partition] = offset
+    except csv.Error as error:
+        raise Failure(f"{file_name}, line {reader.line_num}: {error}") from error
+    return {group: plan for group, plan in plans.items() if group in groups}
+
+
+def _detect_columns(line: str, place: str, widths: Sequence[int]) -> tuple[str, int]:
+    """The separator of the columns, and their number."""
+    counts = []
+    for separator in SEPARATORS:
+        try:
+            counts.append(len(_trim(next(csv.reader([line], delimiter=separator, strict=True)))))
+        except csv.Error as error:
+            raise Failure(f"{place}: {error}") from error
+        if counts[-1] in widths:
+            return separator, counts[-1]
+    expected = " or ".join(COLUMNS[width] for width in widths)
+    advice = "If this line is a title, delete it." if max(counts) == 1 else None
+    raise Failure(f"{place}: it has {max(counts)} column(s), and {expected} is expected", advice)
+
+
+def _trim(fields: list[str]) -> list[str]:
+    """The fields without spaces around them, and without empty ones at the end."""
+    row = [field.strip() for field in fields]
+    while row and not row[-1]:
+        row.pop()
+    return row
+
+
+def _parse_number(text: str, place: str, column: int, name: str, bits: int) -> int:
+    match = WHOLE_NUMBER.fullmatch(text)
+    if match and (number := int(match[1] or match[2])) < 1 << bits:
+        return number
+    shown = text if len(text) <= MAX_SHOWN else f"{text[:MAX_SHOWN]}..."
+    advice = None
+    if SCIENTIFIC.fullmatch(shown):
+        advice = f"A spreadsheet has rounded it. {FORMAT_ADVICE}"
+    elif GROUPED_DIGITS.fullmatch(shown):
+        advice = f"It has separators of thousands. {FORMAT_ADVICE}"
+    raise Failure(f"{place}, column {column} ({name}): '{shown}' is not a number from 0 to {(1 << bits) - 1}", advice)

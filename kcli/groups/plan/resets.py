@@ -1,0 +1,102 @@
+"""Compute the new offsets of consumer groups for the scenarios of --reset-offsets.
+
+Source: KIP-122.
+"""
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset, OffsetReset
+from kcli.client.model.offsets import LogPosition
+from kcli.errors import Failure, Usage
+from kcli.text import parse_timestamps as timestamps
+from kcli.text.durations import duration_in_ms
+from kcli.text.typed_timestamp import TypedTimestamp
+
+SCENARIOS = (
+    "to-offset", "to-earliest", "to-current", "to-latest", "by-duration", "to-datetime", "from-file", "shift-by"
+)  # fmt: skip
+Plan = dict[TopicPartition, int]
+
+
+def resolve_latest(given: Mapping[str, Any]) -> Mapping[str, Any]:
+    """The same options, with --to-latest in the place of `--to-datetime latest`."""
+    is_latest = (given["to_datetime"] or "").strip().lower() == "latest"
+    return {**given, "to_datetime": None, "to_latest": True} if is_latest else given
+
+
+def parse_datetime(text: str, now_ms: int) -> TypedTimestamp:
+    """Parse the value of --to-datetime. Raises Failure with Kafka's message."""
+    timestamp = timestamps.parse_timestamp(text, now_ms)
+    if timestamp:
+        return timestamp
+    time = text.partition("T")[2]
+    if time:
+        has_zone = any(sign in time for sign in "+-Z")
+        error = f'Unparseable date: "{text}{"" if has_zone else "Z"}"'
+    else:
+        error = "Error parsing timestamp. It does not contain a 'T' according to ISO8601 format"
+    raise Failure(f"java.text.ParseException: {error}", f"Write it as {timestamps.EXAMPLES}.")
+
+
+def parse_duration(text: str) -> int:
+    """Parse PnDTnHnMnS to milliseconds. Raises Failure with Kafka's message."""
+    duration_ms = duration_in_ms(text)
+    if duration_ms is None:
+        raise Failure("Text cannot be parsed to a Duration", "Write it as P1D, PT6H, PT30M or P1DT12H30M.")
+    return duration_ms
+
+
+def limit_to_log(plan: Plan, starts: Plan, ends: Plan) -> tuple[Plan, dict[TopicPartition, str]]:
+    """Offsets limited to those that exist in the partitions, with Kafka's message for each that was changed."""
+    limited: Plan = {}
+    messages = {}
+    for partition, offset in plan.items():
+        start, end = starts[partition], ends[partition]
+        limited[partition] = min(max(offset, start), end)
+        if limited[partition] != offset:
+            comparison = "higher than latest" if offset > end else "lower than earliest"
+            messages[partition] = (
+                f"New offset ({offset}) is {comparison} offset for topic partition {partition[0]}-{partition[1]}. "
+                f"Value will be set to {limited[partition]}."
+            )
+    return limited, messages
+
+
+def shift_offsets(
+    partitions: Iterable[TopicPartition], committed: Mapping[TopicPartition, CommittedOffset], by: int
+) -> Plan:
+    """The committed offsets plus a number. Raises Usage: a partition has no committed offset."""
+    plan = {}
+    for partition in partitions:
+        if partition not in committed:
+            name = f"{partition[0]}-{partition[1]}"
+            raise Usage(f"Cannot shift offset for partition {name} since there is no current committed offset")
+        plan[partition] = committed[partition].offset + by
+    return plan
+
+
+def offsets_at_time(positions: Mapping[TopicPartition, LogPosition], ends: Plan) -> tuple[Plan, list[TopicPartition]]:
+    """The offsets that were found for a time, and the partitions without one, whose ends are used instead."""
+    without = [partition for partition, position in positions.items() if position.offset < 0 and partition in ends]
+    plan = {partition: position.offset for partition, position in positions.items() if position.offset >= 0}
+    return plan | {partition: ends[partition] for partition in without}, without
+
+
+def skipped_records(
+    plans: Mapping[str, Iterable[OffsetReset]], starts: Mapping[TopicPartition, int]
+) -> dict[str, dict[TopicPartition, int]]:
+    """By group and partition, how many records would be skipped; partitions without any are left out."""
+    skipped: dict[str, dict[TopicPartition, int]] = {}
+    for group, rows in plans.items():
+        for row in rows:
+            partition = (row.topic, row.partition)
+            next_offset = max(starts.get(partition, row.new_offset), row.current.offset if row.current else 0)
+            if row.new_offset > next_offset:
+                skipped.setdefault(group, {})[partition] = row.new_offset - next_offset
+    return skipped
+
+
+def offset_resets(plan: Plan, committed: Mapping[TopicPartition, CommittedOffset]) -> tuple[OffsetReset, ...]:
+    return tuple(OffsetReset(*partition, committed.get(partition), plan[partition]) for partition in sorted(plan))

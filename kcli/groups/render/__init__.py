@@ -1,0 +1,1 @@
+"""Groups, their lag and their resets as text and as JSON data."""

@@ -1,0 +1,41 @@
+"""The output of kafka-groups.sh."""
+
+from collections.abc import Sequence
+
+from kcli.client.model.groups import GroupListing
+from kcli.command_line import unknown
+from kcli.command_line.unknown import Failed
+
+HEADINGS = GroupListing("GROUP", "TYPE", "PROTOCOL", "")
+MIN_WIDTH = 20  # of all columns; they are as wide as the longest text
+
+
+def listing(groups: Sequence[GroupListing]) -> str:
+    """A heading, and a line for each group, with the space at its end that Kafka's tool prints."""
+    texts = [text for group in groups for text in (group.id, group.type, group.protocol)]
+    width = max([MIN_WIDTH, *map(len, texts)])
+    return "".join(_line(row, width) + ("\n" if row is HEADINGS else " \n") for row in (HEADINGS, *groups))
+
+
+def _line(group: GroupListing, width: int) -> str:
+    return f"{group.id:<{width}} {group.type:<{width}} {group.protocol:<{width}}"
+
+
+def states(groups: Sequence[GroupListing]) -> str:
+    """Names and states, as the tools for share groups and streams groups print them."""
+    width = max([15, *(len(group.id) for group in groups)])
+    rows = (GroupListing("GROUP", "", "", "STATE"), *groups)
+    return "".join(f"{group.id:<{width}} {group.state}\n" for group in rows)
+
+
+def states_data(groups: Sequence[GroupListing]) -> list[dict[str, object]]:
+    """For --output json."""
+    return [{"group": group.id, "state": group.state} for group in groups]
+
+
+def listing_data(groups: Sequence[GroupListing], failed: Failed) -> dict[str, object]:
+    """For --output json."""
+    rows = [
+        {"group": group.id, "type": group.type, "protocol": group.protocol, "state": group.state} for group in groups
+    ]
+    return {"groups": rows, "failed": unknown.errors_data(failed)}

@@ -1,0 +1,185 @@
+"""The output of kcli lag: a line for each group, or for each partition; the largest lag first.
+
+In a pipe, the table is complete. For a terminal, long names are shortened, and where the table is refreshed, rows that
+do not fit are left out.
+"""
+
+from collections.abc import Callable, Sequence
+from itertools import accumulate
+from typing import NamedTuple
+
+from kcli.client.model.groups import GroupLag, PartitionLag
+from kcli.command_line import unknown
+from kcli.command_line.unknown import Failed
+from kcli.text.units import format_duration
+
+MISSING = "-"
+GAP = "  "
+SINCE = "UNREAD SINCE"
+LEFT_ALIGNED = frozenset({"GROUP", "STATE", "TOPIC"})
+NAME_COLUMNS = ("GROUP", "TOPIC")
+DOTS, MIN_NAME = "...", 12
+FOOTER_SHARE = 3  # the lines below a table get at most a third of the window
+Rows = list[tuple[str, ...]]
+
+
+class Window(NamedTuple):
+    """The size of a terminal. `lines` None: the table may be longer, because the user can scroll."""
+
+    columns: int
+    lines: int | None
+
+
+def footer(lines: Sequence[str], window: Window) -> tuple[tuple[str, ...], Window]:
+    """The lines below a table that fit into the window, and the space that is left for the table."""
+    assert window.lines is not None
+    heights = [-(-len(line) // window.columns) for line in lines]
+    max_height = window.lines // FOOTER_SHARE
+    if sum(heights) <= max_height:
+        return tuple(lines), window._replace(lines=window.lines - sum(heights))
+    fitting = [height for height in accumulate(heights) if height < max_height]
+    more = f"and {len(lines) - len(fitting)} more of such lines"
+    return (*lines[: len(fitting)], more), window._replace(lines=window.lines - (fitting[-1] if fitting else 0) - 1)
+
+
+def groups(lags: Sequence[GroupLag], window: Window | None = None) -> str:
+    rows: Rows = [("GROUP", "STATE", "MEMBERS", "LAG", "BEHIND", "IN/S", "OUT/S", "CATCH-UP")]
+    for lag in lags:
+        members = MISSING if lag.members is None else str(lag.members)
+        catch_up = "never" if lag.is_stuck else "keeps up" if lag.keeps_up else _duration(lag.catch_up_s)
+        rates = (rate(lag.rate_in), rate(lag.rate_out))
+        rows.append((lag.group, lag.state, members, _group_lag(lag), _milliseconds(lag.lag_ms), *rates, catch_up))
+    return _table(rows, window)
+
+
+def partitions(lags: Sequence[GroupLag], format_time: Callable[[int], str], window: Window | None = None) -> str:
+    """format_time: takes a time in ms."""
+    rows: Rows = [("GROUP", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", SINCE)]
+    rows += [
+        (
+            lag.group,
+            row.topic,
+            str(row.partition),
+            *map(_number, (row.committed, row.end, row.lag)),
+            _milliseconds(row.lag_ms),
+            MISSING if row.since_ms is None else format_time(row.since_ms),
+        )
+        for lag in lags
+        for row in sorted(lag.partitions or (), key=_largest_first)
+    ]
+    return _table(rows, window)
+
+
+def rate(records: float | None) -> str:
+    return MISSING if records is None else f"{records:.1f}" if abs(records) < 100 else f"{records:.0f}"
+
+
+def _largest_first(row: PartitionLag) -> tuple[bool, int, int]:
+    return row.lag is not None, -(row.lag_ms or 0), -(row.lag or 0)
+
+
+def _group_lag(lag: GroupLag) -> str:
+    return _number(lag.lag) if lag.is_complete or lag.lag is None else f">={lag.lag}"
+
+
+def _number(number: int | None) -> str:
+    return MISSING if number is None else str(number)
+
+
+def _milliseconds(ms: int | None) -> str:
+    return _duration(None if ms is None else ms / 1000)
+
+
+def _duration(seconds: float | None) -> str:
+    return MISSING if seconds is None else format_duration(seconds)
+
+
+def data(lags: Sequence[GroupLag], exceeded: Sequence[str], failed: Failed) -> dict[str, object]:
+    """For --output json, under schemas/output/lag.schema.json."""
+    return {
+        "groups": [{**group_data(lag), "partitions": partitions_data(lag)} for lag in lags],
+        "exceeded": list(exceeded),
+        "failed": unknown.errors_data(failed),
+    }
+
+
+def group_data(lag: GroupLag) -> dict[str, object]:
+    """A group without its partitions."""
+    return {
+        "group": lag.group,
+        "state": lag.state,
+        "members": lag.members,
+        "lag": lag.lag,
+        "lagIsAll": lag.is_complete,
+        "lagSeconds": None if lag.lag_ms is None else lag.lag_ms / 1000,
+        "unreadSince": lag.since_ms,
+        "recordsInPerSecond": lag.rate_in,
+        "recordsOutPerSecond": lag.rate_out,
+        "catchUpSeconds": lag.catch_up_s,
+    }
+
+
+def partitions_data(lag: GroupLag) -> list[dict[str, object]]:
+    return [
+        {
+            "topic": row.topic,
+            "partition": row.partition,
+            "committedOffset": row.committed,
+            "logEndOffset": row.end,
+            "lag": row.lag,
+            "lagIsExact": row.lag is not None and row.exact,
+            "lagSeconds": None if row.lag_ms is None else row.lag_ms / 1000,
+            "unreadSince": row.since_ms,
+        }
+        for row in lag.partitions or ()
+    ]
+
+
+def _table(rows: Rows, window: Window | None) -> str:
+    omitted = 0
+    if window:
+        if window.lines and len(rows) > window.lines:
+            omitted = len(rows) - window.lines + 1
+            rows = rows[: len(rows) - omitted]
+        rows = _fit_width(rows, window.columns)
+    widths = _widths(rows)
+    lines = [
+        GAP.join(
+            cell.ljust(width) if heading in LEFT_ALIGNED else cell.rjust(width)
+            for cell, width, heading in zip(row, widths, rows[0], strict=True)
+        ).rstrip()
+        for row in rows
+    ]
+    return "".join(f"{line}\n" for line in [*lines, *([f"and {omitted} more"] if omitted else [])])
+
+
+def _widths(rows: Rows) -> list[int]:
+    return [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
+
+
+def _fit_width(rows: Rows, columns: int) -> Rows:
+    """Rows that fit: without the column SINCE, because BEHIND says the same, and if necessary with shorter names."""
+
+    def excess() -> int:
+        return sum(_widths(rows)) + len(GAP) * (len(rows[0]) - 1) - columns
+
+    if excess() > 0 and SINCE in rows[0]:
+        since = rows[0].index(SINCE)
+        rows = [row[:since] + row[since + 1 :] for row in rows]
+    while (over := excess()) > 0:
+        widths = [(width, column) for column, width in enumerate(_widths(rows)) if rows[0][column] in NAME_COLUMNS]
+        width, longest = max(widths)
+        if width <= MIN_NAME:
+            break
+        other_width = max([width for width, column in widths if column != longest], default=0)
+        new_width = max(MIN_NAME, width - over, min(other_width, width - 1))
+        rows = [(*row[:longest], _shorten(row[longest], new_width), *row[longest + 1 :]) for row in rows]
+    return rows
+
+
+def _shorten(name: str, length: int) -> str:
+    """Leave out the middle, because similar names usually differ at their ends."""
+    if len(name) <= length:
+        return name
+    front = (length - len(DOTS)) // 2
+    return name[:front] + DOTS + name[len(name) - (length - len(DOTS) - front) :]

@@ -1,0 +1,169 @@
+"""The output of kafka-consumer-groups.sh --reset-offsets, and kcli's previews and journal of offset changes."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset, OffsetChange, OffsetReset
+from kcli.command_line import unknown
+from kcli.errors import Refused, few_of
+
+MIN_WIDTH = 15
+Plans = Mapping[str, Sequence[OffsetReset]]
+Offsets = Mapping[str, Mapping[TopicPartition, CommittedOffset | None]]  # by group; None: no committed offset
+
+
+def table(plans: Plans) -> str:
+    """The new offsets, below a heading; only an empty line without groups."""
+    rows = [("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")] if plans else []
+    rows += [
+        (group, reset.topic, str(reset.partition), str(reset.new_offset))
+        for group, resets in plans.items()
+        for reset in resets
+    ]
+    group_width, topic_width = (max([MIN_WIDTH, *(len(row[column]) for row in rows)]) for column in (0, 1))
+    lines = [
+        f"\n{group:<{group_width}} {topic:<{topic_width}} {partition:<10} {offset}"
+        for group, topic, partition, offset in rows
+    ]
+    return "".join(lines) + "\n"
+
+
+def active_group_error(group: str, state: str) -> str:
+    """Kafka's message for a group that has members and therefore cannot be reset."""
+    return (
+        f"\nError: Assignments can only be reset if the group '{group}' is inactive, "
+        f"but the current state is {state}.\n"
+    )
+
+
+def no_plan_error(group: str) -> str:
+    """Kafka's message for a group that is not in the file of --from-file."""
+    return f"\nError: No reset plan for group {group} found.\n"
+
+
+def no_record_warnings(partitions: Iterable[TopicPartition]) -> str:
+    """Kafka's messages for partitions without a record at or after the requested time."""
+    return "".join(
+        f"\nWarn: Partition {index} from topic {topic} is empty. Falling back to latest known offset.\n"
+        for topic, index in partitions
+    )
+
+
+def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) -> tuple[str, ...]:
+    """Explains for each group that it goes to the end of partitions; Kafka's tool only calls these empty."""
+    return tuple(
+        f"{group}: no record has that timestamp or a later one, so {sum(rows.values())} unread record(s) are skipped: "
+        + few_of([f"{topic}-{index}" for topic, index in rows])
+        for group, rows in skipped.items()
+    )
+
+
+def reset_preview(plans: Plans) -> str:
+    """What groups would skip or read again: a line for each partition, and the total."""
+    lines = [
+        f"{group}  {reset.topic}-{reset.partition}: {_offset(reset.current)} -> {reset.new_offset}, {_effect(reset)}"
+        for group, resets in plans.items()
+        for reset in resets
+    ]
+    all_resets = [reset for resets in plans.values() for reset in resets]
+    lines.append(
+        f"{len(all_resets)} partition(s): {sum(reset.skipped for reset in all_resets)} record(s) would be skipped, "
+        f"{sum(reset.repeated for reset in all_resets)} read again."
+    )
+    return "\n".join(lines)
+
+
+def _offset(committed: CommittedOffset | None) -> str:
+    return "none" if committed is None else str(committed.offset)
+
+
+def _effect(reset: OffsetReset) -> str:
+    if reset.current is None:
+        return "had no committed offset"
+    if reset.skipped:
+        return f"skips {reset.skipped} record(s)"
+    return f"repeats {reset.repeated} record(s)" if reset.repeated else "unchanged"
+
+
+def undo_preview(current: Offsets, restored: Offsets) -> list[str]:
+    """What an undo does, with a line for each partition."""
+    return [
+        f"{group}  {topic}-{index}: {_offset(current[group][topic, index])} -> {_offset(offset)}"
+        for group, offsets in restored.items()
+        for (topic, index), offset in sorted(offsets.items())
+    ]
+
+
+def journal(changes: Sequence[OffsetChange]) -> str:
+    """The journal, with a line for each entry."""
+    return "".join(f"{journal_entry(change)}\n" for change in changes) or "The journal has no changes of offsets.\n"
+
+
+def journal_entry(change: OffsetChange) -> str:
+    count = sum(map(len, change.former.values()))
+    values = [_recorded(change, group, key) for group, offsets in change.former.items() for key in sorted(offsets)]
+    groups = ", ".join(change.former)
+    head = f"{change.id}  {change.what} of {groups} ({count} partition(s)), cluster {change.cluster_id}"
+    return f"{head}: {few_of(values)}"
+
+
+def _recorded(change: OffsetChange, group: str, key: TopicPartition) -> str:
+    """The change of a partition's offset, as far as the journal has it."""
+    former, new = _offset(change.former[group][key]), change.new.get(group, {})
+    return f"{key[0]}-{key[1]} {f'{former} -> {_offset(new[key])}' if key in new else f'was {former}'}"
+
+
+def plan_data(plans: Plans) -> list[dict[str, object]]:
+    """For --output json."""
+    return [
+        {
+            "group": group,
+            "topic": reset.topic,
+            "partition": reset.partition,
+            "committedOffset": reset.current and reset.current.offset,
+            "newOffset": reset.new_offset,
+            "skipped": reset.skipped,
+            "repeated": reset.repeated,
+        }
+        for group, resets in plans.items()
+        for reset in resets
+    ]
+
+
+def change_data(change: OffsetChange) -> dict[str, object]:
+    """For --output json."""
+    return {
+        "id": change.id,
+        "clusterId": change.cluster_id,
+        "when": change.when,
+        "what": change.what,
+        "offsets": offset_rows(change.former),
+        "newOffsets": offset_rows(change.new),
+        "undoes": change.undoes,
+    }
+
+
+def offset_rows(offsets: Offsets) -> list[dict[str, object]]:
+    """Offsets as the journal stores them; a null offset: there was no committed offset."""
+    return [
+        {
+            "group": group,
+            "topic": topic,
+            "partition": index,
+            "offset": committed and committed.offset,
+            "leaderEpoch": committed.leader_epoch if committed else -1,
+            "metadata": committed.metadata if committed else "",
+        }
+        for group, rows in offsets.items()
+        for (topic, index), committed in sorted(rows.items())
+    ]
+
+
+def failures(answers: Mapping[str, Mapping[TopicPartition, Refused | None]]) -> tuple[str, ...]:
+    """The errors, with a line for each group and reason."""
+    lines = []
+    for group, rows in answers.items():
+        errors = {partition: rows[partition] for partition in sorted(rows)}
+        refused = {partition: error for partition, error in errors.items() if error is not None}
+        lines += [f"{group}  {line}" for line in unknown.error_lines(refused)]
+    return tuple(lines)

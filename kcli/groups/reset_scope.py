@@ -1,0 +1,32 @@
+"""The partitions of a reset."""
+
+from collections.abc import Collection, Iterable
+
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.command_line import unknown
+from kcli.errors import Failure, few_of
+from kcli.groups import lookup
+from kcli.groups.plan import groups as plan
+from kcli.text.spelling import did_you_mean
+
+
+def partitions_of_topics(admin: Admin, texts: Iterable[str]) -> tuple[TopicPartition, ...]:
+    """The partitions of `orders` and `orders:0,1`. Raises Failure, in Kafka's words: a topic does not exist."""
+    scopes = plan.parse_scopes(texts)
+    topics = lookup.topics_of_scopes(admin, scopes)
+    missing = sorted({topic for topic, numbers in scopes if numbers is None} - {topic.name for topic in topics})
+    if missing:
+        suggestion = did_you_mean(missing[0], [topic.name for topic in admin.list_topics()])
+        advice = " ".join(filter(None, (f"There is no topic {few_of(missing)}.", suggestion)))
+        raise Failure("This server does not host this topic-partition.", advice)
+    return plan.partitions_in(scopes, topics)
+
+
+def require_partitions(admin: Admin, partitions: Collection[TopicPartition]) -> None:
+    """Raise Failure, in Kafka's words, for partitions that do not exist."""
+    missing: lookup.Failed = {}
+    lookup.existing_partitions(admin, partitions, missing)
+    if missing:
+        names = few_of([unknown.item_name(key) for key in missing], ",")
+        raise Failure(f'The partitions "{names}" do not exist')

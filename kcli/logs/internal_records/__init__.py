@@ -1,0 +1,1 @@
+"""The records of Kafka's internal topics and of the metadata log, as Kafka's tools print them."""

@@ -1,0 +1,61 @@
+"""What clients do in a cluster now, as far as brokers report it."""
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+
+from kcli.client.admin import Admin
+from kcli.client.model.groups import CONSUMER_PROTOCOL, DEAD, EMPTY, SHARE_TYPE, STREAMS_TYPE, Group, GroupMember
+from kcli.client.model.streams import StreamsGroup, StreamsMember
+from kcli.command_line.options import now_ms
+from kcli.errors import Refused, few_of
+from kcli.manifests.plan.access import Use
+
+RECENT_MINUTES = 10  # a topic with a record of this age has producers
+MAX_NAMED_MEMBERS = 3
+
+
+def group_uses(admin: Admin) -> list[Use]:
+    """The groups that have members, and the topics that they read. Raises Failure: some are unknown."""
+    active = [group for group in admin.list_groups() if group.state not in (EMPTY, DEAD)]
+    shares = [group.id for group in active if group.type == SHARE_TYPE]
+    streams = [group.id for group in active if group.type == STREAMS_TYPE]
+    others = [group for group in active if group.type not in (SHARE_TYPE, STREAMS_TYPE)]
+    consumers = [group.id for group in others if group.protocol in (CONSUMER_PROTOCOL, "")]
+    groups: list[Group | StreamsGroup | Refused] = []
+    groups += admin.describe_groups(consumers).values() if consumers else ()
+    groups += admin.describe_share_groups(shares).values() if shares else ()
+    groups += admin.describe_streams_groups(streams).values() if streams else ()
+    # Such as the workers of Kafka Connect, whose assignments are no topics.
+    uses = [Use("READ", "GROUP", g.id, f"group {g.id}") for g in others if g.protocol not in (CONSUMER_PROTOCOL, "")]
+    for group in groups:
+        if isinstance(group, Refused):
+            raise group
+        if isinstance(group, Group):
+            topics = {topic for member in group.members for topic, _ in member.assignment}
+        else:
+            topics = {topic for part in group.topology for topic in part.sources}
+        uses += _uses_of_group(group.id, group.members, topics)
+    return uses
+
+
+def _uses_of_group(group: str, members: Sequence[GroupMember | StreamsMember], topics: Iterable[str]) -> Iterator[Use]:
+    clients = sorted({(member.client_id, member.host.rpartition("/")[2]) for member in members})
+    if clients:
+        named = few_of([f"{client} at {host}" for client, host in clients], most=MAX_NAMED_MEMBERS)
+        use = Use("READ", "GROUP", group, f"group {group} ({named})", frozenset(host for _, host in clients))
+        yield use
+        yield from (use._replace(kind="TOPIC", name=topic, group=group) for topic in sorted(topics))
+
+
+def producer_uses(admin: Admin, topics: Collection[str]) -> list[Use]:
+    """Those of these topics that were written to a moment ago, and the transactional ids. Raises Failure."""
+    keys = [(topic.name, row.id) for topic in admin.describe_topics([*topics]) for row in topic.partitions]
+    positions = admin.list_offsets(dict.fromkeys(keys, now_ms() - RECENT_MINUTES * 60_000)) if keys else {}
+    written = set[str]()
+    for (topic, _), position in positions.items():
+        if isinstance(position, Refused):
+            raise position
+        if position.offset >= 0:
+            written.add(topic)
+    producers = f"a producer of the last {RECENT_MINUTES} minutes"
+    uses = [Use("WRITE", "TOPIC", topic, producers) for topic in sorted(written)]
+    return uses + [Use("WRITE", "TRANSACTIONAL_ID", row.id, "a producer") for row in admin.list_transactions()]

@@ -1,0 +1,156 @@
+"""Apply a manifest, or the plan of an undo: show the plan, ask, carry it out, and report."""
+
+import os
+import sys
+import time
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection, sasl
+from kcli.client.model import ConfigResource
+from kcli.cluster.security_settings import NODE
+from kcli.command_line import confirmation, suggestions
+from kcli.command_line.printing import print_safely
+from kcli.errors import Failure, Refused
+from kcli.manifests import files, journal, preview, render
+from kcli.manifests.cluster_state import read_state
+from kcli.manifests.execution import Execution, Result
+from kcli.manifests.journal import Recorder, Task
+from kcli.manifests.model import USERS, Edits, Manifest, Plan, Resource
+from kcli.manifests.plan import diff, names, pruning
+from kcli.manifests.plan.pruning import Login
+from kcli.manifests.requests import Credentials
+from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.output import is_text_output
+from kcli.report import Report
+
+OUTDATED_S, RETRY_S = 5.0, 0.2  # how long a plan is made again while the controller knows more than the brokers
+BROKERS_MECHANISM = "sasl.mechanism.inter.broker.protocol"
+
+
+class Mode(NamedTuple):
+    """What the user has chosen. moves: the pace of reassignments"""
+
+    dry_run: bool = False
+    yes: bool = False
+    prune: bool = False
+    set_passwords: bool = False
+    moves: ApplyOptions = ApplyOptions()
+
+
+class Target(NamedTuple):
+    """The cluster of a command. login: that of the command"""
+
+    admin: Admin
+    cluster_id: str | None
+    address: str
+    login: Login
+
+    @property
+    def description(self) -> str:
+        return f"{self.cluster_id or 'without an id'} at {self.address}"
+
+
+def target_of(admin: Admin, connection: Connection) -> Target:
+    login = Login(sasl.principal(connection.settings), connection.settings.get("sasl.mechanism"))
+    return Target(admin, admin.cluster_id(), connection.named, login)
+
+
+def plan_for(target: Target, manifest: Manifest, mode: Mode) -> Plan:
+    """Compare a manifest with its cluster, by requests that only read. Raises Failure."""
+    diff.check_cluster(manifest, target.cluster_id)
+    state = read_state(target.admin, manifest.resources, manifest.scope)
+    plan = diff.make_plan(manifest, state, prune=mode.prune, set_passwords=mode.set_passwords)
+    if mode.prune:
+        plan = pruning.with_safeguards(plan, manifest, target.login, _login_of_brokers(target.admin, plan))
+    return preview.with_effects(target.admin, plan, target.login.principal)
+
+
+def _login_of_brokers(admin: Admin, plan: Plan) -> Login:
+    """Brokers report only their mechanism. The name is the one in the clusters that kcli sets up."""
+    if Resource(USERS, NODE) not in plan.seen:
+        return Login(None)
+    broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
+    settings = admin.describe_configs([broker], [BROKERS_MECHANISM])[broker]
+    mechanism = None if isinstance(settings, Refused) else next((setting.value for setting in settings), None)
+    return Login(names.USER_TYPE + NODE, mechanism)
+
+
+def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
+    """A plan with all that the cluster would refuse. A request of a run that was killed may still be on its way."""
+    deadline = time.monotonic() + OUTDATED_S
+    while True:
+        plan, is_outdated = preview.with_validation(admin, make_plan())
+        if not is_outdated or time.monotonic() >= deadline:
+            return plan
+        time.sleep(RETRY_S)
+
+
+class Job(NamedTuple):
+    """A plan that is ready to be carried out. expected: what the cluster has to have at the end, besides its changes"""
+
+    task: Task
+    plan: Plan
+    credentials: Credentials
+    expected: Edits
+
+
+def prepare(target: Target, manifest: Manifest, paths: Sequence[str], mode: Mode) -> Job:
+    """Everything that can go wrong before the first change has gone wrong here. Raises Failure."""
+    plan = validated(target.admin, lambda: plan_for(target, manifest, mode))
+    credentials, errors = files.credentials(manifest, plan.changes)
+    if mode.dry_run:  # a job that checks a pull request has no secrets
+        plan = plan._replace(notes=(*plan.notes, *(f"apply will need a password: {error}" for error in errors)))
+    else:
+        plan = plan._replace(refusals=(*plan.refusals, *errors))
+    task = Task(journal.APPLY, journal.goal_of(manifest), [*map(os.path.abspath, paths)])
+    return Job(task, plan, credentials, manifest.resources)
+
+
+def carry_out(target: Target, job: Job, mode: Mode) -> Report:
+    """Show a plan, ask, and carry it out. Raises Failure: the user does not agree."""
+    plan, text = job.plan, render.plan_text(job.plan, target.description)
+    data = render.plan_data(job.task.what, target.cluster_id, plan)
+    if plan.refusals:
+        return Report(text, data | render.result_data("refused"), render.refused(plan))
+    if mode.dry_run:
+        return Report(text + render.DRY_RUN * bool(plan.changes), data | render.result_data("dry-run"))
+    if plan.changes:
+        _show(text, mode)
+        _confirm(plan, target, mode)
+        text = ""
+    with journal.only_run(target.cluster_id):
+        continued = journal.unfinished_run(target.cluster_id, job.task)
+        if continued and plan.changes:
+            print_safely(f"Continuing the run {continued.id}, which has not reached its end.", err=True)
+        recorder = Recorder(target.cluster_id, job.task, continued)
+        result = Execution(target.admin, plan, recorder, mode.moves).run(job.credentials, job.expected)
+    return _report(result, plan, text, data)
+
+
+def _show(text: str, mode: Mode) -> None:
+    try:
+        if is_text_output() or not mode.yes:
+            print_safely(text, err=not is_text_output())
+        if is_text_output() and not mode.yes and sys.stdin.isatty() and not sys.stdout.isatty():
+            print_safely(text, err=True)  # nobody should agree to a plan that went into a file
+    except BrokenPipeError:  # for other commands that is a success
+        raise Failure("The plan cannot be shown: the output is closed", "Nothing was changed.") from None
+
+
+def _confirm(plan: Plan, target: Target, mode: Mode) -> None:
+    intention = f"This would make {render.count_changes(plan.changes)} on the cluster {target.description}."
+    confirmation.require_confirmation([intention], "Make them?", yes=mode.yes)
+    if losses := render.losses(plan):
+        confirmation.require_confirmation(losses, "Records cannot be restored. Delete them?", yes=mode.yes)
+
+
+def _report(result: Result, plan: Plan, text: str, data: dict[str, object]) -> Report:
+    outcome = journal.STOPPED if result.failures else journal.DONE
+    data |= render.result_data(outcome, result.made, result.entry, result.failures)
+    undo = suggestions.suggest_command("manifest", "undo", result.entry) if result.entry else None
+    if result.failures:
+        advice = render.stopped(result.made, plan.changes, undo)
+        return Report(text, data, result.failures, exit_code=result.exit_code, advice=advice)
+    return Report(text + render.done(result.made, undo) * bool(plan.changes), data)

@@ -1,0 +1,75 @@
+"""Apply a manifest to a cluster that `cluster up` or `hosts up` has just started. Nothing is pruned."""
+
+from collections.abc import Sequence
+
+from kcli.client.connection import Connection
+from kcli.client.model import LocalNode
+from kcli.cluster import node_settings
+from kcli.command_line import options
+from kcli.command_line.printing import print_safely
+from kcli.command_line.suggestions import use_cluster
+from kcli.errors import Failure
+from kcli.manifests import applying, files, render
+from kcli.manifests.applying import Mode
+from kcli.manifests.cluster_state import has_authorizer
+from kcli.manifests.model import ACLS, ALL_BROKERS, BROKERS, FEATURES, REPLICAS, USERS, Manifest
+from kcli.report import Report
+
+
+class Filling:
+    """Raises Setup: the files have mistakes."""
+
+    def __init__(self, paths: Sequence[str]) -> None:
+        self._paths, self._manifest = paths, files.load(paths)
+
+    @property
+    def brokers(self) -> int:
+        """How many brokers the topics need."""
+        return max((int(fields.get(REPLICAS, 1)) for fields in self._manifest.resources.values()), default=1)
+
+    def fill_local(self, report: Report, nodes: Sequence[LocalNode], settings_file: str | None) -> Report:
+        """Add the result to the report of `cluster up`, which asks no questions.
+
+        The manifest may be that of production, so what belongs to that one cluster is left out: its id, its feature
+        levels, and the settings of single brokers.
+        """
+        resources = {
+            resource: fields
+            for resource, fields in self._manifest.resources.items()
+            if resource.section != FEATURES and (resource.section != BROKERS or resource.name == ALL_BROKERS)
+        }
+        if len(resources) < len(self._manifest.resources):
+            print_safely("Left out of the manifest: feature levels, and the settings of single brokers.", err=True)
+        addresses = tuple(node_settings.address(node) for node in nodes if node.port is not None)
+        connection = Connection(addresses, nodes[0].login)
+        use_cluster(connection.named, settings_file)
+        return self._fill(report, connection, self._manifest._replace(resources=resources, cluster_id=None), None)
+
+    def fill_hosts(self, report: Report, connection: Connection, *, yes: bool) -> Report:
+        """Add the result to the report of `hosts up`."""
+        use_cluster(connection.named, None)
+        return self._fill(report, connection, self._manifest, yes)
+
+    def _fill(self, report: Report, connection: Connection, manifest: Manifest, yes: bool | None) -> Report:
+        """yes: None to make without a question all changes that lose no records, and to refuse the others"""
+        try:
+            with options.open_admin(connection) as admin:
+                target = applying.target_of(admin, connection)
+                manifest = manifest if has_authorizer(admin) else _without_security(manifest)
+                job = applying.prepare(target, manifest, self._paths, Mode())
+                if yes is None and (losses := render.losses(job.plan)):
+                    raise Failure("\n".join(losses), "To do that:", command=("manifest", "apply", *self._paths))
+                result = applying.carry_out(target, job, Mode(yes=yes is not False))
+        except Failure as failure:
+            failure.message = f"The cluster is up, but the manifest has not been applied.\n{failure.message}"
+            raise
+        failures = report.failures + result.failures
+        return result._replace(text=f"{result.text}\n{report.text}", data=report.data, failures=failures)
+
+
+def _without_security(manifest: Manifest) -> Manifest:
+    resources = {key: fields for key, fields in manifest.resources.items() if key.section not in (ACLS, USERS)}
+    if len(resources) < len(manifest.resources):
+        print_safely("Left out of the manifest: ACLs and passwords, since the cluster has no authorizer.", err=True)
+    scope = manifest.scope and {key: patterns for key, patterns in manifest.scope.items() if key != USERS}
+    return manifest._replace(resources=resources, scope=scope, passwords={})

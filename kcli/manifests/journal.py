@@ -1,0 +1,144 @@
+"""The journal of manifests: one entry for each run, however often it is interrupted and continued.
+
+Changes are written into the entry before they are sent. So after a kill it may have changes that were never made;
+`undo` finds their former values in place, and skips them.
+"""
+
+import fcntl
+import hashlib
+import json
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from typing import Any, NamedTuple
+
+from kcli.errors import Failure
+from kcli.files import documents
+from kcli.files.journal import Document, Journal
+from kcli.manifests.model import SECTIONS, Change, Manifest, Resource, State
+from kcli.manifests.plan import undo, values
+from kcli.manifests.plan.undo import Record
+
+SCHEMA = "journal-manifest"
+APPLY = "apply"
+COLUMNS = ("section", "name", "field", "old", "new")
+RUNNING, DONE, STOPPED = "running", "done", "stopped"
+
+
+class Run(NamedTuple):
+    """An entry. outcome: RUNNING also after a kill. goal: the same for runs that continue one another"""
+
+    id: str
+    cluster_id: str | None
+    when: str
+    what: str
+    files: Sequence[str]
+    goal: str
+    outcome: str
+    record: Record
+    undoes: str | None
+
+
+class Task(NamedTuple):
+    """What a run is for; the fields are those of its entry."""
+
+    what: str
+    goal: str
+    files: Sequence[str] = ()
+    undoes: str | None = None
+
+
+def goal_of(manifest: Manifest) -> str:
+    """A digest of what a manifest says. Passwords are not part of it."""
+    resources = sorted((resource, sorted(fields.items())) for resource, fields in manifest.resources.items())
+    return hashlib.sha256(json.dumps([resources, manifest.scope]).encode()).hexdigest()
+
+
+def rows_of(record: Record) -> list[list[str | None]]:
+    """A row with COLUMNS for each value."""
+    return [[*resource, field, *sides] for resource, fields in record.items() for field, sides in fields.items()]
+
+
+def _read(entry: str, document: Document) -> Run:
+    record = dict[Resource, dict[str, tuple[str | None, str | None]]]()
+    for section, name, field, old, new in document["changes"]:
+        if field in values.SETS:
+            # Entries of earlier releases have the items in the order in which they were written.
+            old, new = (value and values.exact_setting(field, value, "list") for value in (old, new))
+        record.setdefault(Resource(section, name), {})[field] = old, new
+    return Run(id=entry, record=record, **{name: document[name] for name in Run._fields if name in document})
+
+
+def _is_valid(document: Any) -> bool:
+    """A quick check for entries with many changes; only the rest is checked against the schema."""
+    rows = document.get("changes") if isinstance(document, dict) else None
+    if not isinstance(rows, list) or not all(map(_is_valid_row, rows)):
+        return False
+    documents.check({**document, "changes": []}, SCHEMA, "An entry of the journal")
+    return True
+
+
+def _is_valid_row(row: object) -> bool:
+    match row:
+        case [str(section), str(), str(), str() | None, str() | None]:
+            return section in SECTIONS
+    return False
+
+
+JOURNAL = Journal(
+    "manifest", SCHEMA, _read, missing="The journal of kcli manifest has no change", sound=_is_valid, indent=None
+)
+
+
+def unfinished_run(cluster_id: str | None, task: Task) -> Run | None:
+    """The last run on a cluster, if it was for the same task and has not reached its end."""
+    last = JOURNAL.newest_readable(cluster_id)
+    return last if last and last.outcome != DONE and (last.what, last.goal) == (task.what, task.goal) else None
+
+
+@contextmanager
+def only_run(cluster_id: str | None) -> Iterator[None]:
+    """Keep other runs of this user away from a cluster: they would take this one for interrupted. Raises Failure."""
+    with ExitStack() as stack:
+        with suppress(OSError):  # without a folder or locks there is no journal either, which `Recorder` reports
+            os.makedirs(JOURNAL.folder, exist_ok=True)
+            name = hashlib.sha256(str(cluster_id).encode()).hexdigest()[:16]
+            file = stack.enter_context(open(os.path.join(JOURNAL.folder, f"{name}.lock"), "wb"))
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                raise Failure("Another kcli manifest is changing this cluster", "Wait until it has ended.") from None
+        yield
+
+
+class Recorder:
+    """Writes the entry of one run. entry: its id; None while there is nothing to record"""
+
+    def __init__(self, cluster_id: str | None, task: Task, continued: Run | None) -> None:
+        self._cluster_id, self._task = cluster_id, task
+        self.entry = continued.id if continued else None
+        self.record: Record = continued.record if continued else {}
+        self._confirmed = self.record
+        self._is_writable = True
+
+    def intend(self, changes: Iterable[Change], state: State) -> None:
+        """Write changes that are about to be sent."""
+        self.record = undo.with_topic_ids(undo.with_changes(self._confirmed, changes), state)
+        if self.entry is not None:
+            JOURNAL.complete(self.entry, outcome=RUNNING, changes=rows_of(self.record))
+        elif self._is_writable:
+            what, goal, files, undoes = self._task
+            fields = {"files": [*files], "goal": goal, "undoes": undoes, "outcome": RUNNING}
+            self.entry = JOURNAL.add(self._cluster_id, what, **fields, changes=rows_of(self.record))
+            self._is_writable = self.entry is not None
+
+    def confirm(self, changes: Iterable[Change], state: State) -> None:
+        """Keep only these of the intended changes; the others were refused."""
+        self._confirmed = self.record = undo.with_topic_ids(undo.with_changes(self._confirmed, changes), state)
+
+    def finish(self, outcome: str) -> None:
+        if self.entry is not None and self.record:
+            JOURNAL.complete(self.entry, outcome=outcome, changes=rows_of(self.record))
+        else:
+            JOURNAL.forget(self.entry)
+            self.entry = None

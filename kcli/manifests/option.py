@@ -1,0 +1,27 @@
+"""--manifest of `cluster up` and `hosts up`. The code of manifests is imported only if the option is given."""
+
+from typing import TYPE_CHECKING
+
+import click
+
+if TYPE_CHECKING:
+    from kcli.manifests.filling import Filling
+
+
+def _read(ctx: click.Context, param: click.Parameter, paths: tuple[str, ...]) -> "Filling | None":
+    """Mistakes in the files are reported before anything is started."""
+    if not paths or ctx.resilient_parsing:
+        return None
+    from kcli.manifests.filling import Filling
+
+    return Filling(paths)
+
+
+manifest_option = click.option(
+    "--manifest",
+    "filling",
+    multiple=True,
+    metavar="FILE",
+    callback=_read,
+    help="Give the cluster the topics, ACLs and users of this manifest, like 'kcli manifest apply'; repeatable.",
+)

@@ -1,0 +1,143 @@
+"""ACLs as sentences: `[deny] OPERATION[+OPERATION] [TYPE] NAME [from HOST]`.
+
+read orders.*              topics with the prefix `orders.`; a star alone is Kafka's wildcard
+group billing-*            short for `read group billing-*`; `transactional-id X` is short for `write ...`
+deny all "a b"* from ::1   a name with blanks, quotes or stars is in quotes
+alter cluster
+"""
+
+import re
+from collections.abc import Iterable
+from functools import lru_cache
+
+from kcli.client.model.acls import CLUSTER, EVERY, OPERATIONS, Acl, AclEntry, ResourcePattern
+from kcli.manifests.model import ACLS, State
+from kcli.manifests.plan.names import QUOTED, quote, unquote
+from kcli.text.spelling import did_you_mean
+
+ALLOW, DENY, LITERAL, PREFIXED = "ALLOW", "DENY", "LITERAL", "PREFIXED"
+USUAL_OPERATION = {"GROUP": "READ", "TRANSACTIONAL_ID": "WRITE"}
+ALL_OPERATIONS = tuple(dict.fromkeys(["ALL", *(name for names in OPERATIONS.values() for name in names)]))
+WORD = re.compile(rf'{QUOTED}\*?(?!\S)|[^\s"]+(?!\S)')
+FORM = "Write e.g. 'read orders.*', 'read+write topic audit from 10.0.0.7', 'group billing', 'deny alter cluster'."
+CACHED = 1 << 16
+
+
+def _plain(word: str) -> str:
+    """describe-configs, DescribeConfigs and DESCRIBE_CONFIGS are the same."""
+    return word.replace("-", "").replace("_", "").upper()
+
+
+def _word(name: str) -> str:
+    return name.lower().replace("_", "-")
+
+
+KINDS = {_plain(kind): kind for kind in OPERATIONS}
+OPERATION_NAMES = {_plain(name): name for name in ALL_OPERATIONS}
+
+
+def kind_of(word: str) -> str | None:
+    """Kafka's name of a resource type in any spelling."""
+    return KINDS.get(_plain(word))
+
+
+def operation_of(word: str) -> str:
+    """Kafka's name of an operation in any spelling. Raises ValueError."""
+    if _plain(word) not in OPERATION_NAMES:
+        advice = did_you_mean(word, map(_word, (*ALL_OPERATIONS, *USUAL_OPERATION))) or FORM
+        raise ValueError(f"'{word}' is not an operation. {advice}")
+    return OPERATION_NAMES[_plain(word)]
+
+
+def parse(principal: str, sentence: str) -> list[Acl]:
+    """The ACLs of a sentence, one for each operation. Raises ValueError."""
+    pattern, operations, host, permission = _parse(sentence)
+    return [Acl(pattern, AclEntry(principal, host, operation, permission)) for operation in operations]
+
+
+@lru_cache(CACHED)
+def _parse(sentence: str) -> tuple[ResourcePattern, tuple[str, ...], str, str]:
+    words, permission, host = WORD.findall(sentence), ALLOW, EVERY
+    if words and words[0].upper() in (ALLOW, DENY):
+        permission = words.pop(0).upper()
+    if len(words) > 3 and words[-2] == "from":
+        words, host = words[:-2], unquote(words[-1])
+    if len(words) not in (2, 3) or WORD.sub("", sentence).strip():
+        raise ValueError(f"'{sentence}' is not an ACL. {FORM}")
+    first_kind, second_kind = kind_of(words[0]), kind_of(words[1])
+    if len(words) == 2 and first_kind in USUAL_OPERATION:
+        return _pattern(first_kind, words[1]), (USUAL_OPERATION[first_kind],), host, permission
+    operations = tuple(map(operation_of, re.split("[+,]", words[0])))
+    if len(words) == 3:
+        if second_kind is None:
+            raise ValueError(f"'{words[1]}' is not a type of resource: {', '.join(map(_word, OPERATIONS))}. {FORM}")
+        return _pattern(second_kind, words[2]), operations, host, permission
+    if second_kind == "CLUSTER":
+        return ResourcePattern(second_kind, CLUSTER, LITERAL), operations, host, permission
+    if second_kind is not None:
+        raise ValueError(f"'{sentence}' lacks a name. For a topic of this name: {words[0]} topic {words[1]}")
+    return _pattern("TOPIC", words[1]), operations, host, permission
+
+
+def _pattern(kind: str, word: str) -> ResourcePattern:
+    if word == EVERY:
+        return ResourcePattern(kind, EVERY, LITERAL)
+    name = word.removesuffix("*")
+    if "*" in name and not name.startswith('"'):
+        raise ValueError(f"'{word}': ACLs know only prefixes, so a star can only be at the end")
+    if not unquote(name):
+        raise ValueError("the name of a resource cannot be empty")
+    return ResourcePattern(kind, unquote(name), LITERAL if name == word else PREFIXED)
+
+
+def sentence_of(acl: Acl) -> str:
+    """The one sentence by which an ACL is compared; it leaves out the principal."""
+    return _sentence(acl.pattern, (acl.entry.operation,), acl.entry.host, acl.entry.permission)
+
+
+def join(sentences: Iterable[str]) -> list[str]:
+    """Few sentences for the same ACLs: one for all operations on a resource. Sorted: topics first, denials last."""
+    operations = dict[tuple[str, ResourcePattern, str], set[str]]()
+    for pattern, names, host, permission in map(_parse, sentences):
+        operations.setdefault((permission, pattern, host), set()).update(names)
+    kinds = [*OPERATIONS]
+    return [
+        _sentence(
+            pattern, tuple(sorted(operations[permission, pattern, host], key=ALL_OPERATIONS.index)), host, permission
+        )
+        for permission, pattern, host in sorted(operations, key=lambda key: (key[0], kinds.index(key[1].kind), key))
+    ]
+
+
+@lru_cache(CACHED)
+def _sentence(pattern: ResourcePattern, operations: tuple[str, ...], host: str, permission: str) -> str:
+    name = quote(pattern.name) + "*" * (pattern.match == PREFIXED)
+    name = EVERY if pattern[1:] == (EVERY, LITERAL) else name
+    verbs = "+".join(map(_word, operations))
+    if pattern == ("CLUSTER", CLUSTER, LITERAL):
+        words = [verbs, "cluster"]
+    elif pattern.kind == "TOPIC" and kind_of(name) is None:
+        words = [verbs, name]
+    elif permission == ALLOW and operations == (USUAL_OPERATION.get(pattern.kind),):
+        words = [_word(pattern.kind), name]
+    else:
+        words = [verbs, _word(pattern.kind), name]
+    return " ".join(["deny"] * (permission == DENY) + words + ["from", quote(host)] * (host != EVERY))
+
+
+def is_denial(sentence: str) -> bool:
+    """sentence: of `sentence_of`"""
+    return sentence.startswith("deny ")
+
+
+def is_expressible(acl: Acl) -> bool:
+    """Whether kcli knows all parts of an ACL; a newer release of Kafka may have other operations or types."""
+    return "UNKNOWN" not in (acl.pattern.kind, acl.pattern.match, acl.entry.operation, acl.entry.permission)
+
+
+def acls_of(principal: str, sentences: Iterable[str]) -> list[Acl]:
+    return [acl for sentence in sentences for acl in parse(principal, sentence)]
+
+
+def all_acls(state: State) -> list[Acl]:
+    return [acl for (section, name), values in state.items() if section == ACLS for acl in acls_of(name, values)]

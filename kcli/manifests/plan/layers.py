@@ -1,0 +1,117 @@
+"""Several files as one document: variables are replaced, other spellings of names unified, later values override."""
+
+import re
+from collections.abc import Mapping, Sequence
+
+from kcli.manifests.model import ACLS, PARTITIONS, QUOTAS, REPLICAS, TOPICS, USERS, Node, Problem, Severity
+from kcli.manifests.plan import names
+from kcli.manifests.plan.values import QUOTA_NAMES
+
+VARIABLE = re.compile(r"\$\$\{|\$\{([^}]*)\}?")
+VARIABLE_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+TOPIC_FIELDS = {
+    "num.partitions": PARTITIONS,
+    "replication.factor": REPLICAS,
+    "replication-factor": REPLICAS,
+}
+Path = tuple[str, ...]
+
+
+def expand(text: str, environment: Mapping[str, str]) -> str:
+    """Replace ${NAME}; $${ stands for ${. Raises ValueError, which quotes nothing of the text but a variable's name.
+
+    An empty variable is refused, too: it would turn "${TEAM}*" into a pattern for everything.
+    """
+
+    def value(match: re.Match[str]) -> str:
+        if match[1] is None:
+            return "${"
+        if not VARIABLE_NAME.fullmatch(match[1]) or not match[0].endswith("}"):
+            raise ValueError("a variable is written ${NAME}; write $${ for these two characters themselves")
+        if not environment.get(match[1]):
+            raise ValueError(f"the variable {match[1]} is {'empty' if match[1] in environment else 'not set'}")
+        return environment[match[1]]
+
+    return VARIABLE.sub(value, text) if "${" in text else text
+
+
+def escape(text: str) -> str:
+    """The text that `expand` turns into this one."""
+    return text.replace("${", "$${")
+
+
+def unified_key(path: Path, key: str) -> str:
+    """The one spelling of a name below a path. Raises ValueError."""
+    if path in ((ACLS,), (QUOTAS,)):
+        return names.key_of(names.resource_of(path[0], key))
+    if path in (("defaults",), ("require",)) or (len(path) == 2 and path[0] == TOPICS):
+        return TOPIC_FIELDS.get(key, key)
+    if len(path) == 2 and path[0] == QUOTAS:
+        return QUOTA_NAMES.get(key, key)
+    return key.upper() if len(path) == 2 and path[0] == USERS else key
+
+
+def combine(sources: Sequence[Sequence[Node]], environment: Mapping[str, str]) -> tuple[Node, list[Problem]]:
+    """One document, and what is wrong with the others.
+
+    sources  the documents of each file or folder on the command line. The lists of one source add up; a list of a
+             later source replaces that of an earlier one
+    """
+    problems = list[Problem]()
+    combined = Node({}, "", 0)
+    for documents in sources:
+        layer = Node({}, "", 0)
+        for document in documents:
+            if isinstance(document.value, Mapping):
+                layer = _merge(layer, _prepare(document, (), environment, problems), (), None)
+            else:
+                problems.append(Problem(document.file, document.line, "", "a manifest has sections, such as topics:"))
+        combined = _merge(combined, layer, (), problems)
+    return combined, problems
+
+
+def _prepare(node: Node, path: Path, environment: Mapping[str, str], problems: list[Problem]) -> Node:
+    """A node with unified names, and without variables except in passwords."""
+    if isinstance(node.value, tuple):
+        return node._replace(value=tuple(_prepare(item, path, environment, problems) for item in node.value))
+    if isinstance(node.value, str):
+        if "${" not in node.value or (path[0] == USERS and path[-1] != "iterations"):
+            return node
+        try:
+            return node._replace(value=expand(node.value, environment))
+        except ValueError as error:
+            problems.append(Problem(node.file, node.line, ".".join(path), str(error)))
+    if not isinstance(node.value, Mapping):
+        return node
+    children = dict[str, Node]()
+    for key, child in node.value.items():
+        try:
+            name = unified_key(path, expand(key, environment))
+            if name in children:
+                raise ValueError(f"line {children[name].line} says that already")
+            children[name] = _prepare(child, (*path, name), environment, problems)
+        except ValueError as error:
+            problems.append(Problem(child.file, child.line, ".".join((*path, key)), str(error)))
+    return Node(children, node.file, node.line)
+
+
+def _merge(earlier: Node, later: Node, path: Path, replaced: list[Problem] | None) -> Node:
+    """replaced: gets a warning for each list of ACLs that loses sentences; None: lists add up"""
+    if isinstance(earlier.value, Mapping) and isinstance(later.value, Mapping):
+        children = dict(earlier.value)
+        for key, child in later.value.items():
+            children[key] = _merge(children[key], child, (*path, key), replaced) if key in children else child
+        return later._replace(value=children)
+    if isinstance(earlier.value, Mapping) and later.value is None:
+        return earlier  # a name without anything below it
+    if isinstance(earlier.value, tuple) and isinstance(later.value, tuple) and path[0] in (ACLS, "manages"):
+        if replaced is None:
+            return later._replace(value=earlier.value + later.value)
+        if path[0] == ACLS and not _texts(earlier.value) <= _texts(later.value):
+            message = f"this list replaces that of {earlier.file}, line {earlier.line}"
+            replaced.append(Problem(later.file, later.line, ".".join(path), message, Severity.WARNING))
+    return later
+
+
+def _texts(nodes: Sequence[Node]) -> set[str]:
+    return {node.value for node in nodes if isinstance(node.value, str)}

@@ -1,0 +1,118 @@
+"""What a prune must not delete: things that are missing from the files only by accident, and the logins it needs."""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kcli.client.model.acls import EVERY, AccessQuestion, Acl
+from kcli.errors import few_of
+from kcli.manifests.model import ACLS, SECTIONS, TOPICS, USERS, Change, Gap, Manifest, Node, Plan, Resource, Step
+from kcli.manifests.plan import acl_sentences, names
+from kcli.manifests.plan.access import AccessChange
+from kcli.manifests.plan.diff import NOUNS, title
+from kcli.report import printable
+from kcli_protocol.acls import EVERYBODY
+
+MANAGES = "manages"
+# The first line of an export. With it, a file that has lost its end differs from one that never had `manages`.
+EXPORT_COMMENT = "Exported by kcli. Keep `manages` at the end: a file that is cut off then cannot prune."
+MAY_BE_CUT = "`manages` is not at the end of its file, so a file that was cut off would not be noticed. Move it there."
+
+
+class Login(NamedTuple):
+    """principal: None if only the brokers know it. mechanism: of SASL, in capitals; None: unknown"""
+
+    principal: str | None
+    mechanism: str | None = None
+
+
+def gaps_of(file: str, text: str, documents: Sequence[Node]) -> Iterator[Gap]:
+    """The signs that a file has lost a part."""
+    roots = [document.value for document in documents if isinstance(document.value, dict)]
+    if not documents:
+        yield Gap(f"{file} is empty. Restore it, or remove it.")
+    elif has_lost_its_end(text, documents):
+        yield Gap(f"{file} is an export that has lost `manages`. If it is complete, remove its first line.")
+    for root in roots:
+        for section in filter(root.__contains__, SECTIONS):
+            if root[section].value is None:
+                message = f"{file}, line {root[section].line}: {section} has nothing below it. For none, write {{}}."
+                # Behind the last name of a file, other sections may be missing, too.
+                yield Gap(message, None if section == [*root][-1] else section)
+
+
+def has_lost_its_end(text: str, documents: Sequence[Node]) -> bool:
+    """Whether a file has an export that lacks `manages`."""
+    endings = sum(isinstance(document.value, dict) and MANAGES in document.value for document in documents)
+    return text.count(f"# {EXPORT_COMMENT}") > endings
+
+
+def with_safeguards(plan: Plan, manifest: Manifest, own: Login, brokers: Login) -> Plan:
+    """The plan of a prune, with refusals if it may delete what the user cannot have meant."""
+    removals = [change for change in plan.changes if None in change.new.values()]
+    sections = {change.resource.section for change in removals}
+    refusals = [gap.message for gap in manifest.gaps if removals and gap.section in (None, *sections)]
+    refusals = refusals or [*_emptied_sections(manifest, removals)]
+    refusals += _lost_passwords(removals, own, brokers)
+    refusals += _lost_rights(plan, own.principal)
+    deletes_topics = any(change.step == Step.DELETE_TOPICS for change in removals)
+    notes = (MAY_BE_CUT,) if deletes_topics and not manifest.ends_with_scope else ()
+    return plan._replace(refusals=(*plan.refusals, *map(printable, refusals)), notes=(*plan.notes, *notes))
+
+
+def _emptied_sections(manifest: Manifest, removals: Sequence[Change]) -> Iterator[str]:
+    """Only `{}` says that a section is meant to be empty: no failed write, merge or pipe leaves that behind."""
+    kept = {resource.section for resource in manifest.resources if not names.is_internal(resource)}
+    for section in NOUNS:
+        deleted = {title(change.resource): None for change in removals if change.resource.section == section}
+        if not deleted or section in kept:
+            continue
+        message = f"The files have no {section}, so they may be incomplete: --prune would delete {few_of(deleted)}."
+        if section == TOPICS and EVERY in (manifest.scope or {}).get(TOPICS, ()):
+            yield f"{message} To delete all topics, use kcli topics --delete."
+        elif section not in manifest.empty_sections:
+            yield f"{message} If there should be none, write {section}: {{}}"
+
+
+def _lost_passwords(removals: Sequence[Change], own: Login, brokers: Login) -> Iterator[str]:
+    for change in removals:
+        user = change.resource.name
+        for login, who in ((own, "This command logs"), (brokers, "The brokers log")):
+            is_used = login.principal == names.USER_TYPE + user and login.mechanism in (None, *change.new)
+            if change.resource.section == USERS and is_used:
+                yield f"{who} in as {user}, whose password --prune would delete. {_advice(change.resource)}"
+                break
+
+
+def _lost_rights(plan: Plan, principal: str | None) -> Iterator[str]:
+    """Rights that other ACLs give afterwards are not lost."""
+    revocations = [change for change in plan.changes if change.step == Step.REVOKE]
+    if not revocations:
+        return
+    after = AccessChange(plan.seen, plan.changes).after
+    for change in revocations:
+        for acl in acl_sentences.acls_of(change.resource.name, change.new):
+            need = _who_needs(acl, principal)
+            holder = principal if principal and acl.entry.principal == EVERYBODY else acl.entry.principal
+            question = AccessQuestion(holder, acl.entry.host, acl.entry.operation, acl.pattern.kind, acl.pattern.name)
+            if need and not after.allows(question):
+                loss = f"{need} '{acl_sentences.sentence_of(acl)}', which --prune would revoke"
+                yield f"{title(change.resource)}: {loss}. {_advice(change.resource)}"
+                break
+
+
+def _who_needs(acl: Acl, principal: str | None) -> str | None:
+    """Whether this command or the brokers may depend on an ACL, as the beginning of a sentence."""
+    on_cluster = acl.entry.operation if acl.pattern.kind == "CLUSTER" else None
+    if acl.entry.principal == principal:
+        return "this command is logged in with the right"
+    if on_cluster in ("ALL", "CLUSTER_ACTION"):
+        return "brokers may need the right"
+    # Whoever revokes ACLs has this right. With a certificate or a token, only the brokers know who that is.
+    if on_cluster == "ALTER" and (principal is None or acl.entry.principal == EVERYBODY):
+        return "this command may be logged in with the right"
+    return None
+
+
+def _advice(resource: Resource) -> str:
+    other_tool = "acls --remove" if resource.section == ACLS else "configs --alter"
+    return f"Add it to the files, leave its user out of `manages`, or use kcli {other_tool}."

@@ -1,0 +1,143 @@
+"""What a run has changed, and the plan that reverts it as far as that is possible."""
+
+from collections.abc import Iterable, Mapping
+
+from kcli.manifests.model import (
+    FEATURES,
+    ID,
+    PARTITIONS,
+    RANGE,
+    REPLICAS,
+    TOPICS,
+    UNSPECIFIED,
+    USERS,
+    Change,
+    Edit,
+    Plan,
+    Resource,
+    State,
+    Step,
+    Values,
+)
+from kcli.manifests.plan import names
+from kcli.manifests.plan.diff import ordered_changes, shown, title
+from kcli.topics.plan import internal_topics
+
+Fields = Mapping[str, tuple[str | None, str | None]]  # the value before a run, and after it
+Record = Mapping[Resource, Fields]
+
+
+def with_changes(record: Record, changes: Iterable[Change]) -> Record:
+    """The record of a run after more changes.
+
+    A run that was killed may have recorded changes that it never sent; then the value that is seen later counts. But
+    replicas that are only partly added keep the number from before.
+    """
+    result = dict(record)
+    for change in changes:
+        fields = dict(result.get(change.resource, {}))
+        for field, new in change.new.items():
+            old = change.old[field]
+            if field in fields and (old == fields[field][1] or (field == REPLICAS and RANGE in (old or ""))):
+                old = fields[field][0]
+            fields[field] = old, new
+        result[change.resource] = fields
+    return result
+
+
+def with_topic_ids(record: Record, state: State) -> Record:
+    """The record with the ids that it lacks: `undo` must not touch another topic of the same name."""
+    result = dict(record)
+    for resource, fields in record.items():
+        if resource.section == TOPICS and resource in state:
+            topic_id = state[resource][ID]
+            old_id, new_id = fields.get(ID, (topic_id, UNSPECIFIED))
+            if new_id == UNSPECIFIED:
+                result[resource] = {**fields, ID: (old_id, topic_id)}
+    return result
+
+
+def moved_topics(record: Record) -> list[str]:
+    """The topics whose number of replicas a run has changed, or has begun to."""
+    topics = ((resource.name, fields) for resource, fields in record.items() if resource.section == TOPICS)
+    return [name for name, fields in topics if None not in fields.get(REPLICAS, (None,))]
+
+
+def plan_undo(record: Record, state: State) -> Plan:
+    """The changes that restore former values. What others have changed since is left as it is; `notes` name it."""
+    edits, notes = dict[Resource, Edit](), list[str]()
+    for resource, fields in record.items():
+        current = state.get(resource, {})
+        if resource.section == TOPICS and ID in fields and fields[ID][0] != fields[ID][1]:
+            edits[resource], reasons = _undo_existence(fields, current)
+        elif resource.section == TOPICS and not current:
+            reasons = ["it has been deleted since"]
+        elif resource.section == TOPICS and ID in fields and fields[ID][0] != current[ID]:
+            reasons = ["it has been deleted and created again since"]
+        else:
+            edits[resource], reasons = _undo_fields(resource, fields, current)
+        notes += [f"Cannot be restored: {title(resource)}: {reason}." for reason in reasons]
+    return Plan(state, ordered_changes(state, edits), notes=tuple(notes))
+
+
+def _undo_existence(fields: Fields, current: Values) -> tuple[Edit, list[str]]:
+    old_id, new_id = fields[ID]
+    if old_id is None:
+        if current and new_id not in (UNSPECIFIED, current[ID]):
+            return {}, ["it has been deleted and created again since, and stays"]
+        return {ID: None} if current else {}, []
+    if current:
+        return {}, [] if current[ID] == old_id else ["its records and offsets are lost; a topic of this name exists"]
+    former = {field: old for field, (old, _) in fields.items() if old is not None} | {ID: UNSPECIFIED}
+    former[REPLICAS] = former[REPLICAS].rpartition(RANGE)[2]
+    return former, ["its records and the offsets of its groups are lost; it is created empty"]
+
+
+def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[Edit, list[str]]:
+    edit, reasons = dict[str, str | None](), list[str]()
+    for field, (old, new) in fields.items():
+        now = current.get(field)
+        if resource.section == USERS and old is not None:
+            if now == new:
+                reasons.append(f"its former {field} password, which brokers do not report")
+        elif now == old:
+            continue
+        elif now != new and not (field == REPLICAS and RANGE in (now or "")):
+            reasons.append(f"{field} has been changed again since, and stays {shown(resource, field, now)}")
+        elif reason := _why_permanent(resource, field, old):
+            reasons.append(reason)
+        else:
+            edit[field] = old
+    return edit, reasons
+
+
+def _why_permanent(resource: Resource, field: str, old: str | None) -> str | None:
+    if resource.section == FEATURES:
+        return f"level {old} of {field}; going down may lose metadata, and is left to kcli features downgrade"
+    if resource.section == TOPICS and field == PARTITIONS:
+        return f"its former {old} partition(s), since Kafka never removes partitions"
+    if resource.section == TOPICS and field == REPLICAS and RANGE in (old or ""):
+        return f"its partitions had different numbers of replicas, {old}; see kcli reassign rollback"
+    return None
+
+
+def without_losses(plan: Plan, entry: str, *, prune: bool) -> Plan:
+    """The plan of an undo that keeps the topics which have got records since they were created.
+
+    plan   with costs
+    prune  whether only internal topics are kept
+    """
+    staying, notes = set[tuple[Step, Resource]](), list[str]()
+    for change in plan.changes:
+        if change.step != Step.DELETE_TOPICS or not (cost := plan.costs[change.key]).deletes_records:
+            continue
+        if names.is_internal(change.resource):
+            reason = internal_topics.warning(change.resource.name)
+        elif prune:
+            continue
+        else:
+            reason = f"'undo {entry} --prune' deletes it; that {'; '.join(cost.notes)}."
+        staying.add(change.key)
+        notes.append(f"Stays: {title(change.resource)}. {reason}")
+    changes = tuple(change for change in plan.changes if change.key not in staying)
+    return plan._replace(changes=changes, notes=(*plan.notes, *notes))

@@ -1,0 +1,130 @@
+"""Values as people write them (7d, 20MB/s), and their exact forms, which brokers get and which can be compared."""
+
+import math
+import re
+from collections.abc import Iterable, Mapping
+from fractions import Fraction
+from functools import lru_cache
+
+from kcli.manifests.model import ACLS, ID, PARTITIONS, QUOTAS, REPLICAS, USERS
+from kcli.text.quantities import parse_rate
+
+MILLISECONDS = {"w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "min": 60_000, "ms": 1, "m": 60_000, "s": 1000}
+DURATION_PART = re.compile(rf"([0-9]{{1,19}}(?:\.[0-9]{{1,9}})?) *({'|'.join(MILLISECONDS)}) *")
+DURATION_UNITS = {unit: MILLISECONDS[unit] for unit in ("d", "h", "m", "s")}
+SIZE_UNITS = {"TiB": 1 << 40, "TB": 10**12, "GiB": 1 << 30, "GB": 10**9, "MiB": 1 << 20, "MB": 10**6, "KiB": 1 << 10}
+MAX_SHORT = 100_000  # a larger number with a unit is no easier to read than the plain one
+UNLIMITED_WORDS = ("forever", "unlimited")
+UNLIMITED = "-1"
+INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
+NUMBER = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
+QUOTA_NAMES = {
+    "producer": "producer_byte_rate",
+    "consumer": "consumer_byte_rate",
+    "requests": "request_percentage",
+    "mutations": "controller_mutation_rate",
+    "connections": "connection_creation_rate",
+}
+SHORT_QUOTA_NAMES = {exact: short for short, exact in QUOTA_NAMES.items()}
+# Lists whose order means nothing.
+SETS = ("cleanup.policy", "log.cleanup.policy")
+CACHED = 4096  # thousands of topics have a few different values
+
+
+@lru_cache(CACHED)
+def exact_setting(name: str, text: str, kind: str | None) -> str:
+    """The one spelling of a setting's value. kind: its type in the catalog, if it is there. Raises ValueError."""
+    text = text.strip()
+    if kind in ("int", "long", "short") or (kind is None and name.endswith((".ms", ".bytes"))):
+        return _integer(name, text)
+    if kind == "double":
+        return repr(_number(text))
+    if kind == "boolean":
+        if text.lower() not in ("true", "false"):
+            raise ValueError(f"'{text}' is neither true nor false")
+        return text.lower()
+    if kind == "list":
+        items = dict.fromkeys(item.strip() for item in text.split(","))
+        return ",".join(sorted(items) if name in SETS else items)
+    return text
+
+
+def _integer(name: str, text: str) -> str:
+    if INTEGER.fullmatch(text):
+        return str(int(text))
+    if text in UNLIMITED_WORDS and "retention" in name:
+        return UNLIMITED
+    if name.endswith(".ms"):
+        return str(_duration_ms(text))
+    if name.endswith(".bytes"):
+        return str(_size(text))
+    raise ValueError(f"'{text}' is not a whole number")
+
+
+def _duration_ms(text: str) -> int:
+    total = sum(Fraction(number) * MILLISECONDS[unit] for number, unit in DURATION_PART.findall(text))
+    if not text or DURATION_PART.sub("", text) or total != int(total):
+        raise ValueError(f"'{text}' is not a duration. Write milliseconds, or 45s, 30m, 12h, 7d, 1h30m.")
+    return int(total)
+
+
+def _size(text: str) -> int:
+    try:
+        return parse_rate(text)
+    except ValueError:
+        raise ValueError(f"'{text}' is not a size. Write bytes, or 500kB, 20MB, 1GiB.") from None
+
+
+def _number(text: str) -> float:
+    if not NUMBER.fullmatch(text) or not math.isfinite(float(text)):
+        raise ValueError(f"'{text}' is not a number")
+    return float(text)
+
+
+def exact_quota(name: str, text: str) -> str:
+    """name: Kafka's. Raises ValueError."""
+    text = text.strip().removesuffix("%" if name == QUOTA_NAMES["requests"] else "/s")
+    number = _size(text) if name.endswith("_byte_rate") and not NUMBER.fullmatch(text) else _number(text)
+    return quota_text(float(number))
+
+
+def quota_text(number: float) -> str:
+    return str(int(number)) if number.is_integer() else repr(number)
+
+
+def in_order(fields: Iterable[str]) -> list[str]:
+    """The fields of a resource as kcli lists them: partitions and replicas first, and no id."""
+    return sorted({*fields} - {ID}, key=lambda field: (field != PARTITIONS, field != REPLICAS, field))
+
+
+def short_field(section: str, field: str) -> str:
+    """The name of a field as kcli writes it into files and plans."""
+    if section == QUOTAS:
+        return SHORT_QUOTA_NAMES.get(field, field)
+    return field.lower() if section == USERS else field
+
+
+@lru_cache(CACHED)
+def short_value(section: str, field: str, value: str) -> str:
+    """An exact value as kcli writes it into files and plans. Reading it gives the same value: nothing is rounded."""
+    if section in (ACLS, USERS):
+        return value
+    if field == QUOTA_NAMES["requests"]:
+        return f"{value}%"
+    if not INTEGER.fullmatch(value):
+        return value
+    if value == UNLIMITED and field.endswith(("retention.ms", "retention.bytes")):
+        return UNLIMITED_WORDS[0] if field.endswith(".ms") else UNLIMITED_WORDS[1]
+    if field.endswith("_byte_rate"):
+        size = _with_unit(int(value), SIZE_UNITS)
+        return size if size == value else f"{size}/s"
+    if field.endswith(".ms"):
+        return _with_unit(int(value), DURATION_UNITS)
+    return _with_unit(int(value), SIZE_UNITS) if field.endswith(".bytes") else value
+
+
+def _with_unit(number: int, units: Mapping[str, int]) -> str:
+    """In the first unit that divides the number."""
+    fitting = (unit for unit, size in units.items() if 0 < number < MAX_SHORT * size and number % size == 0)
+    unit = next(fitting, None)
+    return str(number) if unit is None else f"{number // units[unit]}{unit}"

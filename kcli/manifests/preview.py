@@ -1,0 +1,185 @@
+"""Find out what a plan will cost, whom it may lock out, and what the cluster would refuse. Nothing is changed."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
+from itertools import groupby
+
+from kcli.access import authorizer
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource
+from kcli.client.model.offsets import LATEST
+from kcli.command_line.options import now_ms
+from kcli.errors import Failure, Refused
+from kcli.manifests import activity, render, replicas, requests
+from kcli.manifests.cluster_state import config_resource, moves_in_progress
+from kcli.manifests.model import ACLS, REPLICAS, TOPICS, Change, Cost, Plan, Resource, State, Step
+from kcli.manifests.plan import access, costs, diff, values
+from kcli.manifests.plan.access import Use
+from kcli.manifests.settings_catalog import catalog
+from kcli.reassignments.plan.preview import copy_warnings, preview
+from kcli.topics.plan import internal_topics
+from kcli.topics.plan.retention import RETENTION
+from kcli.topics.plan.selection import MIN_ISR
+from kcli.topics.record_counts import count_records_before
+from kcli_protocol.errors import ErrorCode
+
+SETTINGS_STEPS = (Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS)
+DISRUPTIVE_STEPS = (Step.ADD_PARTITIONS, Step.DELETE_TOPICS)
+# The controller knows more than the broker that was read: the plan is outdated.
+OUTDATED = (ErrorCode.TOPIC_ALREADY_EXISTS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_PARTITIONS)
+Costs = dict[tuple[Step, Resource], Cost]
+
+
+def with_effects(admin: Admin, plan: Plan, principal: str | None) -> Plan:
+    """The plan with costs and warnings, by requests that only read. principal: of this command, if it is known"""
+    return _Preview(admin, plan).complete(principal)
+
+
+def with_validation(admin: Admin, plan: Plan) -> tuple[Plan, bool]:
+    """The plan with what the cluster would refuse, and whether a newer state of the cluster may be the reason."""
+    if plan.refusals:
+        return plan, False
+    refusals = requests.Refusals()
+    for _, changes in groupby(plan.changes, key=lambda change: change.step):
+        refusals += requests.validate(admin, [*changes])
+    lines = tuple(render.refusals(refusals))
+    return plan._replace(refusals=lines), any(refused.code in OUTDATED for _, refused in refusals)
+
+
+class _Preview:
+    def __init__(self, admin: Admin, plan: Plan) -> None:
+        self._admin, self._plan = admin, plan
+        self._warnings, self._refusals = list(plan.warnings), list(plan.refusals)
+
+    def complete(self, principal: str | None) -> Plan:
+        inherited = self._inherited()
+        all_costs = self._retention_costs(inherited) | self._replica_costs(inherited) | self._disruption_costs()
+        all_costs |= {change.key: costs.of_broker_settings(change) for change in self._changes(Step.BROKER_SETTINGS)}
+        self._warnings += [*self._access_warnings(), *access.own_losses(principal, self._plan.changes)]
+        self._warnings += access.unseen_losses(self._plan.seen, self._plan.changes)
+        self._refuse_partitions_of_moving_topics()
+        self._refuse_harm_to_internal_topics()
+        return self._plan._replace(
+            costs=all_costs, inherited=inherited, warnings=tuple(self._warnings), refusals=tuple(self._refusals)
+        )
+
+    def _changes(self, *steps: Step) -> list[Change]:
+        return [change for change in self._plan.changes if change.step in steps]
+
+    def _inherited(self) -> State:
+        """The values in effect now for the settings that change, and for those that their effects depend on."""
+        changes = self._changes(*SETTINGS_STEPS, *replicas.STEPS)
+        resources = {config_resource(change.resource): change.resource for change in changes}
+        names = sorted({*RETENTION, MIN_ISR, *(name for change in changes for name in change.new)} - {REPLICAS})
+        responses = self._admin.describe_configs([*resources], names) if resources else {}
+        state = dict[Resource, dict[str, str]]()
+        for key, settings in responses.items():
+            resource = resources[key]
+            for name, value, *_ in () if isinstance(settings, Refused) else settings:
+                with suppress(ValueError):  # a value of another type than in Apache Kafka is not shown
+                    if value is not None:
+                        exact = values.exact_setting(name, value, catalog().types[resource.section].get(name))
+                        state.setdefault(resource, {})[name] = exact
+        return state
+
+    @cached_property
+    def _broker_retention(self) -> Mapping[str, str]:
+        """What topics get that have no retention settings; empty if the brokers do not tell."""
+        broker = ConfigResource("broker", str(self._admin.describe_cluster().brokers[0].id))
+        settings = self._admin.describe_configs([broker], costs.BROKER_RETENTION)[broker]
+        return {} if isinstance(settings, Refused) else costs.default_retention(settings)
+
+    def _retention_costs(self, inherited: State) -> Costs:
+        losses = {}
+        for change in self._changes(Step.TOPIC_SETTINGS):
+            is_removed = any(change.new.get(name, name) is None for name in RETENTION)
+            defaults = self._broker_retention if is_removed else {}
+            if loss := costs.retention_loss(change, inherited.get(change.resource, {}), defaults):
+                losses[change.key] = loss
+        now = now_ms()
+        ages = {key[1].name: loss.limits.ms for key, loss in losses.items()}
+        counts = self._count({topic: max(now - age, 0) for topic, age in ages.items() if age is not None})
+        return {key: costs.of_retention(loss, counts.get(key[1].name)) for key, loss in losses.items()}
+
+    def _count(self, times_ms: Mapping[str, int]) -> Mapping[str, int]:
+        """Topics whose records cannot be counted are left out; the plan says that their number is unknown."""
+        try:
+            return count_records_before(self._admin, times_ms) if times_ms else {}
+        except Failure:
+            return {}
+
+    def _replica_costs(self, inherited: State) -> Costs:
+        changes = self._changes(*replicas.STEPS)
+        if not changes:
+            return {}
+        try:
+            current, moves = replicas.plan_moves(self._admin, changes)
+        except Failure as failure:
+            self._refusals.append(". ".join(failure.lines))
+            return {}
+        settings_after = diff.outcome(self._changes(Step.TOPIC_SETTINGS), inherited)
+        min_isr = {
+            resource.name: int(count)
+            for resource, settings in settings_after.items()
+            if resource.section == TOPICS and (count := settings.get(MIN_ISR))
+        }
+        effects = preview(current.layout, moves, min_isr=min_isr, disks=current.disks)
+        self._warnings += [*effects.warnings, *copy_warnings(current.layout, moves)]
+        by_topic = costs.of_moves(current.layout, moves)
+        return {change.key: by_topic[change.resource.name] for change in changes if change.resource.name in by_topic}
+
+    def _refuse_partitions_of_moving_topics(self) -> None:
+        """New partitions would get as many replicas as the first one has in the middle of its move."""
+        growing = {change.resource for change in self._changes(Step.ADD_PARTITIONS)}
+        growing -= {change.resource for change in self._changes(*replicas.STEPS)}  # these wait for their moves
+        moving = {Resource(TOPICS, topic) for topic, _ in moves_in_progress(self._admin)} if growing else set()
+        self._refusals += [
+            f"{diff.title(resource)} cannot get partitions before its reassignment has ended."
+            for resource in sorted(growing & moving)
+        ]
+
+    def _refuse_harm_to_internal_topics(self) -> None:
+        """`defaults` reach an internal topic that the files name, and --yes would agree to that unseen."""
+        harmed = (
+            change.resource.name
+            for change in self._changes(Step.ADD_PARTITIONS, Step.TOPIC_SETTINGS)
+            if change.step == Step.ADD_PARTITIONS or internal_topics.ends_compaction(change.new)
+        )
+        advice = "Only kcli topics and kcli configs add partitions to it, or end its compaction."
+        self._refusals += [f"{warning} {advice}" for warning in internal_topics.warnings(harmed)]
+
+    def _disruption_costs(self) -> Costs:
+        changes = self._changes(*DISRUPTIVE_STEPS)
+        readers = dict[str, set[str]]()
+        for use in self._group_uses if changes else ():
+            if use.group is not None:
+                readers.setdefault(use.name, set()).add(use.group)
+        counts = self._count({change.resource.name: LATEST for change in self._changes(Step.DELETE_TOPICS)})
+        return {
+            change.key: costs.of_disruption(change, counts.get(name), sorted(readers.get(name, ())))
+            for change in changes
+            for name in [change.resource.name]
+        }
+
+    @cached_property
+    def _group_uses(self) -> Sequence[Use]:
+        try:
+            return activity.group_uses(self._admin)
+        except Failure as failure:
+            self._warnings.append(f"Which groups are affected is unknown: {failure.message}")
+            return ()
+
+    def _access_warnings(self) -> Iterator[str]:
+        changes, seen = self._plan.changes, self._plan.seen
+        if not any(change.resource.section == ACLS or change.step in access.TAKING_STEPS for change in changes):
+            return
+        change = access.AccessChange(seen, changes)
+        uses = [*self._group_uses]
+        try:
+            topics = [topic.name for topic in self._admin.list_topics()]
+            uses += activity.producer_uses(self._admin, change.topics_at_risk(topics))
+        except Failure as failure:
+            yield f"Which producers are affected is unknown: {failure.message}"
+        is_open = authorizer.settings(self._admin).allows_if_no_acl is not False
+        yield from access.warnings(change, uses, may_allow_without_acl=is_open)

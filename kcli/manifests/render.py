@@ -1,0 +1,246 @@
+"""Plans of manifests and their results: as text, and as data for --output json."""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+
+from kcli.errors import Refused, few_lines, few_of
+from kcli.manifests.model import ACLS, ID, QUOTAS, USERS, Change, Cost, Plan, Problem, Severity, Step, Values
+from kcli.manifests.plan import acl_sentences
+from kcli.manifests.plan.diff import shown, title
+from kcli.manifests.plan.values import in_order, short_field
+from kcli.report import printable
+from kcli.text.units import count_of
+
+DRY_RUN = "Nothing was changed (--dry-run).\n"
+MAX_PROBLEMS, MAX_LOSSES = 50, 40  # lines
+MAX_PROBLEM_LENGTH = 400
+ADD, CHANGE, REMOVE = "add", "change", "remove"
+SIGNS = {ADD: "+", CHANGE: "~", REMOVE: "-"}
+SETTINGS_STEPS = (Step.BROKER_SETTINGS, Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS)
+ACTIVITIES = {
+    Step.FEATURES: "Upgrading features",
+    Step.BROKER_SETTINGS: "Changing settings of brokers",
+    Step.CREATE_TOPICS: "Creating topics",
+    Step.ADD_REPLICAS: "Adding replicas",
+    Step.TOPIC_SETTINGS: "Changing settings of topics",
+    Step.REMOVE_REPLICAS: "Removing replicas",
+    Step.ADD_PARTITIONS: "Adding partitions",
+    Step.GROUP_SETTINGS: "Changing settings of groups",
+    Step.SET_QUOTAS: "Setting quotas",
+    Step.DENY: "Adding ACLs that deny",
+    Step.GRANT: "Granting access",
+    Step.SET_PASSWORDS: "Setting passwords",
+    Step.DELETE_PASSWORDS: "Deleting passwords",
+    Step.REVOKE: "Revoking access",
+    Step.REMOVE_DENIALS: "Removing ACLs that deny",
+    Step.REMOVE_QUOTAS: "Removing quotas",
+    Step.DELETE_TOPICS: "Deleting topics",
+}
+
+
+def problems(rows: Sequence[Problem], *, as_warnings: bool = False) -> list[str]:
+    def line(problem: Problem) -> str:
+        label = "warning: " if as_warnings or problem.severity == Severity.WARNING else ""
+        path = f"{problem.path}: " if problem.path else ""
+        text = printable(f"{problem.file}, line {problem.line}: {label}{path}{problem.message}")
+        return text if len(text) <= MAX_PROBLEM_LENGTH else f"{text[:MAX_PROBLEM_LENGTH]} ..."
+
+    return few_lines([*map(line, rows)], MAX_PROBLEMS)
+
+
+def action(change: Change) -> str:
+    """Settings of something that exists are changed, even if they are set for the first time."""
+    if all(value is None for value in change.new.values()):
+        return REMOVE
+    is_new = all(value is None for value in change.old.values())
+    return (
+        ADD
+        if is_new and (change.step == Step.CREATE_TOPICS or change.resource.section in (ACLS, USERS, QUOTAS))
+        else CHANGE
+    )
+
+
+def _shown_action(change: Change) -> str:
+    """A setting that returns to its default must not look like a deleted topic."""
+    return CHANGE if change.step in SETTINGS_STEPS else action(change)
+
+
+def plan_text(plan: Plan, cluster: str) -> str:
+    """The whole plan, in the order in which it is carried out."""
+    changes = [
+        line
+        for change in plan.changes
+        for line in (
+            *_lines(change, SIGNS[_shown_action(change)], plan.inherited.get(change.resource, {})),
+            *(f"    {note}" for note in plan.costs.get(change.key, Cost()).notes),
+        )
+    ]
+    blocks = [
+        [f"Cluster {cluster}"],
+        changes,
+        _block("Extra in the cluster; only apply --prune deletes it:", _extra_lines(plan.extras)),
+        _block("Extra in the cluster, and outside of manages; never deleted:", _extra_lines(plan.unowned)),
+        _block("What may break:", (f"! {warning}" for warning in plan.warnings)),
+        [*plan.notes, summary(plan)],
+    ]
+    return "\n".join("".join(f"{line}\n" for line in block) for block in blocks if block)
+
+
+def _block(heading: str, lines: Iterable[str]) -> list[str]:
+    rows = [*lines]
+    return [heading, *rows] if rows else []
+
+
+def _extra_lines(changes: Iterable[Change]) -> Iterator[str]:
+    return (line for change in changes for line in _lines(change, "?", {}))
+
+
+def _lines(change: Change, sign: str, inherited: Values) -> list[str]:
+    resource, start = change.resource, f"{sign} {title(change.resource)}"
+    if resource.section == ACLS:
+        return [f"{start}: {sentence}" for sentence in acl_sentences.join(change.new)]
+    if change.step in (Step.CREATE_TOPICS, Step.DELETE_TOPICS):
+        values = change.new if change.step == Step.CREATE_TOPICS else change.old
+        fields = ", ".join(f"{field} {shown(resource, field, values[field])}" for field in in_order(values))
+        return [f"{start} ({fields})" if fields else start]
+    lines = []
+    for field, new in change.new.items():
+        old, name = change.old[field], printable(short_field(resource.section, field))
+        if resource.section == USERS:
+            text = "password" if old is None or new is None else "password is set again"
+            text += f", iterations {old} -> {new}" if old and new and old != new else ""
+        elif new is None:
+            text = shown(resource, field, old) + (" -> not set" if sign != "?" else "")
+        elif old is None and field in inherited:
+            text = f"{shown(resource, field, inherited[field])} (default) -> {shown(resource, field, new)}"
+        else:
+            text = f"{shown(resource, field, old)} -> " * (sign != SIGNS[ADD]) + shown(resource, field, new)
+        lines.append(f"{start}: {name} {text}")
+    return lines
+
+
+def _count(changes: Iterable[Change]) -> Counter[str]:
+    """A topic that is created or deleted counts once; of others each ACL and each value counts."""
+    counts = Counter[str]()
+    for change in changes:
+        counts[_shown_action(change)] += (
+            1 if change.step in (Step.CREATE_TOPICS, Step.DELETE_TOPICS) else len(change.new)
+        )
+    return counts
+
+
+def count(changes: Iterable[Change]) -> int:
+    return _count(changes).total()
+
+
+def count_changes(changes: Iterable[Change]) -> str:
+    return count_of(count(changes), "change")
+
+
+def summary(plan: Plan) -> str:
+    counts, extras = _count(plan.changes), count((*plan.extras, *plan.unowned))
+    text = (
+        f"{counts[ADD]} to add, {counts[CHANGE]} to change, {counts[REMOVE]} to remove"
+        if counts
+        else "Nothing to change"
+    )
+    return f"{text}; {extras} extra." if extras else f"{text}."
+
+
+def losses(plan: Plan) -> list[str]:
+    """The topics that a plan deletes or that lose records, for a question of their own; empty if no record is lost."""
+    rows = [
+        (change, cost)
+        for change in plan.changes
+        if (cost := plan.costs.get(change.key, Cost())).deletes_records or change.step == Step.DELETE_TOPICS
+    ]
+    if not any(cost.deletes_records for _, cost in rows):
+        return []
+    rows.sort(key=lambda row: (row[1].records is not None, -(row[1].records or 0)))
+    lines = [f"  {title(change.resource)}: {'; '.join(cost.notes)}" for change, cost in rows]
+    total = count_of(sum(cost.records or 0 for _, cost in rows), "record")
+    if any(cost.records is None for _, cost in rows):
+        total = (
+            f"{total} and an unknown number"
+            if any(cost.records for _, cost in rows)
+            else "an unknown number of records"
+        )
+    deleted = sum(change.step == Step.DELETE_TOPICS for change, _ in rows)
+    topics = f"{count_of(deleted, 'topic')} and " if deleted else ""
+    return [f"This deletes {topics}{total}:", *few_lines(lines, MAX_LOSSES)]
+
+
+def refusals(rows: Iterable[tuple[Change, Refused]]) -> list[str]:
+    """A line for each reason."""
+    by_reason = dict[str, dict[str, None]]()
+    for change, refusal in rows:
+        by_reason.setdefault(refusal.message, {})[title(change.resource)] = None
+    return [f"{few_of(titles)}: {printable(reason)}" for reason, titles in by_reason.items()]
+
+
+def unappliable(refusal: str) -> str:
+    return f"apply would refuse: {refusal}"
+
+
+def refused(plan: Plan) -> tuple[str, ...]:
+    lines = few_lines(plan.refusals, MAX_PROBLEMS)
+    return ("This cannot be carried out, and nothing was changed:", *(f"  {line}" for line in lines))
+
+
+def progress(step: Step, number: int, total: int) -> str:
+    """number: of the batch that begins, from 1 to `total`"""
+    return f"[{number}/{total}] {ACTIVITIES[step]}"
+
+
+def done(made: Sequence[Change], undo_command: str | None) -> str:
+    return f"Done: {count_changes(made)}.\n" + (f"To undo it: {undo_command}\n" if undo_command else "")
+
+
+def stopped(made: Sequence[Change], planned: Sequence[Change], undo_command: str | None) -> str:
+    text = f"Stopped after {count(made)} of {count_changes(planned)}. The same command makes a new plan, and continues."
+    return f"{text}\nTo undo what was done: {undo_command}" if undo_command else text
+
+
+def plan_data(command: str, cluster_id: str | None, plan: Plan) -> dict[str, object]:
+    def with_cost(change: Change) -> dict[str, object]:
+        cost = plan.costs.get(change.key, Cost())
+        return _change_data(change) | {
+            "deletesRecords": cost.deletes_records,
+            "records": cost.records,
+            "bytesToCopy": cost.bytes_to_copy,
+            "groups": [*cost.groups],
+            "notes": [*cost.notes],
+        }
+
+    return {
+        "action": command,
+        "clusterId": cluster_id,
+        "equal": not (plan.changes or plan.extras or plan.unowned),
+        "changes": [*map(with_cost, plan.changes)],
+        "extras": [
+            _change_data(change) | {"managed": is_managed}
+            for is_managed, changes in ((True, plan.extras), (False, plan.unowned))
+            for change in changes
+        ],
+        "warnings": [*plan.warnings],
+        "refusals": [*plan.refusals],
+        "notes": [*plan.notes],
+    }
+
+
+def _change_data(change: Change) -> dict[str, object]:
+    return {
+        "step": change.step.name.lower().replace("_", "-"),
+        "action": action(change),
+        "section": change.resource.section,
+        "name": change.resource.name,
+        "values": [
+            {"name": field, "old": change.old[field], "new": new} for field, new in change.new.items() if field != ID
+        ],
+    }
+
+
+def result_data(
+    outcome: str, made: Sequence[Change] = (), entry: str | None = None, failures: Sequence[str] = ()
+) -> dict[str, object]:
+    return {"outcome": outcome, "made": [*map(_change_data, made)], "journal": entry, "failures": [*failures]}

@@ -1,0 +1,54 @@
+"""Change the number of replicas of topics, with the placement and the batches of `kcli reassign`."""
+
+from collections.abc import Collection, Sequence
+
+from kcli.client.admin import Admin
+from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.errors import Failure
+from kcli.manifests.cluster_state import moves_in_progress
+from kcli.manifests.model import REPLICAS, Change, Step
+from kcli.reassignments import batches, throttles
+from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments.layout import ClusterLayout, query_layout
+from kcli.reassignments.output import print_message
+from kcli.reassignments.plan.replica_placement import Moves, place_replicas
+from kcli.reassignments.render_batches import names as partition_names
+from kcli.report import Report
+
+STEPS = (Step.ADD_REPLICAS, Step.REMOVE_REPLICAS)
+
+
+def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, Moves]:
+    """Where the replicas are, and where they will be.
+
+    A reassignment in progress that leads to the right number is taken over: an interrupted run has left it.
+    Raises Failure: there are other reassignments, or too few brokers.
+    """
+    factors = {change.resource.name: int(str(change.new[REPLICAS])) for change in changes}
+    in_progress, current = moves_in_progress(admin), query_layout(admin)
+    begun = {key: tuple(b for b in move.replicas if b not in move.removing) for key, move in in_progress.items()}
+    if others := sorted(key for key, replicas in begun.items() if factors.get(key[0]) != len(replicas)):
+        raise Failure(f"Replicas cannot change before another reassignment has ended: {partition_names(others)}")
+    brokers = [*current.layout.brokers]
+    placements = {key: (brokers, factors[key[0]]) for key in current.layout.partitions if key[0] in factors}
+    moves = place_replicas(current.layout.after(begun), {key: placements[key] for key in placements.keys() - begun})
+    before = {key: tuple(b for b in move.replicas if b not in move.adding) for key, move in in_progress.items()}
+    return current._replace(layout=current.layout.after(before)), moves | begun
+
+
+def move(admin: Admin, changes: Sequence[Change], options: ApplyOptions) -> Report:
+    """Returns when all replicas are in place, or the run has stopped. Raises Failure."""
+    current, moves = plan_moves(admin, changes)
+    if not moves:
+        return Report("", None)
+    targets = tuple(TargetReplicas(*key, moves[key], (ANY,) * len(moves[key])) for key in sorted(moves))
+    plan = ReassignmentPlan(targets, current.cluster_id)
+    return batches.carry_out(admin, plan, options._replace(watch=True), Task(advises=False))
+
+
+def clear_throttles(admin: Admin, topics: Collection[str]) -> None:
+    """Clear what a killed run has left, if its moves have ended meanwhile."""
+    if topics and not moves_in_progress(admin):
+        plan = ReassignmentPlan(tuple(TargetReplicas(topic, 0, (), ()) for topic in topics))
+        for line in throttles.clear_throttles_silently(admin, plan, None).remaining:
+            print_message(line)

@@ -1,0 +1,174 @@
+"""Reads large YAML files quickly, with the line of each value. All scalars stay text: a topic may be called `no`.
+
+It builds the nodes from the events of libyaml, which takes a tenth of the time of PyYAML's own loader. Anchors, merge
+keys and several documents in a file are supported.
+"""
+
+import os
+import re
+import unicodedata
+from collections.abc import Iterator, Mapping
+
+import yaml
+
+from kcli.errors import Setup
+from kcli.files import documents
+from kcli.files.yaml_values import MAX_CHARACTERS, MAX_DEPTH, MAX_VALUES, Extent, InvalidYaml
+from kcli.manifests.model import Node
+
+MAX_BYTES = 32 << 20
+SUFFIXES = (".yaml", ".yml", ".json")
+NULLS = frozenset({"", "~", "null", "Null", "NULL"})
+MERGE_KEY = "<<"
+STANDARD_INPUT = "-"
+CONFLICT_MARKER = re.compile(r"^(?:<{7}|>{7}|={7}(?=\r?$)|\|{7})(?=\s|$)", re.MULTILINE)
+# Text from web pages and word processors has spaces that are ordinary characters for YAML.
+ODD_SPACES = "\u00a0\u2000-\u200b\u202f\u205f\u3000"
+ODD_SPACE = re.compile(f"[{ODD_SPACES}]")
+MISPLACED_SPACE = re.compile(f"(?:^-?|:)[{ODD_SPACES}]|[{ODD_SPACES}]$")
+QUOTES_ADVICE = 'Put values in quotes that begin with @, *, ! or >, or that contain ${...}: "${NAME}".'
+
+
+def files_of(path: str) -> list[str]:
+    """A file itself, or the YAML files below a folder, sorted, without hidden ones. Raises Setup: there are none."""
+    if not os.path.isdir(path):
+        return [path]
+
+    def refuse(error: OSError) -> None:
+        raise Setup(f"Unable to read folder {error.filename}", f"{error.strerror}.")
+
+    files = list[str]()
+    for folder, subfolders, names in os.walk(path, onerror=refuse):
+        subfolders[:] = [name for name in subfolders if not name.startswith(".")]
+        files += [os.path.join(folder, name) for name in names if name.lower().endswith(SUFFIXES) and name[0] != "."]
+    if not files:
+        raise Setup(f"The folder {path} has no files that end in {', '.join(SUFFIXES)}")
+    return sorted(files)
+
+
+def read_text(path: str) -> tuple[str, str]:
+    """The text of a file with its byte order mark, and its encoding. Raises Setup."""
+    data = documents.read_bytes("/dev/stdin" if path == STANDARD_INPUT else path, MAX_BYTES, "50,000 topics take less.")
+    try:
+        return documents.decode_text(data)
+    except ValueError as error:
+        raise Setup(f"{path}, {error}", "Save it as UTF-8.") from error
+
+
+def load(path: str) -> list[Node]:
+    """The documents of a file, without empty ones. Raises Setup."""
+    return parse(read_text(path)[0], path)
+
+
+def parse(text: str, file: str) -> list[Node]:
+    """The documents of a text, without empty ones. Raises Setup."""
+    text = text.removeprefix("\ufeff")
+    if marker := CONFLICT_MARKER.search(text):
+        line = text.count("\n", 0, marker.start()) + 1
+        raise Setup(f"{file}, line {line}: a merge has left a conflict here", "Resolve it, and remove its markers.")
+    try:
+        return _Builder(yaml.parse(text, getattr(yaml, "CBaseLoader", yaml.BaseLoader)), file).documents()
+    except InvalidYaml as error:
+        raise Setup(f"{file}, line {error.line}: {error}") from error
+    except yaml.MarkedYAMLError as error:
+        line = error.problem_mark.line if error.problem_mark else 0
+        source = "".join(text.split("\n")[line : line + 1])
+        advice = QUOTES_ADVICE if any(mark in source for mark in ("@", "*", "!", ">", "${")) else None
+        advice = "Indent with blanks, not with tabs." if "\t" in source else advice
+        advice = "Remove the lines with ```: they belong to a page about the file." if "```" in source else advice
+        # The parser notices such a space only at the next name.
+        for number, previous in [*enumerate(text.split("\n")[: line + 1], start=1)][-2:]:
+            advice = f"In line {number}, {_space_problem(previous)}." if ODD_SPACE.search(previous) else advice
+        raise Setup(f"{file}, line {line + 1}: this is not YAML: {error.problem}", advice) from error
+    except yaml.YAMLError as error:
+        raise Setup(f"{file} is not YAML: it has control characters") from error
+
+
+def _space_problem(text: str) -> str:
+    space = ODD_SPACE.findall(text)[0]
+    return f"a {unicodedata.name(space).lower()} (U+{ord(space):04X}) has to be replaced by a blank"
+
+
+class _Builder:
+    def __init__(self, events: Iterator[yaml.Event], file: str) -> None:
+        self._events, self._file = events, file
+        self._anchors: dict[str, tuple[Node, Extent]] = {}
+        # The values and characters of an anchor count each time that it is used.
+        self._count = self._characters = 0
+        # The greatest depth inside of the value that is being read.
+        self._deepest = 0
+
+    def documents(self) -> list[Node]:
+        starts = (event for event in self._events if isinstance(event, yaml.DocumentStartEvent))
+        roots = [self._node(next(self._events), 0) for _ in starts]
+        return [root for root in roots if root.value is not None]
+
+    def _node(self, event: yaml.Event, depth: int) -> Node:
+        line, count_before, characters_before = _line(event), self._count, self._characters
+        if isinstance(event, yaml.AliasEvent):
+            return self._alias(str(event.anchor), depth, line)
+        deepest_before, self._deepest = self._deepest, depth
+        self._count += 1
+        self._check_limits(line)
+        assert isinstance(event, yaml.ScalarEvent | yaml.CollectionStartEvent)
+        if event.tag and event.tag.startswith("!"):  # else `!orders` would be an empty value
+            raise InvalidYaml("a value that begins with ! needs quotes", line)
+        if isinstance(event, yaml.ScalarEvent):
+            self._read_text(event)
+            node = Node(None if not event.style and event.value in NULLS else event.value, self._file, line)
+        elif isinstance(event, yaml.MappingStartEvent):
+            node = Node(self._mapping(depth), self._file, line)
+        else:
+            node = Node(tuple(self._node(item, depth + 1) for item in self._children()), self._file, line)
+        if event.anchor:
+            extent = Extent(self._count - count_before, self._characters - characters_before, self._deepest - depth)
+            self._anchors[event.anchor] = node, extent
+        self._deepest = max(self._deepest, deepest_before)
+        return node
+
+    def _alias(self, anchor: str, depth: int, line: int) -> Node:
+        if anchor not in self._anchors:
+            raise InvalidYaml("an alias has no anchor; a value that begins with * needs quotes", line)
+        node, extent = self._anchors[anchor]
+        self._count += extent.values
+        self._characters += extent.characters
+        self._deepest = max(self._deepest, depth + extent.depth)
+        self._check_limits(line)
+        return node
+
+    def _check_limits(self, line: int) -> None:
+        if self._count > MAX_VALUES or self._characters > MAX_CHARACTERS or self._deepest > MAX_DEPTH:
+            Extent(self._count, self._characters, self._deepest).check(line)
+
+    def _read_text(self, event: yaml.ScalarEvent) -> None:
+        self._characters += len(event.value)
+        if not event.style and not event.value.isascii() and MISPLACED_SPACE.search(event.value):
+            raise InvalidYaml(_space_problem(event.value), _line(event))
+
+    def _children(self) -> Iterator[yaml.Event]:
+        """The first event of each item of the collection that has just begun."""
+        while not isinstance(event := next(self._events), yaml.CollectionEndEvent):
+            yield event
+
+    def _mapping(self, depth: int) -> dict[str, Node]:
+        """Each value gets the line of its name."""
+        items, merged = dict[str, Node](), dict[str, Node]()
+        for key in self._children():
+            if not isinstance(key, yaml.ScalarEvent):
+                raise InvalidYaml("a name has to be text; one with { or [ needs quotes", _line(key))
+            self._read_text(key)
+            value = self._node(next(self._events), depth + 1)
+            if key.value == MERGE_KEY and not key.style:
+                for source in value.value if isinstance(value.value, tuple) else (value,):
+                    if not isinstance(source.value, Mapping):
+                        raise InvalidYaml("only mappings can be merged with <<", _line(key))
+                    merged = {**source.value, **merged}
+            elif key.value in items:
+                raise InvalidYaml(f"the name {key.value} occurs twice", _line(key))
+            else:
+                items[key.value] = Node(value.value, self._file, _line(key))
+        return merged | items if merged else items
+
+
+def _line(event: yaml.Event) -> int:
+    return event.start_mark.line + 1 if event.start_mark else 0

@@ -1,0 +1,120 @@
+"""What consumer-perf-test and share-consumer-perf-test share: options, usage rules, parts of the report."""
+
+from collections.abc import Mapping
+from typing import Any
+
+import click
+
+from kcli.client.connection import Connection
+from kcli.command_line import options
+from kcli.command_line.options import INT, LONG, Decorator, Given, together
+from kcli.errors import Usage
+from kcli.perf.java_dates import format_local_time
+
+FETCH_BYTES, TIMEOUT_MS, INTERVAL_MS = 1 << 20, 10_000, 5000
+DATE_FORMAT = "yyyy-MM-dd HH:mm:ss:SSS"
+
+topic = click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to read.")
+records = together(
+    click.option("--num-records", type=LONG, metavar="N", help="How many records to read."),
+    click.option("--messages", type=LONG, metavar="N", help="Deprecated: --num-records."),
+)
+client = together(
+    click.option("--socket-buffer-size", type=INT, metavar="BYTES", help="The receive buffer. Default: the system's."),
+    click.option("--command-property", multiple=True, metavar="KEY=VALUE", help="One consumer setting; repeatable."),
+    click.option(
+        "--command-config", metavar="FILE", help="A file of consumer settings (security.protocol=... and so on)."
+    ),
+    click.option("--consumer.config", "consumer_config", metavar="FILE", help="Deprecated: --command-config."),
+)
+
+
+def reporting_options(metrics: str, details: str) -> Decorator:
+    """What is reported, and how long the run waits.
+
+    metrics  the help of --print-metrics
+    details  the help of --show-detailed-stats
+    """
+    return together(
+        click.option("--print-metrics", is_flag=True, help=metrics),
+        click.option("--show-detailed-stats", is_flag=True, help=details),
+        click.option(
+            "--reporting-interval",
+            type=LONG,
+            metavar="MS",
+            default=INTERVAL_MS,
+            help="The interval between reports. Default: 5000.",
+        ),
+        click.option("--hide-header", is_flag=True, help="Leave out the names of the columns."),
+        click.option(
+            "--date-format",
+            metavar="PATTERN",
+            default=DATE_FORMAT,
+            help=f"As Java's SimpleDateFormat. Default: {DATE_FORMAT}.",
+        ),
+        click.option(
+            "--timeout",
+            cls=options.OptionalValue,
+            bare=str(TIMEOUT_MS),
+            type=LONG,
+            metavar="[MS]",
+            default=TIMEOUT_MS,
+            help="The longest wait between records. Default: 10000.",
+        ),
+    )
+
+
+def check_records(given: Given) -> None:
+    """Raise Usage unless the number of records is given, once."""
+    if given.has("messages") == given.has("num-records"):
+        raise Usage("Exactly one of the following arguments is required: [messages], [num-records]")
+
+
+def warn_of_old_names(given: Given) -> None:
+    """Report old names of options. Raises Usage: the new one was given, too."""
+    given.forbid("consumer.config", "command-config")
+    is_data = given.values("output")[-1:] not in ([], ["text"])  # then notices go to standard error
+    for old, new in {"messages": "num-records", "consumer.config": "command-config"}.items():
+        if given.has(old):
+            click.echo(f"Warning: --{old} is deprecated. Use --{new} instead.", err=is_data)
+
+
+def check_numbers(given: Mapping[str, Any]) -> None:
+    """Raise Usage for a number that makes no sense."""
+    if given["reporting_interval"] <= 0:
+        raise Usage("Reporting interval must be greater than 0.")
+    if given["timeout"] < 0:
+        raise Usage("--timeout is a number of milliseconds, 0 at least.")
+    if given["fetch_size"] is not None and given["fetch_size"] <= 0:
+        raise Usage("--fetch-size should be greater than zero.")
+
+
+def record_count(given: Mapping[str, Any]) -> int:
+    """How many records are to be read."""
+    count: int = given["num_records"] if given["num_records"] is not None else given["messages"]
+    return count
+
+
+def connect_to(given: Mapping[str, Any]) -> Connection:
+    """The connection that the options name. Raises Setup."""
+    config = given["command_config"] or given["consumer_config"]
+    return options.connect_to(given["bootstrap_server"], config, given["command_property"])
+
+
+def with_buffer_size(settings: Mapping[str, str], size: int | None) -> dict[str, str]:
+    """The settings with that of --socket-buffer-size."""
+    return dict(settings) if size is None else {**settings, "receive.buffer.bytes": str(size)}
+
+
+def start_and_end(elapsed_ms: float, date_format: str) -> str:
+    """The start and the end of something that has just ended."""
+    end_ms = options.now_ms()
+    return f"{format_local_time(end_ms - elapsed_ms, date_format)}, {format_local_time(end_ms, date_format)}"
+
+
+def timeout_warning(timeout_ms: int) -> str:
+    """Kafka's message after a timeout."""
+    return (
+        "WARNING: Exiting before consuming the expected number of records: timeout "
+        f"({timeout_ms} ms) exceeded. You can use the --timeout option to increase the timeout.\n"
+    )

@@ -1,0 +1,142 @@
+"""The output of Kafka's performance tools, exactly as they print it."""
+
+from collections.abc import Mapping
+from decimal import ROUND_HALF_UP, Decimal
+
+from kcli.perf.model import MB, Latencies, StatsWindow, per_second
+
+CONSUMED = (
+    "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, "
+    "fetch.nMsg.sec"
+)
+HEADER, DETAILED_HEADER = f"start.time, end.time, {CONSUMED}", f"time, threadId, {CONSUMED}"
+
+
+def decimal(value: float, places: int) -> str:
+    """Java's %.Nf, which rounds halves up, based on the shortest text of the number."""
+    if value != value:
+        return "NaN"
+    if value in (float("inf"), float("-inf")):
+        return "Infinity" if value > 0 else "-Infinity"
+    return str(Decimal(repr(value)).quantize(Decimal(1).scaleb(-places), ROUND_HALF_UP))
+
+
+def window(stats: StatsWindow) -> str:
+    """The line that Kafka's tool prints every few seconds."""
+    rate, speed = per_second(stats.records, stats.elapsed_ms), per_second(stats.bytes / MB, stats.elapsed_ms)
+    return (
+        f"{stats.records} records sent, {decimal(rate, 1)} records/sec ({decimal(speed, 2)} MB/sec), "
+        f"{decimal(stats.average_ms, 1)} ms avg latency, {decimal(stats.max_ms, 1)} ms max latency."
+    )
+
+
+def total(latencies: Latencies, size: int, elapsed_ms: float, *, steady: bool = False) -> str:
+    """The summary at the end. `size`: in bytes."""
+    count = latencies.records
+    rate, speed = per_second(count, elapsed_ms), per_second(size / MB, elapsed_ms)
+    p50, p95, p99, p999 = map(int, latencies.percentiles())
+    return (
+        f"{count}{' steady state' if steady else ''} records sent, {decimal(rate, 6)} records/sec "
+        f"({decimal(speed, 2)} MB/sec), {decimal(latencies.average_ms, 2)} ms avg latency, "
+        f"{decimal(latencies.max_ms, 2)} ms max latency, "
+        f"{p50} ms 50th, {p95} ms 95th, {p99} ms 99th, {p999} ms 99.9th."
+    )
+
+
+def corrected(latencies: Latencies, target: float) -> str:
+    """Latencies measured from when a throttled producer should have sent each record, not from when it did."""
+    p50, p95, p99, p999 = map(int, latencies.percentiles())
+    return (
+        f"Counted from the moment when each record was due at {target:g} records/sec (corrected for coordinated "
+        f"omission): {decimal(latencies.average_ms, 2)} ms avg latency, {decimal(latencies.max_ms, 2)} ms max latency, "
+        f"{p50} ms 50th, {p95} ms 95th, {p99} ms 99th, {p999} ms 99.9th."
+    )
+
+
+def metrics(values: Mapping[str, float | str]) -> str:
+    """The output of --print-metrics. `values`: by Kafka's names, `group:name:{tag=value}`."""
+    if not values:
+        return ""
+    width = max(map(len, values))
+    rows = [f"{'Metric Name':<{width}}   Value"]
+    for name in sorted(values):
+        value = values[name]
+        rows.append(f"{name:<{width}} : {decimal(value, 3) if isinstance(value, float) else value}")
+    return "\n" + "".join(f"{row}\n" for row in rows)
+
+
+def consumed(size: int, records: int, elapsed_ms: float, joining_ms: int) -> str:
+    """The columns after the times in the consumer's only row. `size`: in bytes."""
+    fetching = int(elapsed_ms) - joining_ms
+    columns = [
+        decimal(size / MB, 4),
+        decimal(per_second(size / MB, elapsed_ms), 4),
+        str(records),
+        decimal(per_second(records, elapsed_ms), 4),
+        str(joining_ms),
+        str(fetching),
+        decimal(per_second(size / MB, fetching), 4),
+        decimal(per_second(records, fetching), 4),
+    ]
+    return ", ".join(columns)
+
+
+SHARED = "start.time, end.time, data.consumed.in.MB, MB.sec, nMsg.sec, data.consumed.in.nMsg, fetch.time.ms"
+
+
+def shared(size: int, records: int, elapsed_ms: float, since: tuple[int, int] = (0, 0)) -> str:
+    """The columns after the times in a share consumer's row, in the order of its tool.
+
+    since  bytes and records before the interval, which do not count for the rates
+    """
+    columns = [
+        decimal(size / MB, 4),
+        decimal(per_second((size - since[0]) / MB, elapsed_ms), 4),
+        decimal(per_second(records - since[1], elapsed_ms), 4),
+        str(records),
+        str(int(elapsed_ms)),
+    ]
+    return ", ".join(columns)
+
+
+def consumed_since(size: int, records: int, interval: StatsWindow, joining_ms: int) -> str:
+    """The columns after the time in a detailed row: the totals up to now, and the rates of the interval."""
+    fetching = int(interval.elapsed_ms) - joining_ms
+    speed, rate = interval.bytes / MB, float(interval.records)
+    columns = [
+        "0",
+        decimal(size / MB, 4),
+        decimal(per_second(speed, interval.elapsed_ms), 4),
+        str(records),
+        decimal(per_second(rate, interval.elapsed_ms), 4),
+        str(joining_ms),
+        str(fetching),
+        decimal(per_second(speed, fetching) if fetching > 0 else 0.0, 4),
+        decimal(per_second(rate, fetching) if fetching > 0 else 0.0, 4),
+    ]
+    return ", ".join(columns)
+
+
+def plain_double(value: float) -> str:
+    """A double as Java prints it, with an exponent if Java uses one."""
+    if value and not 1e-3 <= abs(value) < 1e7:
+        digits, _, exponent = f"{Decimal(repr(value)).normalize():e}".partition("e")
+        return f"{digits if '.' in digits else f'{digits}.0'}E{int(exponent)}"
+    return repr(value)
+
+
+def latency_summary(latencies: Latencies, total_ns: int) -> str:
+    """The summary of kafka-e2e-latency."""
+    average = total_ns / latencies.records / 1000.0 / 1000.0 if latencies.records else float("nan")
+    p50, p99, p999 = map(int, latencies.percentiles((0.5, 0.99, 0.999)))
+    return f"Avg latency: {decimal(average, 4)} ms\nPercentiles: 50th = {p50}, 99th = {p99}, 99.9th = {p999}\n"
+
+
+def end_to_end(latencies: Latencies) -> str:
+    """The time between sending and reading records, if a test does both."""
+    p50, p95, p99, p999 = latencies.percentiles()
+    return (
+        f"{latencies.records} records read end to end, {decimal(latencies.average_ms, 2)} ms avg latency, "
+        f"{decimal(latencies.max_us / 1000, 2)} ms max latency, {decimal(p50, 2)} ms 50th, {decimal(p95, 2)} ms 95th, "
+        f"{decimal(p99, 2)} ms 99th, {decimal(p999, 2)} ms 99.9th."
+    )

@@ -1,0 +1,104 @@
+"""What the verifiable consumers share: printing events as fast as they are read, and leaving the group at the end."""
+
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+
+from kcli.client.connection import Connection
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.nonblocking_output import CHECK_MS, CLOSED, NonblockingOutput, write_rest
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
+from kcli.command_line import suggestions
+from kcli.command_line.notices import warn
+from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.perf import render_verifiable as render
+
+STDOUT = 1
+
+
+class VerifiableRun(ABC):
+    """Events are collected, and written later: there may be many while a slow program reads them."""
+
+    def __init__(self) -> None:
+        self._shutdown_requested = False
+        self._out = NonblockingOutput(STDOUT)
+        self._pending = bytearray()
+
+    def run(self, connection: Connection) -> int:
+        """Read until the limit, or a signal; return the exit code. Raises Failure: it cannot start."""
+        code = SUCCESS
+        with stop_on_signals(), Network(connection, notice=warn) as network:
+            network.start()
+            self._now_ms = network.now_ms
+            self.add_lines(render.event(now_ms(), "startup_complete"))
+            self.finish()
+            try:
+                with DeferredStop(network.wake) as stop:
+                    code = self._read_and_leave(connection, network, stop)
+            except Stopped as stopped:  # it was deferred until the group was left
+                code = stopped.exit_code
+            self._report_shutdown_request()
+            self.finish()
+        return code
+
+    def _read_and_leave(self, connection: Connection, network: Network, stop: DeferredStop) -> int:
+        code = SUCCESS
+        try:
+            self._read(connection, network, stop)
+        except Stopped:  # `stop` raises it again at the end of its block
+            self._report_shutdown_request()
+        except OSError as error:
+            if error.errno not in CLOSED:
+                code = _report_failure(Failure(f"Cannot write: {error.strerror}"))
+            self._pending.clear()
+        except Failure as failure:
+            code = _report_failure(failure)
+        try:
+            self._leave()
+        except Failure as failure:
+            code = code or _report_failure(failure)
+        self.add_lines(render.event(now_ms(), "shutdown_complete"))
+        return code
+
+    @abstractmethod
+    def _read(self, connection: Connection, network: Network, stop: DeferredStop) -> None:
+        """Raises Stopped, Failure, OSError."""
+
+    @abstractmethod
+    def _leave(self) -> None:
+        """Leave the group, if it was joined. Raises Failure."""
+
+    def _report_shutdown_request(self) -> None:
+        if not self._shutdown_requested:
+            self._shutdown_requested = True
+            self.add_lines(render.event(now_ms(), "shutdown_requested"))
+
+    def add_lines(self, *lines: bytes) -> None:
+        self._pending += b"".join(lines)
+
+    def write_lines(self, stop: DeferredStop, keep_membership: Callable[[], None]) -> None:
+        """Write all collected lines, and stay in the group meanwhile. Raises Stopped, Failure, OSError."""
+        while self._pending:
+            with memoryview(bytes(self._pending)) as text:
+                written = self._out.write(text, CHECK_MS)
+            del self._pending[:written]
+            if self._pending:
+                stop.check()
+                keep_membership()
+
+    def finish(self) -> int:
+        """Write the rest as long as it is read; return how many bytes are left."""
+        try:
+            del self._pending[: write_rest(self._out, bytes(self._pending), self._now_ms)]
+        except OSError:
+            return len(self._pending)
+        return len(self._pending)
+
+
+def _report_failure(failure: Failure) -> int:
+    warn(suggestions.failure_text(failure))
+    return FAILED
+
+
+def now_ms() -> int:
+    return time.time_ns() // 1_000_000

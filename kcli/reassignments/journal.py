@@ -1,0 +1,66 @@
+"""The journal of reassignments: what was started on which cluster, and where the replicas were before.
+
+The outcome is added to an entry later: JOURNAL.complete(entry, outcome=...).
+"""
+
+from collections.abc import Collection, Iterable
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import RecordedReassignment, TargetReplicas
+from kcli.files import journal
+from kcli.files.journal import Document, Journal
+from kcli.reassignments import render
+from kcli.reassignments.plan.documents import is_valid_journal_entry, parse_targets
+
+
+def record(
+    action: str,
+    cluster_id: str | None,
+    targets: Iterable[TargetReplicas],
+    former: Iterable[TargetReplicas],
+    undoes: str | None = None,
+) -> str | None:
+    """Write an entry, and return its id. None: it cannot be written; the reassignment continues without it."""
+    return JOURNAL.write(
+        {
+            "cluster_id": cluster_id,
+            "began": journal.timestamp(),
+            "action": action,
+            "undoes": undoes,
+            "plan": render.document(targets),
+            "former": render.document(former),
+        }
+    )
+
+
+def record_cancellation(cluster_id: str | None, keys: Collection[TopicPartition]) -> None:
+    """Record that `--cancel` has stopped the last `--execute`, if these are all of its partitions."""
+    entry = JOURNAL.newest_readable(cluster_id)
+    if entry and entry.action == "execute" and entry.outcome is None and {row.key for row in entry.plan} <= {*keys}:
+        JOURNAL.complete(entry.id, outcome="stopped")
+
+
+def _read(entry: str, document: Document) -> RecordedReassignment:
+    return RecordedReassignment(
+        entry,
+        document["cluster_id"],
+        document["began"],
+        parse_targets(document["plan"]),
+        parse_targets(document["former"]),
+        document.get("action"),
+        document.get("undoes"),
+        document.get("outcome"),
+    )
+
+
+JOURNAL = Journal(
+    "reassign-partitions",
+    "journal",
+    _read,
+    command="reassign",
+    missing="The journal has no entry",
+    noun="entry",
+    elsewhere="Check --bootstrap-server.",
+    sound=is_valid_journal_entry,
+    indent=None,
+)

@@ -1,0 +1,88 @@
+"""The replicas of all partitions in a cluster, rules for their placement, and previews of moves."""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kcli.client.model import Broker, TopicPartition
+
+Replicas = tuple[int, ...]  # the preferred leader is the first
+
+
+class ReplicaLayout(NamedTuple):
+    """The replicas in a cluster, from which moves are planned.
+
+    brokers     the live brokers, by id
+    partitions  the replicas of each partition, including internal topics
+    sizes       the size of one replica in bytes, if it is known
+    isr         the in-sync replicas, if they are known
+    """
+
+    brokers: Mapping[int, Broker]
+    partitions: Mapping[TopicPartition, Replicas]
+    sizes: Mapping[TopicPartition, int] = {}
+    isr: Mapping[TopicPartition, Replicas] = {}
+
+    def after(self, moves: Mapping[TopicPartition, Replicas]) -> "ReplicaLayout":
+        """The layout after `moves`."""
+        return self._replace(partitions={**self.partitions, **moves})
+
+
+class PlacementRule(NamedTuple):
+    """A rule for the placement of some topics' partitions.
+
+    topics   a regular expression that matches whole names
+    brokers  the allowed brokers; None: all live ones
+    racks    the allowed racks; None: all
+    factor   the replication factor; None: no change
+    leaders  the preferred leaders, in order of preference; empty: any
+    """
+
+    topics: str
+    brokers: tuple[int, ...] | None = None
+    racks: tuple[str, ...] | None = None
+    factor: int | None = None
+    leaders: tuple[int, ...] = ()
+
+
+class ReplicaMove(NamedTuple):
+    """A planned change of a partition's replicas. size: bytes of one replica; None if unknown"""
+
+    key: TopicPartition
+    before: Replicas
+    after: Replicas
+    size: int | None
+
+    @property
+    def copies(self) -> int:
+        """The number of new replicas, which have to be copied."""
+        return len({*self.after} - {*self.before})
+
+
+class BrokerLoad(NamedTuple):
+    """The number and total size of a broker's replicas, and the number of leaders among them."""
+
+    replicas: int = 0
+    leaders: int = 0
+    size: int = 0
+
+
+class BrokerChange(NamedTuple):
+    """A broker's load before and after the moves. free: free bytes on its disks afterwards; None if unknown"""
+
+    broker: int
+    rack: str | None
+    before: BrokerLoad
+    after: BrokerLoad
+    incoming: int
+    free: int | None
+
+
+class MovePreview(NamedTuple):
+    """The effects of a plan. seconds: the time that the busiest broker needs; None without a throttle"""
+
+    brokers: tuple[BrokerChange, ...]
+    partitions: int
+    replicas: int
+    size: int
+    seconds: int | None
+    warnings: tuple[str, ...]

@@ -1,0 +1,88 @@
+"""The options of commands that carry out reassignments: throttle, batches, and when to stop."""
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Any
+
+import click
+
+from kcli.command_line.options import together
+from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
+from kcli.reassignments.throttles import parse_rate_option
+
+ABORT_CONDITIONS = ("under-replicated", "none")
+INTERVAL_MS = 1000
+PACE_OPTIONS = (
+    click.option("--throttle", default="-1", metavar="BYTES/S", help="Limit for copying: 5000000, 50MB, 1GiB/s."),
+    click.option(
+        "--batch-size",
+        type=click.IntRange(1),
+        default=BATCH_SIZE,
+        metavar="N",
+        help=f"Partitions that move at the same time. Default: {BATCH_SIZE}.",
+    ),
+    click.option(
+        "--max-moving-bytes",
+        metavar="BYTES",
+        help="Bytes that move at the same time: 500MB, 10GiB. A larger partition moves alone.",
+    ),
+    click.option(
+        "--abort-on",
+        type=click.Choice(ABORT_CONDITIONS),
+        default=ABORT_CONDITIONS[0],
+        help="Stop, and cancel the moves in progress, when partitions outside the plan become under-replicated; or "
+        f"never. Default: {ABORT_CONDITIONS[0]}.",
+    ),
+    click.option(
+        "--broker-timeout",
+        type=click.IntRange(1),
+        default=BROKER_TIMEOUT_MS,
+        metavar="MS",
+        help="Also stop when a broker that partitions move to has been offline for this long; not with --abort-on "
+        f"none. Default: {BROKER_TIMEOUT_MS}.",
+    ),
+    click.option(
+        "--interval",
+        type=click.IntRange(1),
+        default=INTERVAL_MS,
+        metavar="MS",
+        help=f"Time between two queries of the cluster. Default: {INTERVAL_MS}.",
+    ),
+)
+OTHER_OPTIONS = (
+    click.option("--watch", is_flag=True, help="Show the progress: bytes copied, rate, time left."),
+    click.option("--no-elections", is_flag=True, help="Do not elect the preferred leaders that the plan changes."),
+    click.option("--force", is_flag=True, help="Also if the plan is for another cluster, or outdated."),
+)
+
+
+def with_apply_options(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Add all these options; the function gets them as `apply_options`, an ApplyOptions."""
+
+    @wraps(function)
+    def run(apply_options: ApplyOptions, watch: bool, no_elections: bool, force: bool, **values: Any) -> Any:
+        return function(
+            apply_options=apply_options._replace(watch=watch, elect=not no_elections, force=force), **values
+        )
+
+    return with_pace_options(together(*OTHER_OPTIONS)(run))
+
+
+def with_pace_options(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Add PACE_OPTIONS; the function gets them as `apply_options`, an ApplyOptions."""
+
+    @wraps(function)
+    def run(**values: Any) -> Any:
+        max_bytes = values.pop("max_moving_bytes")
+        pace = Pace(
+            values.pop("batch_size"),
+            None if max_bytes is None else parse_rate_option("max-moving-bytes", max_bytes),
+            values.pop("abort_on") == ABORT_CONDITIONS[0],
+            values.pop("broker_timeout"),
+        )
+        throttle = parse_rate_option("throttle", values.pop("throttle"))
+        return function(apply_options=ApplyOptions(pace, throttle, interval_ms=values.pop("interval")), **values)
+
+    decorated: Callable[..., Any] = together(*PACE_OPTIONS)(run)
+    return decorated

@@ -1,0 +1,79 @@
+"""Whether a plan makes sense, and fits a cluster."""
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ReassignmentPlan
+from kcli.errors import Failure
+from kcli.reassignments.model import Replicas
+from kcli.reassignments.plan.partition_status import LogDirs
+
+
+def check_plan(plan: ReassignmentPlan) -> None:
+    """Raise Failure for a plan that makes no sense on any cluster. As in Kafka, only --execute checks this."""
+    if not plan.targets:
+        raise Failure("Partition reassignment list cannot be empty")
+    if not all(target.replicas for target in plan.targets):
+        raise Failure("Partition replica list cannot be empty")
+    keys = [target[:2] for target in plan.targets]
+    if len({*keys}) < len(keys):
+        repeated = sorted(key for key, count in Counter(keys).items() if count > 1)
+        names = ",".join(f"{topic}-{partition}" for topic, partition in repeated)
+        raise Failure(f"Partition reassignment contains duplicate topic partitions: {names}")
+    problems = ". ".join(
+        f"{target.topic}-{target.partition} contains multiple entries for {_repeated(target.replicas)}"
+        for target in plan.targets
+        if len({*target.replicas}) < len(target.replicas)
+    )
+    if problems:
+        raise Failure(f"Partition replica lists may not contain duplicate entries: {problems}")
+
+
+def _repeated(replicas: Sequence[int]) -> str:
+    return ",".join(str(broker) for broker, count in sorted(Counter(replicas).items()) if count > 1)
+
+
+def check_brokers(plan: ReassignmentPlan, alive: Collection[int]) -> None:
+    """Raise Failure for a broker that is not alive."""
+    unknown = sorted({broker for target in plan.targets for broker in target.replicas} - {*alive})
+    if unknown:
+        raise Failure(
+            f"Unknown broker id {unknown[0]}", f"The brokers that are alive: {', '.join(map(str, sorted(alive)))}."
+        )
+
+
+def check_log_dirs(plan: ReassignmentPlan, log_dirs: LogDirs) -> None:
+    """Raise Failure for a log directory that its broker does not have. Brokers that did not answer are not checked."""
+    for (topic, partition, broker), path in sorted(plan.directories.items()):
+        paths = [directory.path for directory in log_dirs.get(broker) or ()]
+        if paths and path not in paths:
+            raise Failure(
+                f"Failed to alter dir for {topic}-{partition}-{broker}",
+                f"Broker {broker} has no log directory {path}. It has {', '.join(paths)}. Nothing has been changed.",
+            )
+
+
+def check_cluster(plan: ReassignmentPlan, cluster_id: str | None) -> None:
+    """Raise Failure for a plan that was made for another cluster."""
+    if plan.cluster_id is not None and cluster_id is not None and plan.cluster_id != cluster_id:
+        raise Failure(
+            f"This plan is for the cluster {plan.cluster_id}, not for {cluster_id}",
+            "Check --bootstrap-server, or make a plan for this cluster; --force ignores the difference.",
+        )
+
+
+def changed_partitions(
+    plan: ReassignmentPlan, current: Mapping[TopicPartition, Replicas]
+) -> list[tuple[TopicPartition, Replicas, Replicas]]:
+    """The partitions whose replicas have changed since the plan was made: partition, replicas then, replicas now.
+
+    A partition that is where the plan wants it does not count, so that a plan can be executed again. Nor does the order
+    of replicas, which differs after a cancelled move.
+    """
+    targets = {target.key: target.replicas for target in plan.targets}
+    return sorted(
+        (key, then, current[key])
+        for key, then in plan.former.items()
+        if key in current and key in targets and {*current[key]} not in ({*then}, {*targets[key]})
+    )

@@ -1,0 +1,127 @@
+"""Reassignment documents and topics-to-move documents: their values, and quick checks against their schemas.
+
+The quick checks return True only for documents that are valid. A schema takes seconds for a large document.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.errors import Failure
+
+VERSION = 1
+MAX_INT = (1 << 31) - 1
+
+
+def parse_topics(document: Mapping[str, Any]) -> tuple[str, ...]:
+    """The topics of a topics-to-move document. Raises Failure: a topic is repeated, or the version is not supported."""
+    _check_version(document)
+    topics = tuple(row["topic"] for row in document.get("topics", ()))
+    refuse_duplicates("List of topics to reassign", topics)
+    return topics
+
+
+def parse_plan(document: Mapping[str, Any]) -> ReassignmentPlan:
+    """The plan of a reassignment document. Raises Failure."""
+    _check_version(document)
+    former = document.get("former", {}).get("partitions", ())
+    return ReassignmentPlan(
+        parse_targets(document),
+        document.get("cluster_id"),
+        {(row["topic"], row["partition"]): tuple(row["replicas"]) for row in former},
+    )
+
+
+def parse_targets(document: Mapping[str, Any]) -> tuple[TargetReplicas, ...]:
+    """The partitions of a document. Raises Failure: one has not as many log directories as replicas."""
+    return tuple(map(_parse_target, document.get("partitions", ())))
+
+
+def _parse_target(row: Mapping[str, Any]) -> TargetReplicas:
+    replicas = tuple(row["replicas"])
+    log_dirs = tuple(row["log_dirs"]) if "log_dirs" in row else (ANY,) * len(replicas)
+    if len(log_dirs) != len(replicas):
+        raise Failure(
+            f"Size of replicas list [{', '.join(map(str, replicas))}] is different from size of log dirs list "
+            f"[{', '.join(log_dirs)}] for partition {row['topic']}-{row['partition']}"
+        )
+    return TargetReplicas(row["topic"], row["partition"], replicas, log_dirs)
+
+
+def _check_version(document: Mapping[str, Any]) -> None:
+    version = document.get("version", VERSION)
+    if version != VERSION:
+        raise Failure(f"Not supported version field value {version}", f"This kcli supports version {VERSION}.")
+
+
+def refuse_duplicates(label: str, values: Iterable[int | str]) -> None:
+    """Raise Failure if a value is repeated."""
+    repeated = sorted(str(value) for value, count in Counter(values).items() if count > 1)
+    if repeated:
+        raise Failure(f"{label} contains duplicate entries: [{', '.join(repeated)}]")
+
+
+def is_valid_plan(document: Any) -> bool:
+    """A quick check of a reassignment document: 10 ms for 10,000 partitions."""
+    return (
+        type(document) is dict
+        and type(document.get("version", VERSION)) is int
+        and type(document.get("cluster_id", "")) is str
+        and _are_valid_rows(document.get("partitions", []))
+        and (
+            "former" not in document
+            or (
+                type(document["former"]) is dict
+                and _are_valid_rows(document["former"].get("partitions"))
+                and type(document["former"].get("version", VERSION)) is int
+            )
+        )
+    )
+
+
+def is_valid_topics_document(document: Any) -> bool:
+    """A quick check of a topics-to-move document."""
+    return (
+        type(document) is dict
+        and type(document.get("version", VERSION)) is int
+        and type(document.get("topics")) is list
+        and all(
+            type(row) is dict and type(row.get("topic")) is str and row["topic"] != "" for row in document["topics"]
+        )
+    )
+
+
+def is_valid_journal_entry(document: Any) -> bool:
+    """A quick check of an entry of the journal."""
+    return (
+        type(document) is dict
+        and type(document.get("cluster_id", 0)) in (str, type(None))
+        and type(document.get("began")) is str
+        and type(document.get("action", "")) is str
+        and type(document.get("undoes", "")) in (str, type(None))
+        and type(document.get("outcome", "")) is str
+        and all(
+            type(part) is dict and part.get("version") == VERSION and _are_valid_rows(part.get("partitions"))
+            for part in (document.get("plan"), document.get("former"))
+        )
+    )
+
+
+def _are_valid_rows(rows: Any) -> bool:
+    return type(rows) is list and all(map(is_valid_row, rows))
+
+
+def is_valid_row(row: Any) -> bool:
+    """A quick check of a partition in a document."""
+    return (
+        type(row) is dict
+        and type(row.get("topic")) is str
+        and row["topic"] != ""
+        and type(row.get("partition")) is int
+        and 0 <= row["partition"] <= MAX_INT
+        and type(row.get("replicas")) is list
+        and all(type(broker) is int and 0 <= broker <= MAX_INT for broker in row["replicas"])
+        and type(row.get("log_dirs", [])) is list
+        and all(type(path) is str and path for path in row.get("log_dirs", []))
+    )

@@ -1,0 +1,253 @@
+"""Which partitions of a plan move next, when to stop, and how far the plan has progressed.
+
+Every decision follows from the present state of the cluster: which partitions are where the plan wants them, and which
+are being moved. The process itself only remembers what it has submitted, so that another process can resume the plan.
+The next batch begins when no partition of the plan is moving any more.
+
+A submitted partition that is neither in place nor moving was cancelled by another client; or the broker's information
+is old, since brokers learn of a change a moment after the controller. After MISSING_MOVE_MS it counts as failed.
+
+A move to a broker that has died ends when that broker is back, or never. The user is told after NOTICE_MS; after
+`Pace.broker_timeout_ms` the move is given up.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import Reassignment, Topic, TopicPartition
+from kcli.client.model.moves import DirectoryMoveStatus, PlanProgress, ReassignmentPlan, TargetReplicas
+from kcli.reassignments.model import Replicas
+
+MISSING_MOVE_MS, NOTICE_MS, BROKER_TIMEOUT_MS = 5_000, 10_000, 300_000
+BATCH_SIZE = 50
+MOVE_VANISHED = "It is neither in place nor moving: its reassignment was cancelled, or its topic deleted."
+
+
+class Pace(NamedTuple):
+    """How much may move at once.
+
+    batch_size         partitions
+    max_moving_bytes   bytes to copy; a larger partition moves alone; None: no limit
+    abort              stop when other partitions become under-replicated, or brokers that moves wait for stay offline
+    broker_timeout_ms  how long such a broker may be offline
+    """
+
+    batch_size: int = BATCH_SIZE
+    max_moving_bytes: int | None = None
+    abort: bool = True
+    broker_timeout_ms: int = BROKER_TIMEOUT_MS
+
+
+class ClusterState(NamedTuple):
+    """The partitions of a cluster at a moment.
+
+    replicas          of each partition, without those that a reassignment is adding
+    destinations      the replicas that each partition under reassignment will have; of the whole cluster
+    under_replicated  partitions with a replica that is not in sync, apart from those being added
+    moving_log_dirs   partitions of the plan with a replica that is moving to its log directory
+    wrong_log_dirs    partitions of the plan with a replica in a wrong log directory that is not moving
+    offline_brokers   for each partition, the offline brokers that its reassignment waits for
+    """
+
+    replicas: Mapping[TopicPartition, Replicas]
+    destinations: Mapping[TopicPartition, Replicas] = {}
+    under_replicated: frozenset[TopicPartition] = frozenset()
+    moving_log_dirs: frozenset[TopicPartition] = frozenset()
+    wrong_log_dirs: frozenset[TopicPartition] = frozenset()
+    offline_brokers: Mapping[TopicPartition, Replicas] = {}
+
+
+class RunState(NamedTuple):
+    """What a run remembers between two decisions.
+
+    sizes          bytes of a replica of each partition, as far as they are known
+    ignored        partitions that have been under-replicated since before the run
+    suspected      partitions outside the plan that were under-replicated last time. One observation is not enough: the
+                   state consists of several responses, and a move may begin or end between them
+    missing_since  for each submitted partition, since when it has been neither in place nor moving
+    failed         partitions that will not get to their place, and why
+    offline_since  for each partition, since when it has been waiting for an offline broker
+    """
+
+    targets: tuple[TargetReplicas, ...]
+    sizes: Mapping[TopicPartition, int] = {}
+    ignored: frozenset[TopicPartition] = frozenset()
+    suspected: frozenset[TopicPartition] = frozenset()
+    missing_since: Mapping[TopicPartition, int | None] = {}
+    failed: Mapping[TopicPartition, str] = {}
+    offline_since: Mapping[TopicPartition, int] = {}
+
+    def after_submission(self, keys: Iterable[TopicPartition], refused: Mapping[TopicPartition, str]) -> "RunState":
+        """The state after these partitions were submitted, and some of them refused."""
+        return self._replace(
+            missing_since={**self.missing_since, **{key: None for key in keys if key not in refused}},
+            failed={**self.failed, **refused},
+        )
+
+
+class Decision(NamedTuple):
+    """What to do next.
+
+    submit            the partitions that are to move now
+    done              partitions that are in place
+    moving            partitions of the plan that are moving
+    under_replicated  partitions outside the plan because of which the run stops
+    finished          nothing is left to do
+    waiting           for each partition that has waited long for offline brokers, which ones
+    given_up          those of them because of which the run stops
+    """
+
+    state: RunState
+    submit: tuple[TargetReplicas, ...] = ()
+    done: tuple[TopicPartition, ...] = ()
+    moving: tuple[TopicPartition, ...] = ()
+    under_replicated: tuple[TopicPartition, ...] = ()
+    finished: bool = False
+    waiting: Mapping[TopicPartition, Replicas] = {}
+    given_up: tuple[TopicPartition, ...] = ()
+
+    @property
+    def must_stop(self) -> bool:
+        return bool(self.under_replicated or self.given_up)
+
+
+def decide(state: RunState, cluster: ClusterState, pace: Pace, now_ms: int) -> Decision:
+    """Decide what to do next. now_ms: from a monotonic clock"""
+    done, moving, remaining = list[TopicPartition](), list[TopicPartition](), list[TargetReplicas]()
+    missing_since, failed = dict(state.missing_since), dict(state.failed)
+    for target in state.targets:
+        key, destination = target.key, cluster.destinations.get(target.key)
+        was_submitted = key in missing_since
+        if key in failed:
+            continue
+        if (
+            destination == target.replicas
+            or key in cluster.moving_log_dirs
+            or (destination is not None and was_submitted)
+        ):
+            moving.append(key)
+            if was_submitted:
+                missing_since[key] = None
+        elif destination is None and cluster.replicas.get(key) == target.replicas and key not in cluster.wrong_log_dirs:
+            done.append(key)
+        elif not was_submitted:
+            remaining.append(target)
+        else:
+            since = missing_since[key]
+            missing_since[key] = now_ms if since is None else since
+            if since is not None and now_ms - since >= MISSING_MOVE_MS:
+                failed[key] = MOVE_VANISHED
+            else:
+                moving.append(key)
+    ignored = state.ignored & cluster.under_replicated  # a partition that has recovered counts when it lags again
+    suspected = cluster.under_replicated - ignored - {target.key for target in state.targets}
+    offline_since = {key: state.offline_since.get(key, now_ms) for key in moving if cluster.offline_brokers.get(key)}
+    new_state = state._replace(
+        ignored=ignored, suspected=suspected, missing_since=missing_since, failed=failed, offline_since=offline_since
+    )
+    notice_ms = min(NOTICE_MS, pace.broker_timeout_ms)
+    waiting = {key: cluster.offline_brokers[key] for key, since in offline_since.items() if now_ms - since >= notice_ms}
+    decision = Decision(new_state, (), tuple(done), tuple(moving), waiting=waiting)
+    under_replicated = suspected & state.suspected
+    given_up = [key for key, since in offline_since.items() if now_ms - since >= pace.broker_timeout_ms]
+    if pace.abort and (under_replicated or given_up):
+        return decision._replace(under_replicated=tuple(sorted(under_replicated)), given_up=tuple(sorted(given_up)))
+    submit = () if moving else next_batch(remaining, cluster, state.sizes, pace)
+    return decision._replace(submit=submit, finished=not moving and not submit)
+
+
+def next_batch(
+    targets: Sequence[TargetReplicas], cluster: ClusterState, sizes: Mapping[TopicPartition, int], pace: Pace
+) -> tuple[TargetReplicas, ...]:
+    """The first of `targets` that may move at once. Those that are moving to another place come first."""
+    batch = list[TargetReplicas]()
+    total = 0
+    for target in sorted(targets, key=lambda target: target.key not in cluster.destinations):
+        size = bytes_to_copy(target, cluster.replicas.get(target.key, ()), sizes)
+        is_too_large = pace.max_moving_bytes is not None and total + size > pace.max_moving_bytes
+        if batch and (is_too_large or len(batch) >= pace.batch_size):
+            break
+        batch.append(target)
+        total += size
+    return tuple(batch)
+
+
+def bytes_to_copy(target: TargetReplicas, replicas: Replicas, sizes: Mapping[TopicPartition, int]) -> int:
+    """replicas: those that the partition has now"""
+    return sizes.get(target.key, 0) * len({*target.replicas} - {*replicas})
+
+
+def cluster_state(
+    topics: Iterable[Topic], moves: Iterable[Reassignment], log_dirs: Iterable[DirectoryMoveStatus]
+) -> ClusterState:
+    """The state of a cluster from the responses of its brokers."""
+    moves_by_key = {(move.topic, move.partition): move for move in moves}
+    replicas = dict[TopicPartition, Replicas]()
+    under_replicated, offline_brokers = set[TopicPartition](), dict[TopicPartition, Replicas]()
+    for topic in topics:
+        for partition in topic.partitions:
+            key = (topic.name, partition.id)
+            move = moves_by_key.get(key)
+            replicas[key] = partition.replicas
+            if move is not None:
+                replicas[key] = tuple(broker for broker in move.replicas if broker not in move.adding)
+                offline = [b for b in move.adding if b in partition.offline and b not in partition.isr]
+                if partition.leader is None:  # there is no replica to copy from
+                    offline += [broker for broker in replicas[key] if broker in partition.offline]
+                if offline:
+                    offline_brokers[key] = tuple(offline)
+            if not {*replicas[key]} <= {*partition.isr}:
+                under_replicated.add(key)
+    statuses = [*log_dirs]
+    moving_log_dirs = frozenset((status.topic, status.partition) for status in statuses if status.moving)
+    incomplete = frozenset((status.topic, status.partition) for status in statuses if status.state != "completed")
+    return ClusterState(
+        replicas,
+        {
+            key: tuple(broker for broker in move.replicas if broker not in move.removing)
+            for key, move in moves_by_key.items()
+        },
+        frozenset(under_replicated),
+        moving_log_dirs,
+        incomplete - moving_log_dirs,
+        offline_brokers,
+    )
+
+
+def conflicting_moves(plan: ReassignmentPlan, cluster: ClusterState) -> list[tuple[TopicPartition, Replicas, Replicas]]:
+    """Partitions of a plan that are moving to another place: partition, target of the plan, present destination.
+
+    A move back to the replicas before the plan is no conflict: that is the rollback of a plan that is half done.
+    """
+    return sorted(
+        (target.key, target.replicas, cluster.destinations[target.key])
+        for target in plan.targets
+        if target.key in cluster.destinations
+        and cluster.destinations[target.key] not in (target.replicas, plan.former.get(target.key))
+    )
+
+
+def partitions_to_elect(
+    plan: Iterable[TargetReplicas], before: Mapping[TopicPartition, Replicas], topics: Iterable[Topic]
+) -> list[TopicPartition]:
+    """The partitions whose preferred leader was changed by the plan, is in sync, and does not lead yet."""
+    partitions = {(topic.name, partition.id): partition for topic in topics for partition in topic.partitions}
+    return sorted(
+        target.key
+        for target in plan
+        if (partition := partitions.get(target.key)) is not None
+        and partition.replicas == target.replicas
+        and before.get(target.key, ())[:1] != target.replicas[:1]
+        and partition.leader != partition.replicas[0]
+        and partition.replicas[0] in partition.isr
+    )
+
+
+def estimate_progress(
+    done: int, partitions: int, copied: int, total: int, copied_here: int, elapsed_ms: int
+) -> PlanProgress:
+    """copied_here: the bytes that were copied since this process began, `elapsed_ms` ago"""
+    rate = 1000 * copied_here // elapsed_ms if elapsed_ms > 0 and copied_here > 0 else None
+    remaining = max(total - copied, 0)
+    seconds = 0 if not remaining else -(-remaining // rate) if rate else None
+    return PlanProgress(done, partitions, min(copied, total), total, rate, seconds)

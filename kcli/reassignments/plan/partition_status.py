@@ -1,0 +1,102 @@
+"""Where partitions and replicas are now, and how far their reassignments have progressed."""
+
+from collections.abc import Collection, Iterable, Mapping
+
+from kcli.client.model import Reassignment, Topic, TopicPartition
+from kcli.client.model.moves import (
+    ANY,
+    CopyProgress,
+    DirectoryMoveStatus,
+    LogDirectory,
+    MoveStatus,
+    ReplicaKey,
+    TargetReplicas,
+)
+from kcli.reassignments.model import Replicas
+
+LogDirs = Mapping[int, tuple[LogDirectory, ...] | None]  # by broker; None for one that did not answer
+
+
+def replicas_by_partition(topics: Iterable[Topic]) -> dict[TopicPartition, Replicas]:
+    return {(name, partition.id): partition.replicas for name, _, partitions, _ in topics for partition in partitions}
+
+
+def replicas_if_cancelled(move: Reassignment) -> Replicas:
+    """The replicas of a partition if its reassignment is cancelled."""
+    return tuple(broker for broker in move.replicas if broker not in move.adding)
+
+
+def current_targets(
+    targets: Iterable[TargetReplicas], replicas: Mapping[TopicPartition, Replicas], log_dirs: LogDirs
+) -> list[TargetReplicas]:
+    """The partitions of `targets` as they are now, with log directories as far as brokers report them."""
+    paths: dict[int, dict[TopicPartition, str]] = {broker: {} for broker in log_dirs}
+    for broker, directories in log_dirs.items():
+        for path, _, stored, *_ in directories or ():
+            in_directory = {(topic, partition): path for topic, partition, _, _, future in stored if not future}
+            paths[broker] = {**paths[broker], **in_directory} if paths[broker] else in_directory
+    no_paths: dict[TopicPartition, str] = {}
+    rows = []
+    for key in sorted({(target.topic, target.partition) for target in targets}):
+        brokers = replicas[key]
+        rows.append(
+            TargetReplicas(*key, brokers, tuple([paths.get(broker, no_paths).get(key, ANY) for broker in brokers]))
+        )
+    return rows
+
+
+def partition_statuses(
+    targets: Iterable[TargetReplicas],
+    moves: Mapping[TopicPartition, Reassignment],
+    replicas: Mapping[TopicPartition, Replicas],
+) -> tuple[MoveStatus, ...]:
+    """The status of each partition, in order."""
+    target_replicas = {(target.topic, target.partition): target.replicas for target in targets}
+    return tuple(
+        [
+            MoveStatus(
+                *key, moves[key].replicas if key in moves else replicas.get(key, ()), target_replicas[key], key in moves
+            )
+            for key in sorted(target_replicas)
+        ]
+    )
+
+
+def log_dir_statuses(targets: Mapping[ReplicaKey, str], log_dirs: LogDirs) -> tuple[DirectoryMoveStatus, ...]:
+    """The status of each replica that is to be in a certain log directory, by broker."""
+    paths: dict[tuple[ReplicaKey, bool], str] = {
+        ((stored.topic, stored.partition, broker), stored.future): directory.path
+        for broker, directories in log_dirs.items()
+        for directory in directories or ()
+        if not directory.error_code
+        for stored in directory.replicas
+    }
+    return tuple(
+        DirectoryMoveStatus(
+            *key, path, log_dirs.get(key[2]) is not None, paths.get((key, False)), paths.get((key, True))
+        )
+        for key, path in sorted(targets.items(), key=lambda item: (item[0][2], item[0][:2]))
+    )
+
+
+def copy_progress(
+    moves: Collection[Reassignment], leaders: Mapping[TopicPartition, int | None], log_dirs: LogDirs
+) -> CopyProgress:
+    """How much has been copied to new replicas: their sizes, compared with those of the leaders."""
+    sizes = {
+        (stored.topic, stored.partition, broker): stored.size
+        for broker, directories in log_dirs.items()
+        for directory in directories or ()
+        for stored in directory.replicas
+        if not stored.future
+    }
+    copied = total = replicas = 0
+    for move in moves:
+        key = (move.topic, move.partition)
+        leader = leaders.get(key)
+        size = 0 if leader is None else sizes.get((*key, leader), 0)
+        for broker in move.adding:
+            copied += min(size, sizes.get((*key, broker), 0))
+            total += size
+            replicas += 1
+    return CopyProgress(copied, total, replicas)

@@ -1,0 +1,74 @@
+"""What the actions need to know from the cluster."""
+
+from collections.abc import Collection, Iterable, Mapping
+
+from kcli.client.admin import Admin
+from kcli.client.model import Cluster, ConfigResource, Reassignment, SettingChange, Topic, TopicPartition
+from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
+from kcli.errors import Refused, Unreachable, few_of
+from kcli.reassignments.model import Replicas
+from kcli.reassignments.plan.partition_status import LogDirs, copy_progress, replicas_by_partition
+from kcli.text import spelling
+from kcli_protocol.errors import ErrorCode
+
+MAX_NAMED = 20  # partitions in a message
+
+
+def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
+    """Raises Refused: a topic does not exist."""
+    names = sorted({*names})
+    topics = admin.describe_topics(names) if names else ()
+    missing = sorted({*names} - {topic.name for topic in topics})
+    if missing:
+        suggestion = spelling.did_you_mean(missing[0], (topic.name for topic in admin.list_topics()))
+        raise Refused(
+            ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+            f"Topic {missing[0]} not found.",
+            suggestion or "To list the topics:",
+            command=() if suggestion else ("topics", "--list"),
+        )
+    return topics
+
+
+def current_replicas(admin: Admin, plan: ReassignmentPlan) -> dict[TopicPartition, Replicas]:
+    """The replicas of the partitions in a plan. Raises Refused: a topic or partition does not exist."""
+    replicas = replicas_by_partition(describe_topics(admin, (target.topic for target in plan.targets)))
+    missing = [key for key in sorted({target.key for target in plan.targets}) if key not in replicas]
+    if missing:
+        names = few_of([f"{topic}-{partition}" for topic, partition in missing], most=MAX_NAMED)
+        raise Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition: {names}")
+    return replicas
+
+
+def describe_log_dirs(admin: Admin, brokers: Iterable[int]) -> LogDirs:
+    """The log directories of brokers; None for a broker that cannot be reached."""
+    log_dirs: dict[int, tuple[LogDirectory, ...] | None] = {}
+    for broker in sorted({*brokers}):
+        try:
+            log_dirs[broker] = admin.describe_log_dirs(broker)
+        except Unreachable:
+            log_dirs[broker] = None
+    return log_dirs
+
+
+def log_dirs_of_replicas(admin: Admin, cluster: Cluster, replicas: Iterable[Replicas]) -> LogDirs:
+    """The log directories of the live brokers that have some of these replicas."""
+    alive = {broker.id for broker in cluster.brokers}
+    return describe_log_dirs(admin, alive & {broker for row in replicas for broker in row})
+
+
+def change_settings(admin: Admin, changes: Mapping[ConfigResource, list[SettingChange]]) -> None:
+    """Raises Refused: one of the changes was refused."""
+    if changes:
+        for refused in admin.incremental_alter_configs(changes).values():
+            if refused is not None:
+                raise refused
+
+
+def measure_copies(
+    admin: Admin, moves: Collection[Reassignment], leaders: Mapping[TopicPartition, int | None]
+) -> CopyProgress:
+    """How much these reassignments have copied, from the log directories of the leaders and of the new replicas."""
+    brokers = {broker for move in moves for broker in move.adding}
+    brokers |= {leader for move in moves if (leader := leaders.get((move.topic, move.partition))) is not None}
+    return copy_progress(moves, leaders, describe_log_dirs(admin, brokers))

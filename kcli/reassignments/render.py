@@ -1,0 +1,340 @@
+"""The texts of kafka-reassign-partitions.sh, its JSON to the byte, more texts of kcli, and data for --output json."""
+
+import json
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from kcli.client.model import Reassignment, TopicPartition
+from kcli.client.model.moves import (
+    CopyProgress,
+    DirectoryMoveStatus,
+    LeftoverThrottles,
+    MoveStatus,
+    ReassignmentPlan,
+    RecordedReassignment,
+    ReplicaKey,
+    TargetReplicas,
+)
+from kcli.errors import Refused, few_lines, few_of
+from kcli.reassignments.model import Replicas
+from kcli.text.java import number_order, set_order
+
+VERSION = 1
+EXISTING = (
+    "Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a "
+    "new partition assignment in addition to the existing one. The --additional flag can also be used to change the "
+    "throttle by resubmitting the current reassignment."
+)
+KEEP_VERIFYING = (
+    "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is "
+    "removed.\n"
+)
+NO_MOVES = "None of the specified partition moves are active."  # Kafka prints no line end after it
+STALE_PLAN_ADVICE = "Make a new plan, or execute this one with --force."
+MAX_LINES = 20  # of a message with a line for each partition
+MAX_SHOWN = 5  # partitions of an entry of the journal
+Refusals = Mapping[TopicPartition, Refused]
+
+
+def document(targets: Iterable[TargetReplicas]) -> dict[str, object]:
+    """A reassignment document, with keys and partitions in Kafka's order."""
+    rows = [
+        {
+            "topic": target.topic,
+            "partition": target.partition,
+            "replicas": list(target.replicas),
+            "log_dirs": list(target.log_dirs),
+        }
+        for target in sorted(targets)
+    ]
+    return {"version": VERSION, "partitions": rows}
+
+
+def plan_file(plan: ReassignmentPlan) -> str:
+    """The text of a plan file: a reassignment document with the id of the cluster and the former replicas."""
+    former = [TargetReplicas(*key, replicas, ("any",) * len(replicas)) for key, replicas in plan.former.items()]
+    return f"{_compact({**document(plan.targets), 'cluster_id': plan.cluster_id, 'former': document(former)})}\n"
+
+
+def _compact(value: object) -> str:
+    return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
+
+
+def _document_text(targets: Iterable[TargetReplicas]) -> str:
+    """`document` as text. Large documents repeat the same topics and lists, so each of them is serialized only once."""
+    texts: dict[object, str] = {}
+
+    def text(value: object) -> str:
+        if value not in texts:
+            texts[value] = _compact(value)
+        return texts[value]
+
+    rows = [
+        f'{{"topic":{text(topic)},"partition":{partition},"replicas":{text(replicas)},"log_dirs":{text(log_dirs)}}}'
+        for topic, partition, replicas, log_dirs in sorted(targets)
+    ]
+    return f'{{"version":{VERSION},"partitions":[{",".join(rows)}]}}'
+
+
+def generated(current: Iterable[TargetReplicas], proposed: Iterable[TargetReplicas]) -> str:
+    return (
+        f"Current partition replica assignment\n{_document_text(current)}\n\n"
+        f"Proposed partition reassignment configuration\n{_document_text(proposed)}\n"
+    )
+
+
+def before(current: Iterable[TargetReplicas]) -> str:
+    """What --execute prints first."""
+    return (
+        f"Current partition replica assignment\n\n{_document_text(current)}\n\n"
+        "Save this to use as the --reassignment-json-file option during rollback\n"
+    )
+
+
+def stale(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> str:
+    """rows: partition, replicas when the plan was made, replicas now"""
+    lines = [f"{name(key)}: replicas were {_ids(then)}, now they are {_ids(now)}" for key, then, now in rows]
+    return "\n".join(["The cluster has changed since this plan was made", *few_lines(lines, MAX_LINES)])
+
+
+def throttled(kind: str, bytes_per_s: int) -> str:
+    return f"The {kind} throttle limit was set to {bytes_per_s} B/s\n"
+
+
+def started(keys: Collection[TopicPartition]) -> str:
+    return f"Successfully started partition reassignment{_s(keys)} for {names(keys)}\n"
+
+
+def not_started(refused: Refusals) -> str:
+    return f"Error reassigning partition(s):\n{_refusals(refused)}"
+
+
+def partly_started(keys: Collection[TopicPartition], *, throttled: bool, rollback_command: str) -> str:
+    """What a plan has changed although some of its partitions were refused."""
+    throttles = " The throttles stay until --verify finds that nothing moves." if throttled else ""
+    shown = few_of([name(key) for key in sorted(keys)])
+    return f"The rest of the plan has started: {shown}.{throttles}\nTo take it back: {rollback_command}"
+
+
+def missing_partitions(keys: Collection[TopicPartition]) -> tuple[str, ...]:
+    return (f"These partitions of the plan do not exist: {few_of([name(key) for key in keys])}",) if keys else ()
+
+
+def cancelled(keys: Collection[TopicPartition]) -> str:
+    if not keys:
+        return "None of the specified partition reassignments are active.\n"
+    return f"Successfully cancelled partition reassignment{_s(keys)} for: {names(keys)}\n"
+
+
+def not_cancelled(refused: Refusals) -> str:
+    return f"Error cancelling partition reassignment{_s(refused)} for:\n{_refusals(refused)}"
+
+
+def _refusals(refused: Refusals) -> str:
+    return "\n".join(f"{name(key)}: {refused[key].message}" for key in sorted(refused))
+
+
+def log_dir_moves_started(moves: Mapping[ReplicaKey, str]) -> str:
+    """Kafka's lines end with a blank."""
+    return "".join(
+        f"Successfully started moving log directory to {moves[key]} for replica {name(key[:2])} with broker {key[2]} \n"
+        for key in sorted(moves, key=_by_broker)
+    )
+
+
+def log_dir_moves_timed_out(pending: Collection[ReplicaKey]) -> str:
+    replicas = ",".join(replica_name(key) for key in sorted(pending, key=_by_broker))
+    return f"Timed out before log directory move{_s(pending)} could be started for: {replicas}"
+
+
+def _by_broker(key: ReplicaKey) -> tuple[int, str, int]:
+    """Kafka's order of replicas."""
+    return key[2], key[0], key[1]
+
+
+def replica_name(key: ReplicaKey) -> str:
+    return f"{key[0]}-{key[1]}-{key[2]}"
+
+
+def verified(partitions: Iterable[MoveStatus], replicas: Iterable[DirectoryMoveStatus]) -> str:
+    lines = ["Status of partition reassignment:", *map(_status, partitions)]
+    log_dir_lines = list(map(_log_dir_status, replicas)) or [""]
+    return "\n".join([*lines, *log_dir_lines, ""])
+
+
+def _status(status: MoveStatus) -> str:
+    topic, partition, replicas, target, moving = status
+    if moving:
+        return f"Reassignment of partition {topic}-{partition} is still in progress."
+    if replicas == target:
+        return f"Reassignment of partition {topic}-{partition} is completed."
+    return (
+        f"There is no active reassignment of partition {topic}-{partition}, but replica set is {_ids(replicas)} rather "
+        f"than {_ids(target)}."
+    )
+
+
+def _log_dir_status(status: DirectoryMoveStatus) -> str:
+    partition, broker = f"{status.topic}-{status.partition}", status.broker
+    return {
+        "completed": f"Reassignment of replica {partition}-{broker} completed successfully.",
+        "in progress": f"Reassignment of replica {partition}-{broker} is still in progress.",
+        "elsewhere": f"Partition {partition} on broker {broker} is being moved to log dir {status.future} instead of "
+        f"{status.target}.",
+        "cancelled": f"Partition {partition} on broker {broker} is not being moved from log dir {status.current} to "
+        f"{status.target}.",
+        "no directory": f"Partition {partition} is not found in any live log dir on broker {broker}. There is "
+        "likely an offline log directory on the broker.",
+        "no answer": f"Partition {partition} cannot be found in any live log directory on broker {broker}.",
+    }[status.state]
+
+
+def clearing_brokers(brokers: Collection[int]) -> str:
+    ids = ",".join(map(str, number_order(brokers)))
+    return f"Clearing broker-level throttles on broker{_s(brokers)} {ids}\n"
+
+
+def clearing_topics(topics: Collection[str]) -> str:
+    return f"Clearing topic-level throttles on topic{_s(topics)} {','.join(set_order(topics))}\n"
+
+
+def listed(moves: Iterable[Reassignment]) -> str:
+    rows = [
+        f"{move.topic}-{move.partition}: replicas: {_ids(move.replicas)}."
+        + (f" adding: {_ids(move.adding)}." if move.adding else "")
+        + (f" removing: {_ids(move.removing)}." if move.removing else "")
+        for move in sorted(moves)
+    ]
+    if not rows:
+        return "No partition reassignments found.\n"
+    return "".join(f"{line}\n" for line in ["Current partition reassignments:", *rows])
+
+
+def progress(copying: CopyProgress) -> str:
+    percentage = f" ({100 * copying.copied // copying.total}%)" if copying.total else ""
+    return f"{copying.copied} of {copying.total} bytes copied{percentage} to {copying.replicas} new replica(s)"
+
+
+def leftover_throttles(leftover: LeftoverThrottles, unthrottle_command: str) -> list[str]:
+    """That throttles are set, and how to clear them; empty if there are none."""
+    places = _places(leftover)
+    if not places:
+        return []
+    return [
+        f"Throttles are set on {places}, and no reassignment is in progress.",
+        f"Clear them with: {unthrottle_command}",
+    ]
+
+
+def throttle_of_dead_broker(broker: int, unthrottle_command: str) -> str:
+    return (
+        f"Broker {broker} is not alive, so its throttles, if it has any, are not cleared. When it is back, clear them "
+        f"with: {unthrottle_command}"
+    )
+
+
+def uncleared_throttle(place: str, reason: str, unthrottle_command: str) -> str:
+    return f"The throttle of {place} is not cleared: {reason.rstrip('.')}. Clear it later with: {unthrottle_command}"
+
+
+def unthrottled(leftover: LeftoverThrottles) -> str:
+    places = _places(leftover)
+    return f"Cleared the throttles on {places}.\n" if places else "No throttle is set.\n"
+
+
+def _places(leftover: LeftoverThrottles) -> str:
+    brokers = f"broker{_s(leftover.brokers)} {_ids(leftover.brokers)}" if leftover.brokers else ""
+    topics = f"topic{_s(leftover.topics)} {','.join(leftover.topics)}" if leftover.topics else ""
+    return " and ".join(filter(None, (brokers, topics)))
+
+
+def history(entries: Iterable[RecordedReassignment]) -> str:
+    """The journal, the newest entry last."""
+    return "".join(f"{entry(recorded)}\n" for recorded in entries) or "The journal is empty.\n"
+
+
+def entry(recorded: RecordedReassignment) -> str:
+    """An entry of the journal in a line."""
+    former = {target.key: target.replicas for target in recorded.former}
+    moves = [
+        f"{name(target.key)} {_ids(former.get(target.key, ()))} -> {_ids(target.replicas)}" for target in recorded.plan
+    ]
+    cluster = recorded.cluster_id or "unknown"
+    shown = few_of(moves, "; ", MAX_SHOWN)
+    return f"{recorded.id}  cluster {cluster}  {len(moves)} partition(s): {shown}{_outcome(recorded)}"
+
+
+def _outcome(recorded: RecordedReassignment) -> str:
+    """What an entry was, and how it ended. Entries of older versions do not say that."""
+    if recorded.action is None:
+        return ""
+    if recorded.action == "execute":  # it does not wait for the end; only --cancel records one
+        return f"  execute, {'cancelled' if recorded.outcome else 'started'}"
+    action = f"{recorded.action} of {recorded.undoes}" if recorded.undoes else recorded.action
+    return f"  {action}, {recorded.outcome or 'not finished'}"
+
+
+def name(key: TopicPartition) -> str:
+    return f"{key[0]}-{key[1]}"
+
+
+def names(keys: Iterable[TopicPartition]) -> str:
+    return ",".join(map(name, sorted(keys)))
+
+
+def _ids(brokers: Iterable[int]) -> str:
+    return ",".join(map(str, brokers))
+
+
+def _s(items: Collection[object]) -> str:
+    return "" if len(items) == 1 else "s"
+
+
+def row_data(key: TopicPartition, **fields: object) -> dict[str, object]:
+    return {"topic": key[0], "partition": key[1], **fields}
+
+
+def refusals_data(refused: Refusals) -> list[dict[str, object]]:
+    return [row_data(key, error=refused[key].name, message=refused[key].message) for key in sorted(refused)]
+
+
+def log_dir_moves_data(moves: Mapping[ReplicaKey, str]) -> list[dict[str, object]]:
+    return [row_data(key[:2], broker=key[2], logDir=moves[key]) for key in sorted(moves, key=_by_broker)]
+
+
+def status_data(status: MoveStatus) -> dict[str, object]:
+    state = "in progress" if status.moving else "completed" if status.done else "different"
+    key = (status.topic, status.partition)
+    return row_data(key, state=state, replicas=list(status.replicas), target=list(status.target))
+
+
+def log_dir_status_data(status: DirectoryMoveStatus) -> dict[str, object]:
+    return row_data(
+        (status.topic, status.partition),
+        broker=status.broker,
+        state=status.state,
+        logDir=status.current,
+        futureLogDir=status.future,
+        target=status.target,
+    )
+
+
+def reassignment_data(move: Reassignment) -> dict[str, object]:
+    return row_data(
+        (move.topic, move.partition),
+        replicas=list(move.replicas),
+        addingReplicas=list(move.adding),
+        removingReplicas=list(move.removing),
+    )
+
+
+def entry_data(recorded: RecordedReassignment) -> dict[str, object]:
+    return {
+        "id": recorded.id,
+        "clusterId": recorded.cluster_id,
+        "began": recorded.began,
+        "plan": document(recorded.plan),
+        "former": document(recorded.former),
+        "action": recorded.action,
+        "undoes": recorded.undoes,
+        "outcome": recorded.outcome,
+    }

@@ -1,0 +1,218 @@
+"""Texts of drain, set-rf, balance, place, apply and rollback: the effects of a plan, and its progress."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import PlanProgress
+from kcli.errors import few_lines, few_of
+from kcli.reassignments.model import MovePreview, ReplicaMove, Replicas
+from kcli.text.units import count_of, format_duration, format_size
+
+BAR_WIDTH, MIN_BAR_WIDTH = 30, 10
+MAX_NAMED = 10  # partitions in a line
+MAX_ROWS = 20  # of a table or message with a line for each partition
+HEADINGS = ("BROKER", "RACK", "REPLICAS", "LEADERS", "SIZE", "INCOMING", "FREE")
+DRY_RUN = (
+    "Nothing has been changed: this was a dry run. --plan-file FILE writes the plan for 'reassign apply', --execute "
+    "carries it out."
+)
+
+
+def names(keys: Sequence[TopicPartition]) -> str:
+    """The first partitions by name, and how many more there are."""
+    return few_of([f"{topic}-{partition}" for topic, partition in keys], most=MAX_NAMED)
+
+
+def skipped(keys: Sequence[TopicPartition]) -> tuple[str, ...]:
+    """A line about partitions that a plan leaves out, if there are any."""
+    if not keys:
+        return ()
+    return (f"{names(keys)} cannot move: {'it has' if len(keys) == 1 else 'they have'} no leader to copy from.",)
+
+
+def preview(title: str, effects: MovePreview, throttle: int | None) -> str:
+    """The effects of a plan on each broker. title: what the plan is for"""
+    if not effects.partitions:
+        return f"{title}: Nothing has to move.\n"
+    partitions, replicas = count_of(effects.partitions, "partition"), count_of(effects.replicas, "new replica")
+    summary = f"{title}: {partitions} to change, {replicas}, {format_size(effects.size)} to copy"
+    if effects.seconds is not None and throttle is not None:
+        summary += f", at least {format_duration(effects.seconds)} at {format_size(throttle)}/s"
+    lines = [f"{summary}.", "", *_broker_table(effects)]
+    if effects.warnings:
+        lines += ["", *(f"Warning: {warning}" for warning in effects.warnings)]
+    return "".join(f"{line}\n" for line in lines)
+
+
+def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
+    """The present and the new replicas of each partition. title: what the plan is for"""
+    copies, size = sum(row.copies for row in rows), sum(row.copies * (row.size or 0) for row in rows)
+    unknown = sum(row.size is None and row.copies > 0 for row in rows)
+    to_copy = f"{format_size(size)} to copy"
+    if unknown:
+        to_copy += f", and {count_of(unknown, 'partition')} of unknown size"
+    summary = f"{title}: {count_of(len(rows), 'partition')} to change, {count_of(copies, 'new replica')}, {to_copy}."
+    cells = [
+        (
+            f"{row.key[0]}-{row.key[1]}",
+            _ids(row.before),
+            _ids(row.after),
+            "-" if not row.copies else "?" if row.size is None else format_size(row.copies * row.size),
+        )
+        for row in rows[:MAX_ROWS]
+    ]
+    return "\n".join([summary, "", *_table(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(rows), ""])
+
+
+def _broker_table(effects: MovePreview) -> list[str]:
+    rows = [
+        (
+            str(row.broker),
+            row.rack or "-",
+            _change(row.before.replicas, row.after.replicas),
+            _change(row.before.leaders, row.after.leaders),
+            _change(format_size(row.before.size), format_size(row.after.size)),
+            format_size(row.incoming) if row.incoming else "-",
+            "?" if row.free is None else format_size(row.free),
+        )
+        for row in effects.brokers
+    ]
+    return _table(HEADINGS, rows)
+
+
+def _table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> list[str]:
+    rows = [headings, *rows]
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  ".join(f"{cell:{width}}" for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+
+
+def _change(before: object, after: object) -> str:
+    return str(before) if before == after else f"{before} -> {after}"
+
+
+def preview_data(effects: MovePreview) -> dict[str, object]:
+    return {
+        "partitions": effects.partitions,
+        "replicas": effects.replicas,
+        "bytes": effects.size,
+        "seconds": effects.seconds,
+        "warnings": list(effects.warnings),
+        "brokers": [
+            {
+                "broker": row.broker,
+                "rack": row.rack,
+                "before": {"replicas": row.before.replicas, "leaders": row.before.leaders, "bytes": row.before.size},
+                "after": {"replicas": row.after.replicas, "leaders": row.after.leaders, "bytes": row.after.size},
+                "incoming": row.incoming,
+                "free": row.free,
+            }
+            for row in effects.brokers
+        ],
+    }
+
+
+def conflicts(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> str:
+    """rows: partition, its replicas according to the plan, those that it is moving to"""
+    lines = [
+        f"{topic}-{partition} is moving to {_ids(destination)}, not to {_ids(target)}"
+        for (topic, partition), target, destination in rows
+    ]
+    return "\n".join(["Another reassignment conflicts with this plan", *few_lines(lines, MAX_ROWS)])
+
+
+def _more(rows: Sequence[object]) -> list[str]:
+    """A line in place of the rows after MAX_ROWS."""
+    return [f"and {len(rows) - MAX_ROWS} more"] if len(rows) > MAX_ROWS else []
+
+
+def submitted(keys: Sequence[TopicPartition], remaining: int) -> str:
+    return f"Moving {names(keys)}{f'; {remaining} to go after that' if remaining else ''}."
+
+
+def resumed(done: int, moving: Sequence[TopicPartition]) -> list[str]:
+    """What has been done of a plan that is resumed."""
+    lines = []
+    if done:
+        lines.append(f"{count_of(done, 'partition')} of the plan {'is' if done == 1 else 'are'} in place already.")
+    if moving:
+        lines.append(f"Waiting for {names(moving)}, which {'is' if len(moving) == 1 else 'are'} moving already.")
+    return lines
+
+
+def progress(current: PlanProgress) -> str:
+    percentage = f" ({100 * current.copied // current.total}%)" if current.total else ""
+    return (
+        f"{current.partitions} of {count_of(current.of_partitions, 'partition')}, "
+        f"{format_size(current.copied)} of {format_size(current.total)} copied{percentage}{_rate(current)}"
+    )
+
+
+def _rate(current: PlanProgress) -> str:
+    rate = f", {format_size(current.rate)}/s" if current.rate is not None else ""
+    return rate + (f", {format_duration(current.seconds)} left" if current.seconds else "")
+
+
+def bar(current: PlanProgress, columns: int = 120) -> str:
+    """A progress bar with a text, in one line of at most `columns`: a longer one could not be overwritten."""
+    done, total = (current.copied, current.total) if current.total else (current.partitions, current.of_partitions)
+    percentage = f"{100 * done // max(total, 1)}%"
+    texts = (
+        progress(current),
+        f"{current.partitions} of {current.of_partitions}, {percentage}{_rate(current)}",
+        percentage,
+    )
+    text = next((text for text in texts if len(text) + MIN_BAR_WIDTH + 3 <= columns), percentage)
+    width = max(min(BAR_WIDTH, columns - len(text) - 3), 0)
+    return f"[{'#' * (width * done // max(total, 1)):.<{width}}] {text}"[:columns]
+
+
+def stopped_for_others(
+    under_replicated: Sequence[TopicPartition], cancelled: Sequence[TopicPartition], dead: Sequence[int]
+) -> list[str]:
+    """Why the run stopped, and what was cancelled. dead: brokers that have died since the run began"""
+    cause = ""
+    if dead:
+        brokers = f"broker {dead[0]} is" if len(dead) == 1 else f"brokers {', '.join(map(str, dead))} are"
+        cause = f"{brokers} not alive any more; "
+    return [
+        f"Stopped: {cause}under-replicated outside the plan: {names(under_replicated)}.",
+        f"Cancelled the moves in progress: {names(cancelled)}." if cancelled else "No moves were in progress.",
+    ]
+
+
+def stopped_for_offline_broker(cancelled: Sequence[TopicPartition], timeout_ms: int) -> list[str]:
+    lines = [f"Stopped: a broker that these moves wait for has been offline for {format_duration(timeout_ms // 1000)}."]
+    return [*lines, f"Cancelled the moves in progress: {names(cancelled)}."] if cancelled else lines
+
+
+def waiting(offline_brokers: Mapping[TopicPartition, Replicas]) -> list[str]:
+    """A line for each offline broker, with the partitions that wait for it."""
+    keys: dict[int, list[TopicPartition]] = {}
+    for key in sorted(offline_brokers):
+        for broker in offline_brokers[key]:
+            keys.setdefault(broker, []).append(key)
+    return [f"Waiting for broker {broker}, which is not alive: {names(keys[broker])}." for broker in sorted(keys)]
+
+
+def interrupted(moving: Sequence[TopicPartition], *, throttled: bool) -> list[str]:
+    if not moving:
+        return ["Interrupted. Nothing of the plan is moving."]
+    return [f"Interrupted. Still moving{', now without a throttle' if throttled else ''}: {names(moving)}."]
+
+
+def failures(reasons: Mapping[TopicPartition, str]) -> tuple[str, ...]:
+    return tuple(f"{topic}-{partition}: {reasons[topic, partition]}" for topic, partition in sorted(reasons))
+
+
+def done(partitions: int, elected: int, *, throttles_cleared: bool) -> str:
+    verb, pronoun = ("is", "it") if partitions == 1 else ("are", "them")
+    lines = [f"{count_of(partitions, 'partition')} {verb} where the plan wants {pronoun}."]
+    if elected:
+        lines.append(f"The preferred replica leads {count_of(elected, 'more partition')}.")
+    if throttles_cleared:
+        lines.append("The throttles have been cleared.")
+    return "".join(f"{line}\n" for line in lines)
+
+
+def _ids(brokers: Iterable[int]) -> str:
+    return ",".join(map(str, brokers))

@@ -1,0 +1,1 @@
+"""Records: choosing them, decoding and printing them, and writing them so that a later run can continue."""

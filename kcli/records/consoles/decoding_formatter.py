@@ -1,0 +1,123 @@
+"""A formatter that decodes keys and values before another formatter prints them."""
+
+import sys
+from collections.abc import Callable, Collection, Iterable, Sequence
+from operator import attrgetter, countOf
+from typing import NamedTuple
+
+from kcli.records.consoles.schema_census import SchemaCensus
+from kcli.records.render.console import DecodedRecord, Formatter, Record
+from kcli.records.serialization import KEY, VALUE, framing, other_frames
+from kcli.records.serialization.decoder import Decoded, RecordDecoder
+
+NO_REGISTRY = (
+    "Some records begin as if they had a schema, and no schema registry is known. "
+    "If there is one: kcli context set NAME --schema-registry URL"
+)
+
+
+class SchemaIds(NamedTuple):
+    """How the id of its schema follows a key or value, as Confluent's property print.schema.ids has it."""
+
+    separator: bytes
+    null: bytes
+
+
+class DecodingFormatter(Formatter):
+    """As long as no record names a schema, this costs next to nothing, and no registry is looked for."""
+
+    def __init__(self, formatter: Formatter, decoder: RecordDecoder, schema_ids: SchemaIds | None = None) -> None:
+        self._formatter, self.decoder, self._schema_ids = formatter, decoder, schema_ids
+        self._parts: Collection[str] = [part for part in formatter.parts if decoder.may_decode_part(part)]
+        self._decodes_all = schema_ids is not None or any(map(decoder.has_named_format, self._parts))
+        self._lacks_registry = False
+        self._census = SchemaCensus()
+        self._first_plain_value: bytes | None = None
+        self.parts, self.prints_headers = formatter.parts, formatter.prints_headers
+        self.values_only = formatter.values_only and not self._decodes_all
+        self.schema_header = framing.HEADERS[VALUE].encode() if self._parts else b""
+
+    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+        return self._formatter.records(topic, partition, append_time, records)
+
+    def values(self, values: Sequence[bytes | None]) -> bytes | None:
+        text = self._formatter.values(values)
+        if self._parts and text and b"\0" in text:  # one search for the whole batch: texts have no such byte
+            has_frames = any(value and framing.frame_of(value, (), VALUE) for value in values)
+            return None if has_frames and self._has_registry() else text
+        return text
+
+    def count_values(
+        self, values: Sequence[bytes | None], topic: str, partition: int, records: Callable[[], Sequence[Record]]
+    ) -> None:
+        if VALUE in self._parts:
+            # `all` is several times as fast as `count`.
+            count = len(values) if all(values) else len(values) - values.count(None)
+            self._count_plain(topic, partition, VALUE, count, records)
+
+    def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
+        if self._decodes_all or (self._parts and any(map(self._names_schema, records)) and self._has_registry()):
+            decoded = [self._decoded_record(record, topic) for record in records]
+            for part in self._parts:
+                if not self.decoder.has_named_format(part):
+                    self._count_decoded(topic, partition, part, decoded)
+            return decoded
+        for part in self._parts:
+            count = len(records) - countOf(map(attrgetter(part), records), None)
+            self._count_plain(topic, partition, part, count, lambda: records)
+        return records
+
+    def problems(self) -> list[str]:
+        hints = [NO_REGISTRY] if self._lacks_registry and sys.stdout.isatty() else []
+        if frame := other_frames.frame_of(self._first_plain_value or b""):
+            hints.append(f"The values begin like those of {frame.name}. To decode them: --value-schema FILE")
+        return [*self.decoder.problems(), *self._census.sentences(), *hints]
+
+    def _count_decoded(self, topic: str, partition: int, part: str, records: Sequence[DecodedRecord]) -> None:
+        data_of, decoded_of = attrgetter(part), attrgetter(f"decoded_{part}")
+        rest = [record.original for record in records if decoded_of(record) is None]
+        not_null = [record for record in rest if data_of(record) is not None]
+        plain = [record for record in not_null if framing.frame_of(data_of(record), record.headers, part) is None]
+        self._census.add_framed(topic, part, len(records) - len(rest), len(not_null) - len(plain))
+        self._count_plain(topic, partition, part, len(plain), lambda: plain)
+
+    def _count_plain(
+        self, topic: str, partition: int, part: str, count: int, records: Callable[[], Sequence[Record]]
+    ) -> None:
+        """records: the `count` records whose key or value names no schema, and maybe some in which it is null"""
+        if count and part == VALUE and self._first_plain_value is None:
+            self._first_plain_value = next(record.value for record in records() if record.value is not None)
+        self._census.add_plain(
+            topic,
+            partition,
+            part,
+            count,
+            lambda: (record.offset for record in records() if getattr(record, part) is not None),
+        )
+
+    def _names_schema(self, record: Record) -> bool:
+        if not (record.headers or (record.value and not record.value[0]) or (record.key and not record.key[0])):
+            return False
+        return any(framing.schema_id_of(getattr(record, part), record.headers, part) for part in self._parts)
+
+    def _has_registry(self) -> bool:
+        if not self.decoder.is_active:
+            self._parts, self.schema_header, self._lacks_registry = (), b"", True
+        return bool(self._parts)
+
+    def _decoded_record(self, record: Record, topic: str) -> DecodedRecord:
+        key = self.decoder.key(record.key, record.headers, topic) if KEY in self._parts else None
+        value = self.decoder.value(record.value, record.headers, topic) if VALUE in self._parts else None
+        shown_key, shown_value = self._shown(KEY, record.key, key), self._shown(VALUE, record.value, value)
+        return DecodedRecord(
+            record.offset, record.timestamp, shown_key, shown_value, record.headers, record, key, value
+        )
+
+    def _shown(self, part: str, data: bytes | None, decoded: Decoded | None) -> bytes | None:
+        text, ids = data if decoded is None else decoded.text, self._schema_ids
+        if ids is None or part not in self._parts:
+            return text
+        schema_id = decoded and decoded.schema.get("id", decoded.schema.get("guid"))
+        return (
+            (ids.null if text is None else text) + ids.separator + (str(schema_id).encode() if schema_id else ids.null)
+        )

@@ -1,0 +1,75 @@
+"""The options of the console tools that name the formats of keys and values, and the registry of their schemas."""
+
+import os
+from collections.abc import Mapping
+from typing import Any
+
+import click
+
+from kcli.client.connection import Connection, registry_settings
+from kcli.command_line.options import Decorator, together
+from kcli.errors import Usage
+from kcli.records.serialization import KEY, VALUE, formats
+from kcli.records.serialization.formats import Format
+
+CONFLUENTS_DEFAULT_URL = "http://localhost:8081"
+# As the name of a schema, this means TOPIC-value, or TOPIC-key.
+OWN_SUBJECT = "topic"
+
+
+def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
+    """automatic: what happens without a format; value_schema, key_schema: the help of these options"""
+    names, others = click.Choice(formats.NAMES), ", ".join(formats.NAMES[1:])
+    return together(
+        click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),
+        click.option("--value-schema", metavar="SCHEMA", help=value_schema),
+        click.option("--value-type", metavar="MESSAGE", help="The Protobuf message of the values. Default: the first."),
+        click.option("--key-format", type=names, metavar="FORMAT", help="As --value-format, for keys."),
+        click.option("--key-schema", metavar="SCHEMA", help=key_schema),
+        click.option("--key-type", metavar="MESSAGE", help="As --value-type, for keys."),
+    )
+
+
+def chosen_format(part: str, given: Mapping[str, Any]) -> Format:
+    """The format that the options name for keys or values. Raises Usage."""
+    name, file, message_type = (given[f"{part}_{option}"] for option in ("format", "schema", "type"))
+    if file is not None and name in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES) and _is_subject(file):
+        subject, at, version = file.partition("@")
+        own_subject = f"{given['topic']}-{part}" if subject == OWN_SUBJECT and given["topic"] else subject
+        return Format(message_type=message_type, subject=f"{own_subject}{at}{version}")
+    if file is not None and name in (None, formats.AUTOMATIC):
+        name = formats.BY_FILE_ENDING.get(os.path.splitext(file)[1].lower())
+        if name is None:
+            raise Usage(f"The name {file} does not say what kind of schema it is", f"Add --{part}-format.")
+    if file is not None and name not in formats.SCHEMA_TYPES:
+        raise Usage(f"The format {name} has no schema", f"--{part}-schema is for avro, protobuf and json.")
+    if message_type is not None and (name != "protobuf" or file is None):
+        raise Usage(f"--{part}-type names a message of a .proto file", f"Add --{part}-schema FILE.proto.")
+    return Format(name or formats.AUTOMATIC, file, message_type)
+
+
+def _is_subject(name: str) -> bool:
+    """Whether the name of a schema is not that of a file, nor a mistyped one."""
+    is_path = os.sep in name or os.path.splitext(name)[1].lower() in formats.BY_FILE_ENDING
+    return not is_path and not os.path.isfile(name)
+
+
+def take_registry_settings(connection: Connection, properties: dict[str, str]) -> Connection:
+    """Move the registry's settings from the properties of a formatter or reader, where Confluent's tools have them."""
+    moved = {}
+    for name in list(properties):
+        setting = name.removeprefix(f"{KEY}.deserializer.").removeprefix(f"{VALUE}.deserializer.")
+        if setting.startswith(registry_settings.LOGIN):
+            moved[setting] = properties.pop(name).strip()
+    return connection._replace(settings=registry_settings.override(connection.settings, moved))
+
+
+def with_confluents_default(connection: Connection) -> Connection:
+    """The same with the address that Confluent's scripts use, if the cluster has no known registry."""
+    from kcli.records.registry import discovery
+
+    if registry_settings.URL in connection.settings:
+        return connection
+    registry = discovery.find_registry(connection)
+    default = {registry_settings.URL: CONFLUENTS_DEFAULT_URL if registry is None else registry.url}
+    return connection._replace(settings={**connection.settings, **default})

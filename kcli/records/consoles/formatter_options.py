@@ -1,0 +1,91 @@
+"""The formatter that the options of a console consumer select, with the decoding of keys and values."""
+
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+from kcli.client.connection import Connection, properties
+from kcli.command_line import confluent_scripts
+from kcli.command_line.console_properties import FORMATTER_PROPERTIES
+from kcli.command_line.notices import warn
+from kcli.errors import Failure, Setup
+from kcli.records.consoles import format_options
+from kcli.records.consoles.decoding_formatter import DecodingFormatter, SchemaIds
+from kcli.records.plan import console as plan
+from kcli.records.render import console as render
+from kcli.records.serialization import KEY, VALUE, Notation, formats
+from kcli.records.serialization.decoder import record_decoder
+from kcli.records.serialization.formats import Format
+
+PRINT_IDS, ID_SEPARATOR, PROTO_NAMES = "print.schema.ids", "schema.id.separator", "preserve.json.field.name"
+KNOWN_PROPERTIES = (*FORMATTER_PROPERTIES, PRINT_IDS, ID_SEPARATOR, PROTO_NAMES)
+
+
+def create_formatter(given: Mapping[str, Any], connection: Connection) -> DecodingFormatter:
+    """Raises Usage, Setup."""
+    texts = _properties(given)
+    given = {**given, "value_schema": given["schema"] or given["value_schema"]}
+    connection = format_options.take_registry_settings(connection, texts)
+    is_confluents = given["formatter"] in confluent_scripts.FORMATTERS
+    notation = Notation.READABLE
+    if is_confluents:
+        connection = format_options.with_confluents_default(connection)
+        notation = Notation.CONFLUENT_PROTO_NAMES if plan.is_true(texts.get(PROTO_NAMES, "")) else Notation.CONFLUENT
+    formatter = _formatter(given, render.DEFAULT if is_confluents else given["formatter"], texts)
+    has_deserializers = isinstance(formatter, render.Text)
+    chosen = {part: _format(part, given, texts if has_deserializers else {}) for part in (KEY, VALUE)}
+    decoder = record_decoder(connection, chosen[KEY], chosen[VALUE], notation=notation, on_outage=_report_outage)
+    for part, (name, schema_file, *_) in chosen.items():
+        if name in ("avro", "protobuf") and schema_file is None and not decoder.has_registry:
+            advice = f"Add --{part}-schema FILE, or name a registry: kcli context set NAME --schema-registry URL."
+            raise Setup(f"--{part}-format {name} needs a schema, and no schema registry is known", advice)
+    schema_ids = SchemaIds(texts.get(ID_SEPARATOR, "\t").encode(), texts.get("null.literal", "null").encode())
+    prints_ids = has_deserializers and plan.is_true(texts.get(PRINT_IDS, ""))
+    return DecodingFormatter(formatter, decoder, schema_ids if prints_ids else None)
+
+
+def _properties(given: Mapping[str, Any]) -> dict[str, str]:
+    texts = properties.load(given["formatter_config"]) if given["formatter_config"] else {}
+    for part in (KEY, VALUE):
+        if given[f"{part}_deserializer"]:
+            texts[f"{part}.deserializer"] = given[f"{part}_deserializer"]
+    texts |= properties.parse_pairs((*given["formatter_property"], *given["old_property"]))
+    # Confluent's deserializers do what happens without any.
+    return {name: text for name, text in texts.items() if text not in confluent_scripts.DESERIALIZERS}
+
+
+def _format(part: str, given: Mapping[str, Any], texts: Mapping[str, str]) -> Format:
+    """One of Kafka's deserializers gets the bytes as they are."""
+    chosen = format_options.chosen_format(part, given)
+    if not texts.get(f"{part}.deserializer"):
+        return chosen
+    if chosen.subject is not None or chosen.name not in (formats.AUTOMATIC, formats.BYTES):
+        raise Setup(f"--{part}-format and {part}.deserializer each name a format", "Leave one of them out.")
+    return Format(formats.BYTES)
+
+
+def _formatter(given: Mapping[str, Any], class_name: str, texts: Mapping[str, str]) -> render.Formatter:
+    if given["output"] == "json":
+        return render.Json()
+    if given["format"] is not None:
+        from kcli.records.render.record_template import Template  # few runs need it
+
+        return Template(given["format"])
+    # A user at a terminal who typed a time gets readable times; programs get what Kafka's tool prints.
+    dates = (given.get("offset") or "").startswith("@") and sys.stdout.isatty()
+    formatter = render.formatter(class_name, texts, warn, _read_coordinator, dates=dates)
+    if isinstance(formatter, render.Text):
+        for complaint in plan.property_warnings("formatter", texts, KNOWN_PROPERTIES):
+            warn(complaint)
+    return formatter
+
+
+def _report_outage(failure: Failure) -> None:
+    warn("\n".join((f"{failure.message.rstrip('.')}. Records with a schema are printed as bytes.", *failure.lines[1:])))
+
+
+def _read_coordinator(schema: str, key: bytes, value: bytes | None) -> render.CoordinatorRecord | None:
+    from kcli.logs.internal_records import coordinator_records  # few runs need it
+
+    record = coordinator_records.read_coordinator_record(schema, key, value)
+    return record and record.with_status_name()

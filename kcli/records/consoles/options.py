@@ -1,0 +1,109 @@
+"""The options that console-consumer and console-share-consumer share."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import click
+
+from kcli.client.connection import properties
+from kcli.command_line.options import INT, LONG, Decorator, Given, setting_names, together
+from kcli.errors import Usage
+from kcli.records.consoles import format_options
+from kcli.records.render import console as render
+
+FOREVER = 1 << 62
+
+ends = together(
+    click.option("--max-messages", type=INT, metavar="N", help="Stop after so many records."),
+    click.option("--timeout-ms", type=LONG, metavar="MS", help="Stop after so long without a record."),
+)
+client = together(
+    click.option(
+        "--command-property",
+        multiple=True,
+        metavar="KEY=VALUE",
+        shell_complete=setting_names("client"),
+        help="One consumer setting; repeatable.",
+    ),
+    click.option(
+        "--command-config", metavar="FILE", help="A file of consumer settings (security.protocol=... and so on)."
+    ),
+    click.option(
+        "--property", "old_property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --formatter-property."
+    ),
+    click.option("--consumer-property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --command-property."),
+)
+
+
+def printing_options(formatters: str, more: str = "") -> Decorator:
+    """How records are printed. formatters: the help of --formatter; more: properties of only one of the tools"""
+    return together(
+        click.option(
+            "--output",
+            type=click.Choice(["text", "json"]),
+            default="text",
+            help="text: by the formatter; json: one object per line (what is not UTF-8 is in NAME_base64, what has a "
+            "schema also in NAME_decoded). Default: text.",
+        ),
+        click.option(
+            "--formatter-property",
+            multiple=True,
+            metavar="KEY=VALUE",
+            shell_complete=setting_names("formatter"),
+            help=f"What is printed; repeatable: print.timestamp, print.partition, print.offset, {more}print.headers, "
+            "print.key, print.value (true), key.separator (a tab), line.separator, headers.separator (,), "
+            "null.literal (null), key.deserializer, value.deserializer, headers.deserializer.",
+        ),
+        click.option("--formatter-config", metavar="FILE", help="A file of such properties."),
+        click.option("--formatter", metavar="CLASS", default=render.DEFAULT, help=formatters),
+        click.option(
+            "--format",
+            "-f",
+            metavar="TEMPLATE",
+            help="Print each record like this: %t topic, %p partition, %o offset, %T time in ms, %k key, %s value, "
+            "%h headers, %K and %S sizes; \\n and \\t. For example: '%o %k %s\\n'.",
+        ),
+        click.option("--key-deserializer", metavar="CLASS", help="As key.deserializer."),
+        click.option("--value-deserializer", metavar="CLASS", help="As value.deserializer."),
+        format_options.declare(
+            automatic="the schema that a record names, if a registry is known; else bytes",
+            value_schema="The schema of values that name none, or one of an unknown registry: a file (.avsc, .proto, "
+            ".json), SUBJECT, SUBJECT@VERSION, an id, or 'topic' for TOPIC-value.",
+            key_schema="As --value-schema, for keys.",
+        ),
+        click.option("--schema", metavar="SCHEMA", help="As --value-schema."),
+    )
+
+
+def check_output(given: Given) -> None:
+    """Refuse a template for records that are printed as JSON, and two schemas for the values."""
+    given.forbid("schema", "value-schema")
+    if given.values("output")[-1:] == ["json"]:
+        given.forbid("format", "output")
+
+
+def limits(given: Mapping[str, Any]) -> tuple[int, float]:
+    """The maximum number of records, and how many ms may pass without one."""
+    max_records, timeout_ms = given["max_messages"], given["timeout_ms"]
+    return (
+        FOREVER if max_records in (None, -1) else max(max_records, 0),
+        float(FOREVER) if timeout_ms is None or timeout_ms < 0 else timeout_ms,
+    )
+
+
+def group_id(
+    typed: str | None, config: str | None, pairs: Sequence[str], old_config: str = "consumer.config"
+) -> str | None:
+    """The group of a consumer, from --group, properties or a file. Raises Usage: they name different groups.
+
+    old_config  the former name of --command-config, which Kafka's message uses
+    """
+    file = properties.load(config) if config is not None else {}
+    ids = (typed, properties.parse_pairs(pairs).get("group.id"), file.get("group.id"))
+    groups = sorted({group.strip() for group in ids if group is not None})
+    if len(groups) > 1:
+        raise Usage(
+            "The group ids provided in different places (directly using '--group', via '--consumer-property', or via "
+            f"'--{old_config}') do not match. Detected group ids: {', '.join(map(repr, groups))}"
+        )
+    return groups[0] if groups else None

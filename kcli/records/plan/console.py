@@ -1,0 +1,230 @@
+"""The console tools: parse lines of input to records, and the option --offset.
+
+Lines are bytes, because keys, values and header values need not be text. `line_splitter` finds their ends.
+"""
+
+import re
+from collections.abc import Collection, Mapping
+from typing import NamedTuple, Protocol
+
+from kcli.errors import Failure, Setup
+from kcli.records.plan.line_splitter import LineSplitter
+from kcli.text.spelling import did_you_mean
+
+Headers = tuple[tuple[str, bytes | None], ...]
+EARLIEST, LATEST = "earliest", "latest"
+FLAGS = ("parse.", "print.", "ignore.error")
+
+
+class PrintedPart(NamedTuple):
+    """What a printed line says about a key or value, beside its decoded form.
+
+    data       its bytes; None: it is null, or the line lacks them
+    has_frame  whether these bytes, or the record's headers, name a schema
+    message    the full name of its Protobuf message
+    """
+
+    data: bytes | None
+    has_frame: bool
+    message: str | None
+
+
+class ParsedRecord(NamedTuple):
+    """A record to send. partition, timestamp_ms: None: the producer chooses
+
+    printed   by "key" and "value", for those that will be encoded anew
+    warnings  for the user; a parser gives each kind once
+    """
+
+    key: bytes | None
+    value: bytes | None
+    headers: Headers
+    partition: int | None = None
+    timestamp_ms: int | None = None
+    printed: Mapping[str, PrintedPart] = {}
+    warnings: tuple[str, ...] = ()
+
+
+class RecordParser:
+    """Parses lines according to the reader's properties. Raises Failure: the properties contradict each other."""
+
+    def __init__(self, properties: Mapping[str, str]) -> None:
+        def flag(name: str) -> bool:
+            return is_true(properties.get(name, "false"))
+
+        def text(name: str, default: str) -> bytes:
+            return properties.get(name, default).encode()
+
+        self.parse_key = flag("parse.key")
+        self.parse_headers = flag("parse.headers")
+        self.ignore_error = flag("ignore.error")
+        self.splitter = LineSplitter(properties.get("line.ending"))
+        self._key_separator = text("key.separator", "\t")
+        self._delimiter = text("headers.delimiter", "\t")
+        self._header_list_separator = text("headers.separator", ",")
+        self._header_separator = text("headers.key.separator", ":")
+        self._null = properties["null.marker"].encode() if "null.marker" in properties else None
+        self._check()
+        try:
+            self._split = re.compile(self._header_list_separator)  # a regular expression, as in Kafka's tool
+        except re.error as error:
+            raise Setup(f"headers.separator is not a regular expression: {error}") from error
+
+    @property
+    def plain(self) -> bool:
+        """Whether each line is a value without key and headers."""
+        return not (self.parse_key or self.parse_headers or self._null is not None)
+
+    def parse(self, line: bytes, number: int) -> ParsedRecord:
+        """Parse one line; `number` counts from 1. Raises Failure with Kafka's message."""
+        rest, headers, key = line, Headers(), None
+        if self.parse_headers:
+            block, delimiter, after = rest.partition(self._delimiter)
+            if delimiter:
+                rest = after
+                headers = () if block == self._null else self._headers(block, number)
+            elif not self.ignore_error:
+                message = f"No headers delimiter found on line number {number}: '{_shown(line)}'"
+                raise Failure(message, _expected(self._delimiter, "before the value", "headers.delimiter"))
+        if self.parse_key:
+            before, separator, after = rest.partition(self._key_separator)
+            if separator:
+                rest, key = after, self._or_null(before)
+            elif not self.ignore_error:
+                message = f"No key separator found on line number {number}: '{_shown(line)}'"
+                raise Failure(message, _expected(self._key_separator, "between key and value", "key.separator"))
+        return ParsedRecord(key, self._or_null(rest), headers)
+
+    def _headers(self, block: bytes, number: int) -> Headers:
+        pieces = self._split.split(block)
+        while len(pieces) > 1 and not pieces[-1]:  # as in Java, empty pieces at the end are dropped
+            pieces.pop()
+        return tuple(self._header(piece, number) for piece in pieces)
+
+    def _header(self, pair: bytes, number: int) -> tuple[str, bytes | None]:
+        name, separator, value = pair.partition(self._header_separator)
+        if not separator:
+            if not self.ignore_error:
+                message = f"No header key separator found in pair '{_shown(pair)}' on line number {number}"
+                raise Failure(message, _expected(self._header_separator, "in a header", "headers.key.separator"))
+            return _name(pair, number), None
+        if name == self._null:
+            raise Failure(f"Header keys should not be equal to the null marker '{_shown(name)}' as they can't be null")
+        return _name(name, number), self._or_null(value)
+
+    def _or_null(self, field: bytes) -> bytes | None:
+        return None if field == self._null else field
+
+    def _check(self) -> None:
+        pairs = [
+            ("headers.delimiter", self._delimiter, "headers.separator", self._header_list_separator),
+            ("headers.delimiter", self._delimiter, "headers.key.separator", self._header_separator),
+            ("headers.separator", self._header_list_separator, "headers.key.separator", self._header_separator),
+            ("null.marker", self._null, "key.separator", self._key_separator),
+            ("null.marker", self._null, "headers.separator", self._header_list_separator),
+            ("null.marker", self._null, "headers.delimiter", self._delimiter),
+            ("null.marker", self._null, "headers.key.separator", self._header_separator),
+        ]
+        for name, text, other_name, other_text in pairs:
+            if text == other_text:
+                raise Setup(f"{name} and {other_name} may not be equal")
+        for name, text in (
+            ("key.separator", self._key_separator),
+            ("headers.delimiter", self._delimiter),
+            ("headers.key.separator", self._header_separator),
+        ):
+            if not text:
+                raise Setup(f"{name} may not be empty")
+
+
+def _expected(separator: bytes, where: str, name: str) -> str:
+    """The missing separator, and how to choose another one."""
+    shown = "a tab" if separator == b"\t" else f"'{_shown(separator)}'"
+    return f"Expected {shown} {where}; --reader-property {name}=... chooses another one."
+
+
+def is_true(text: str) -> bool:
+    """The value of a boolean property: as in Kafka's tools, everything but `true` is false."""
+    return text.strip().lower() == "true"
+
+
+def property_warnings(program: str, properties: Mapping[str, str], known: Collection[str]) -> list[str]:
+    """Warnings about properties without effect: unknown names, and flags that are neither true nor false."""
+    warnings = []
+    for name, value in properties.items():
+        if ".deserializer." in name:  # settings of a deserializer
+            continue
+        if name not in known:
+            advice = did_you_mean(name, known)
+            warnings.append(f"The {program} does not know the property '{name}'{f'. {advice}' if advice else ''}")
+        elif name.startswith(FLAGS) and value.strip().lower() not in ("true", "false"):
+            warnings.append(f"{name}={value} means false: only 'true' turns it on")
+    return warnings
+
+
+class LineParser(Protocol):
+    """Parses the lines of standard input.
+
+    splitter  finds the lines
+    plain     whether each line is a value without key and headers
+    """
+
+    @property
+    def splitter(self) -> LineSplitter: ...
+    @property
+    def plain(self) -> bool: ...
+
+    def parse(self, line: bytes, number: int) -> ParsedRecord | None:
+        """Parse one line; `number` counts from 1. None: it has no record. Raises Failure."""
+        ...
+
+
+def is_printed_record(line: bytes) -> bool:
+    """Whether a line is a complete record as printed by `console-consumer --output json`."""
+    return re.match(rb'\{"topic":"[^"]+","partition":\d+,"offset":\d+[,}]', line) is not None
+
+
+class StartOffset(NamedTuple):
+    """Where to start: at an `offset`, with the `last` records, at a time (`when`), or at earliest or latest.
+
+    at_least  at this offset in partitions that have it; in others at their first record, or at their end
+    """
+
+    word: str | None = None
+    offset: int | None = None
+    last: int | None = None
+    when: str | None = None
+    at_least: int | None = None
+
+    @property
+    def of_kafka(self) -> bool:
+        """Whether Kafka's tool also supports it."""
+        return self.last is None and self.when is None
+
+
+def parse_start_offset(text: str) -> StartOffset:
+    """Parse --offset. Raises Setup."""
+    word = text.strip().lower()
+    if word in (EARLIEST, LATEST):
+        return StartOffset(word=word)
+    if text.startswith("@") and text[1:]:
+        return StartOffset(when=text[1:])
+    digits = text.removeprefix("-")
+    if re.fullmatch(r"[0-9]{1,40}", digits) and int(digits) < 1 << 63:
+        return StartOffset(last=int(digits)) if text.startswith("-") else StartOffset(offset=int(digits))
+    raise Setup(
+        f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative "
+        "long.",
+        "Or, with kcli: -N for the last N records, @2026-01-31T12:00 for the first record at or after a time.",
+    )
+
+
+def _name(raw: bytes, number: int) -> str:
+    try:
+        return raw.decode()
+    except UnicodeDecodeError as error:
+        raise Failure(f"The header key '{_shown(raw)}' on line number {number} is not UTF-8 text") from error
+
+
+def _shown(raw: bytes) -> str:
+    return raw.decode(errors="backslashreplace")

@@ -1,0 +1,168 @@
+"""Reads records from lines of JSON: those that `console-consumer --output json` prints, and lines written by hand.
+
+    {"topic":"orders","partition":3,"offset":17,"timestamp":1769860800000,"key":"ann","value_base64":"AP8="}
+    {"key":"ann","value":{"id":1},"headers":{"source":"web"}}
+
+A key or value that is not a string becomes compact JSON text; null stays null. The bytes of a printed record are
+used, not their decoded form, unless the producer encodes anew.
+"""
+
+import binascii
+import re
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from kcli.errors import Failure
+from kcli.records.plan.console import Headers, ParsedRecord, PrintedPart
+from kcli.records.plan.line_splitter import LineSplitter
+from kcli.text import exact_json
+from kcli.text.json_value import JsonValue
+from kcli.text.parse_timestamps import doubtful_number
+
+# Fields that the consumer prints, and that do not become part of the new record.
+IGNORED = frozenset({"topic", "offset", "timestamp_type", "delivery_count", "key_schema", "value_schema"})
+_CONTENTS = [f"{part}{ending}" for part in ("key", "value") for ending in ("", "_base64", "_decoded")]
+FIELDS = frozenset({"partition", "timestamp", "headers", *_CONTENTS})
+SKIP_ADVICE = "--skip-message-on-error leaves such lines out."
+_NO_TIMESTAMP = -1
+_MAX_INT, _MAX_LONG = (1 << 31) - 1, (1 << 63) - 1
+_MAX_EXACT_FLOAT = 1 << 53
+
+
+class JsonRecordParser:
+    """Parses lines in the place of `RecordParser`.
+
+    keeps_partitions  whether the partition of a line is used
+    encoded           which of "key" and "value" will be encoded: these are returned as JSON text
+    """
+
+    plain = False
+
+    def __init__(self, *, keeps_partitions: bool = True, encoded: Collection[str] = ()) -> None:
+        self.splitter = LineSplitter(None)
+        self._keeps_partitions, self._encoded = keeps_partitions, encoded
+        self._has_doubted_timestamp = False
+
+    def parse(self, line: bytes, number: int) -> ParsedRecord | None:
+        """None: the line is empty. Raises Failure: it is no record."""
+        if not line.strip():
+            return None
+        if line.lstrip().startswith(b"["):
+            advice = "Each line is one record. For an array of records: jq -c '.[]' FILE | kcli console-producer ..."
+            raise Failure(f"Line {number} is not a JSON object, but begins an array", advice)
+        try:
+            fields = exact_json.loads(line)
+        except ValueError as error:
+            raise _invalid(number, f"is not JSON: {error}") from error
+        if not isinstance(fields, dict):
+            raise _invalid(number, "is not a JSON object")
+        if len(fields) > 1 and not fields.keys() & {*_CONTENTS}:
+            advice = 'A record is like {"key": "a", "value": {"id": 1}}. Without --input json, each line is a value.'
+            raise Failure(f"Line {number} has neither a key nor a value", advice)
+        if unknown := sorted(fields.keys() - FIELDS - IGNORED):
+            raise _invalid(number, f"has the unknown field '{unknown[0]}'")
+        if not fields.keys() & {"value", "value_base64", "value_decoded"}:
+            raise _invalid(number, 'has no value: write "value": null for a record without one')
+        timestamp_ms = _timestamp(fields, number)
+        return ParsedRecord(
+            self._part(fields, "key", number),
+            self._part(fields, "value", number),
+            _headers(fields.get("headers"), number),
+            _number(fields, "partition", _MAX_INT, number) if self._keeps_partitions else None,
+            timestamp_ms,
+            {name: _printed_part(fields, name, number) for name in self._encoded if f"{name}_decoded" in fields},
+            () if timestamp_ms is None or _is_printed(fields) else self._timestamp_warnings(timestamp_ms, number),
+        )
+
+    def _timestamp_warnings(self, timestamp_ms: int, number: int) -> tuple[str, ...]:
+        doubt = None if self._has_doubted_timestamp else doubtful_number(timestamp_ms)
+        if doubt is None:
+            return ()
+        self._has_doubted_timestamp = True
+        advice = "The topic's retention may soon delete such records. A time in seconds needs three more zeros."
+        return (f"Warning: in line {number}, the timestamp {doubt.message}\n{advice}",)
+
+    def _part(self, fields: Mapping[str, JsonValue], name: str, number: int) -> bytes | None:
+        decoded = f"{name}_decoded"
+        if name not in self._encoded:
+            if decoded in fields and name not in fields and f"{name}_base64" not in fields:
+                option = "--schema" if name == "value" else "--key-schema"
+                raise _invalid(number, f"has only {decoded}, which needs {option} or --{name}-format")
+            return _content(fields, name, number)
+        if decoded in fields:
+            return exact_json.dumps(fields[decoded])
+        if isinstance(fields.get(name), str) and not _is_printed(fields):  # a printed one has the JSON in its text
+            return exact_json.dumps(fields[name])
+        return _content(fields, name, number)
+
+
+def _printed_part(fields: Mapping[str, Any], name: str, number: int) -> PrintedPart:
+    schema = fields.get(f"{name}_schema")
+    message = schema.get("message") if isinstance(schema, dict) else None
+    return PrintedPart(
+        _content(fields, name, number), schema is not None, message if isinstance(message, str) else None
+    )
+
+
+def _is_printed(fields: Mapping[str, object]) -> bool:
+    """Whether the consumer has printed a line."""
+    return "offset" in fields
+
+
+def _timestamp(fields: Mapping[str, Any], number: int) -> int | None:
+    if fields.get("timestamp") is None and _is_printed(fields):
+        return _NO_TIMESTAMP
+    return _number(fields, "timestamp", _MAX_LONG, number)
+
+
+def _number(fields: Mapping[str, Any], name: str, largest: int, number: int) -> int | None:
+    content = fields.get(name)
+    if content is None:
+        return None
+    # Spreadsheets and JavaScript write whole numbers as 3.0, or as texts.
+    is_whole_float = isinstance(content, float) and content.is_integer() and content < _MAX_EXACT_FLOAT
+    if is_whole_float or (isinstance(content, str) and re.fullmatch(r" *[0-9]{1,19} *", content)):
+        content = int(content)
+    if type(content) is not int or not 0 <= content <= largest:
+        raise _invalid(number, f"has a {name} that is not a number from 0 to {largest}")
+    return content
+
+
+def _content(fields: Mapping[str, Any], name: str, number: int) -> bytes | None:
+    """The bytes of a key, a value, or a part of a header."""
+    encoded = fields.get(f"{name}_base64")
+    if encoded is None:
+        return _text(fields.get(name))
+    if fields.get(name) is not None:
+        raise _invalid(number, f"has both {name} and {name}_base64")
+    try:
+        return binascii.a2b_base64(encoded, strict_mode=True)
+    except (TypeError, ValueError) as error:
+        raise _invalid(number, f"has a {name}_base64 that is not base64") from error
+
+
+def _text(content: JsonValue) -> bytes | None:
+    if content is None or isinstance(content, str):
+        return None if content is None else content.encode()
+    return exact_json.dumps(content)
+
+
+def _headers(headers: object, number: int) -> Headers:
+    if headers is None:
+        return ()
+    if isinstance(headers, dict):
+        return tuple((name, _text(value)) for name, value in headers.items())
+    if not isinstance(headers, list) or not all(isinstance(header, dict) for header in headers):
+        raise _invalid(number, "has headers that are neither an object nor a list of objects")
+    return tuple(_header(header, number) for header in headers)
+
+
+def _header(header: Mapping[str, Any], number: int) -> tuple[str, bytes | None]:
+    name = _content(header, "key", number)
+    if name is None:
+        raise _invalid(number, "has a header without a key")
+    return name.decode("utf-8", "surrogateescape"), _content(header, "value", number)
+
+
+def _invalid(number: int, problem: str) -> Failure:
+    return Failure(f"Line {number} {problem}", SKIP_ADVICE)

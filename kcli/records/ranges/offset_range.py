@@ -1,0 +1,86 @@
+"""Which records of a partition are read, how many that are, and how far reading has come. Pure."""
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.text.units import count_of, format_size
+
+
+class Bounds(NamedTuple):
+    """The same choice for every partition. None: no limit.
+
+    since_ms      begin at the first record of this time or later
+    until_ms      end before the first record of this time or later
+    last          only the last records within the other bounds, at most this many
+    from_offset   begin at this offset at the earliest
+    until_offset  end before this offset at the latest
+    """
+
+    since_ms: int | None = None
+    until_ms: int | None = None
+    last: int | None = None
+    from_offset: int | None = None
+    until_offset: int | None = None
+
+
+EVERYTHING = Bounds()
+
+
+class OffsetRange(NamedTuple):
+    """The offsets of a partition from `start` up to `end` (exclusive)."""
+
+    topic: str
+    partition: int
+    start: int
+    end: int
+
+    @property
+    def key(self) -> TopicPartition:
+        return self.topic, self.partition
+
+    @property
+    def length(self) -> int:
+        """The number of offsets. There may be fewer records: after compaction, and with transactions."""
+        return self.end - self.start
+
+    def __str__(self) -> str:
+        return f"{self.topic}-{self.partition} from offset {self.start} to {self.end - 1}"
+
+
+class Estimate(NamedTuple):
+    """The size of ranges. `bytes` are those of their batches, compressed. `is_exact`: every batch was counted."""
+
+    records: int
+    bytes: int
+    is_exact: bool
+
+
+class ReadProgress(NamedTuple):
+    """`bytes` are those of the batches that were returned. While following, `offsets_read` exceeds `offsets`."""
+
+    offsets_read: int
+    offsets: int
+    records: int
+    bytes: int
+
+
+def total(estimates: Iterable[Estimate]) -> Estimate:
+    parts = list(estimates)
+    return Estimate(
+        sum(part.records for part in parts), sum(part.bytes for part in parts), all(part.is_exact for part in parts)
+    )
+
+
+def describe_size(estimate: Estimate) -> str:
+    """For example "about 1200000 records, 1.5 GB"."""
+    size = f"{count_of(estimate.records, 'record')}, {format_size(estimate.bytes)}"
+    return size if estimate.is_exact else f"about {size}"
+
+
+def extrapolate(sample: ReadProgress, length: int) -> Estimate:
+    """The size of a range of `length` offsets, of which `sample` was read."""
+    if sample.offsets_read >= length:
+        return Estimate(sample.records, sample.bytes, is_exact=True)
+    factor = length / sample.offsets_read
+    return Estimate(round(sample.records * factor), round(sample.bytes * factor), is_exact=False)

@@ -1,0 +1,106 @@
+"""The options that choose ranges and records, and the question before much is read."""
+
+import click
+
+from kcli.command_line import confirmation, options
+from kcli.errors import Setup
+from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
+from kcli.text import parse_timestamps as timestamps
+from kcli.text.quantities import parse_rate
+
+LARGE_BYTES = 1_000_000_000  # a user at a terminal is asked before more is read
+SINCE_WORDS = {"earliest": None, "latest": (1 << 63) - 1}  # no record is as new as that
+
+since = click.option(
+    "--since", metavar="TIME", help=f"Start at the first record of this time or later: {timestamps.EXAMPLES}."
+)
+until = click.option("--until", metavar="TIME", help="Stop before the first record of this time or later.")
+last = click.option("--last", type=options.LONG, metavar="N", help="Only the last N records of each partition.")
+bounds = options.together(since, until, last)
+from_offset = click.option(
+    "--from-offset", type=options.LONG, metavar="OFFSET", help="Start at this offset of each partition."
+)
+until_offset = click.option(
+    "--until-offset", type=options.LONG, metavar="OFFSET", help="Stop before this offset of each partition."
+)
+offset_bounds = options.together(from_offset, until_offset)
+filters = options.together(
+    click.option("--key", metavar="TEXT", help="Only records with this key, as bytes or decoded."),
+    click.option("--key-regex", metavar="REGEX", help="Only records with keys that match as a whole."),
+    click.option(
+        "--grep",
+        metavar="TEXT",
+        multiple=True,
+        help="Only records with this text in the key, the value or a header, also decoded; repeatable: with all.",
+    ),
+    click.option("--ignore-case", is_flag=True, help="With --grep: find upper and lower case."),
+    click.option("--header", metavar="NAME=VALUE", multiple=True, help="Only records with this header; repeatable."),
+)
+limit_rate = click.option("--limit-rate", metavar="RATE", help="Read at most so many bytes a second: 20MB.")
+
+
+def parse_bounds(
+    since: str | None = None,
+    until: str | None = None,
+    last: int | None = None,
+    *,
+    changes: bool = False,
+    offsets: tuple[int | None, int | None] | None = None,
+) -> Bounds:
+    """The bounds that the options describe. Raises Setup. `changes` is that of `parse_time`.
+
+    offsets  the values of --from-offset and --until-offset; None: the command does not have these options
+    """
+    from_option, until_option = ("--from-offset", "--until-offset") if offsets else (None, None)
+    since_word = "earliest" if since is None else since.strip().lower()
+    until_ms = None
+    if since_word in SINCE_WORDS:
+        since_ms = SINCE_WORDS[since_word]
+    else:
+        since_ms = parse_time(since or "", changes=changes, offset_option=from_option)
+    if until is not None and until.strip().lower() != "latest":
+        until_ms = parse_time(until, changes=changes, offset_option=until_option)
+    if since_ms is not None and until_ms is not None and since_ms >= until_ms:
+        raise Setup(f"--since {since} is not before --until {until}", "No record can be between them.")
+    if last is not None and last < 0:
+        raise Setup(f"--last {last} is not a number of records", "Write it as --last 100.")
+    start, end = offsets or (None, None)
+    for option, offset in ((from_option, start), (until_option, end)):
+        if offset is not None and offset < 0:
+            raise Setup(f"{option} {offset} is not an offset", "Offsets begin at 0.")
+    if start is not None and end is not None and start >= end:
+        advice = f"--until-offset is the first offset that is left out: for one record, write {start + 1}."
+        raise Setup(f"--from-offset {start} is not before --until-offset {end}", advice)
+    return Bounds(since_ms, until_ms, last, start, end)
+
+
+def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None) -> int:
+    """Parse a time, and print notes about it. Raises Setup.
+
+    changes        the time decides what is written or deleted: a number that means 1970 is refused, not warned of
+    offset_option  the option of the command that takes an offset instead
+    """
+    moment = timestamps.parse_timestamp(text, options.now_ms())
+    if moment is None:
+        raise Setup(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}.")
+    options.check_timestamp(text, moment, changes=changes, offset_option=offset_option)
+    return moment.ms
+
+
+def parse_bytes(option: str, text: str | None) -> int | None:
+    """The value of an option such as --limit-rate 20MB; None if it was not given. Raises Setup."""
+    if text is None:
+        return None
+    try:
+        count = parse_rate(text)
+    except ValueError:
+        count = 0
+    if count <= 0:
+        raise Setup(f"{option} {text} is not a number of bytes", "Write it as 500kB, 20MB or 2GiB.")
+    return count
+
+
+def confirm_size(estimate: Estimate, *, yes: bool) -> None:
+    """Ask a user at a terminal before more than LARGE_BYTES are read. Raises Setup: the answer is no."""
+    if estimate.bytes > LARGE_BYTES:
+        confirmation.confirm_plan((), f"Read {describe_size(estimate)}?", yes=yes)

@@ -1,0 +1,296 @@
+"""A cluster from which ranges are read: its partitions, the offsets that bounds stand for, and the size of ranges."""
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from types import TracebackType
+from typing import Self
+from uuid import UUID
+
+from kcli.client.connection import Connection
+from kcli.client.consumer import truncation
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.offset_lookup import RETRIABLE, partition_failure
+from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline import topic_suggestions
+from kcli.client.pipeline.api_versions import EARLIEST, LATEST
+from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.topology import TopicView
+from kcli.command_line import suggestions
+from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.records.ranges.identity import ClusterIdentity
+from kcli.records.ranges.last_records import LastRecords
+from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
+from kcli.records.ranges.offset_range import EVERYTHING, Bounds, Estimate, OffsetRange, ReadProgress, extrapolate
+from kcli.records.ranges.reader import RangeReader, without_waiting
+from kcli_protocol.errors import ErrorCode
+
+SAMPLES, SAMPLE_BYTES = 3, 1 << 16  # an estimate reads this much at so many places of a range
+LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when its offsets are needed
+
+
+class UnknownTopic(Failure):
+    """A topic that does not exist."""
+
+
+class RangeSource:
+    """Use it as a context manager, in one thread. Every method raises Failure, at the latest after a time-out.
+
+    They raise Replaced as soon as the cluster or one of its topics has another id than at first.
+
+    committed  whether to leave out the records of aborted and open transactions
+    notice     gets lines for the user: lost connections, partitions without a leader, deleted records
+    identity   that of an earlier RangeSource, whose cluster and topics this one must have
+    """
+
+    def __init__(
+        self,
+        connection: Connection,
+        *,
+        committed: bool,
+        notice: Callable[[str], None] = lambda text: None,
+        identity: ClusterIdentity | None = None,
+    ) -> None:
+        self._settings = FetchSettings.of(connection.settings)._replace(committed=committed)
+        self.identity = identity or ClusterIdentity(connection.named)
+        self.network = Network(connection, notice=notice, check_metadata=self.identity.check)
+        self._topics: set[str] = set()
+
+    def __enter__(self) -> Self:
+        try:
+            self.network.start()
+        except BaseException:
+            self.network.close()
+            raise
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.network.__exit__(kind, error, trace)
+
+    def partitions(self, topics: Iterable[str], only: Collection[int] = ()) -> list[TopicPartition]:
+        """The partitions of topics, or `only` these of each. Raises UnknownTopic."""
+        keys: list[TopicPartition] = []
+        for name, view in self._describe(list(topics)).items():
+            if missing := sorted(set(only) - view.leaders.keys()):
+                raise Failure(f"Topic {name} has no partition {missing[0]}: its last is {max(view.leaders)}")
+            keys += [(name, partition) for partition in sorted(set(only) or view.leaders)]
+        return keys
+
+    def topic_id(self, topic: str) -> UUID:
+        """The id of a topic that `partitions` was called for; ZERO_UUID before Kafka 2.8."""
+        return self.network.topology.topics[topic].topic.id
+
+    def check_identity(self, topics: Iterable[str] | None = None) -> None:
+        """Ask now whether the cluster and these topics are still the same; None: all topics that were used."""
+        self._describe(sorted(self._topics if topics is None else set(topics)))
+
+    def check_unchanged(self, positions: Mapping[TopicPartition, LogPosition]) -> None:
+        """Ask whether the cluster and all its topics are the same, and the logs have the records before positions."""
+        self.check_identity()
+        self.check_positions(positions)
+
+    def log_positions(self, offsets: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition]:
+        """Offsets that were just looked up, with the present leader epochs: for `check_positions` and `read`."""
+        leaders = {key: self.network.topology.topics[key[0]].leaders.get(key[1]) for key in offsets}
+        return {key: LogPosition(offsets[key], leader.epoch if leader else NO_EPOCH) for key, leader in leaders.items()}
+
+    def check_positions(self, positions: Mapping[TopicPartition, LogPosition]) -> None:
+        """Raises LogTruncated: a log has lost records before its position."""
+        # The leaders refuse this look-up until the metadata has their epochs.
+        ends = self.log_positions(self.offsets(dict.fromkeys(positions, LATEST), committed=False))
+        epochs = {key: former.epoch for key, former in positions.items() if ends[key].epoch > former.epoch != NO_EPOCH}
+        epoch_ends = self._epoch_ends(epochs)
+        for key, position in sorted(positions.items()):
+            end = epoch_ends.get(key)
+            if end and truncation.is_truncated(position, end):
+                raise LogTruncated(key, truncation.first_lost_offset(position, end))
+            # If a new leader has confirmed the position, only its high watermark is behind.
+            if ends[key].offset < position.offset and not (end and end.offset >= position.offset):
+                raise LogTruncated(key, ends[key].offset)
+
+    def _epoch_ends(self, epochs: Mapping[TopicPartition, int]) -> dict[TopicPartition, EpochEnd]:
+        network, ends, in_flight = self.network, dict[TopicPartition, EpochEnd](), set[TopicPartition]()
+        deadline_ms, retry_ms = network.now_ms() + self._settings.api_ms, 0.0
+        while missing := [key for key in epochs if key not in ends or ends[key].error in RETRIABLE]:
+            if network.now_ms() >= deadline_ms:
+                raise Unreachable(f"The leaders of {partition_names(missing)} have not answered in time.")
+            if network.now_ms() >= retry_ms and in_flight <= ends.keys():
+                for key in missing:
+                    ends.pop(key, None)
+                in_flight = set(
+                    truncation.request_epoch_ends(network, {key: epochs[key] for key in missing}, ends.update)
+                )
+                retry_ms = network.now_ms() + network.settings.retry_backoff_ms
+            network.poll(network.settings.retry_backoff_ms)
+        for key, end in ends.items():
+            if end.error:
+                raise partition_failure(end.error, key)
+        return ends
+
+    def resolve(self, keys: Sequence[TopicPartition], bounds: Bounds = EVERYTHING) -> list[OffsetRange]:
+        """The range of each partition, as the logs are now. An empty range starts where later records will."""
+        ends = self.offsets(dict.fromkeys(keys, LATEST))
+        if bounds.until_ms is not None:
+            ends = _not_after(self.offsets(dict.fromkeys(keys, bounds.until_ms)), ends)
+        if bounds.until_offset is not None:
+            ends = _not_after(dict.fromkeys(keys, bounds.until_offset), ends)
+        first = EARLIEST if bounds.since_ms is None else bounds.since_ms
+        starts = _not_after(self.offsets(dict.fromkeys(keys, first)), ends)
+        if bounds.from_offset is not None:
+            starts = _not_after({key: max(start, bounds.from_offset) for key, start in starts.items()}, ends)
+        ranges = [OffsetRange(*key, starts[key], ends[key]) for key in keys]
+        return ranges if bounds.last is None else self._last_records(ranges, bounds.last)
+
+    def existing_parts(self, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
+        """The ranges without the offsets that were deleted from the starts of their logs."""
+        firsts = self.offsets({part.key: EARLIEST for part in ranges if part.length})
+        return [part._replace(start=min(max(part.start, firsts.get(part.key, 0)), part.end)) for part in ranges]
+
+    def offsets(
+        self, times: Mapping[TopicPartition, int], *, committed: bool | None = None
+    ) -> dict[TopicPartition, int]:
+        """Look up offsets by timestamp, EARLIEST or LATEST; -1: no record is that new."""
+        network, fetcher = self.network, Fetcher(self.network, self._settings)
+        self._keep_metadata_of(times)
+        lookup, start_ms = fetcher.start_lookup(times, committed=committed), network.now_ms()
+        leaderless = LeaderlessPartitions(network, fetcher, lambda: lookup.missing)
+        while lookup.missing:
+            waited_ms = network.now_ms() - start_ms
+            has_no_leader = any(network.topology.leader(*key) is None for key in lookup.missing)
+            if waited_ms >= self._settings.api_ms or (has_no_leader and waited_ms >= LEADER_TIMEOUT_MS):
+                leaderless.raise_if_unread()
+            network.poll(min(lookup.request_missing(), leaderless.check()))
+        return {key: lookup.found[key].offset for key in times}
+
+    def open_transactions(self, keys: Sequence[TopicPartition]) -> list[str]:
+        """Lines for the user about records that cannot be read yet, since their transactions are open."""
+        if not self._settings.committed:
+            return []
+        ends = self.offsets(dict.fromkeys(keys, LATEST), committed=False)
+        return describe_open_transactions(self.offsets(dict.fromkeys(keys, LATEST)), ends)
+
+    def estimate(self, ranges: Sequence[OffsetRange]) -> dict[TopicPartition, Estimate]:
+        """The size of each range, from a few samples: it needs no other right than to read."""
+        self._keep_metadata_of(offset_range.key for offset_range in ranges)
+        samples = {offset_range.key: ReadProgress(0, offset_range.length, 0, 0) for offset_range in ranges}
+        for index in range(SAMPLES):
+            parts = [_part(offset_range, index) for offset_range in ranges]
+            reader = RangeReader(self.network, self._settings._replace(partition_bytes=SAMPLE_BYTES), parts)
+            reader.pass_over_damaged()
+            while not reader.is_finished:
+                batches = reader.poll()
+                for batch in batches:
+                    key, count = (batch.topic, batch.partition), batch.count
+                    size = batch.head.size * count // batch.head.count
+                    sample = samples[key]
+                    samples[key] = sample._replace(records=sample.records + count, bytes=sample.bytes + size)
+                for batch in batches:
+                    reader.drop((batch.topic, batch.partition))
+            for part in parts:
+                offsets_read = samples[part.key].offsets_read + reader.position(part.key) - part.start
+                samples[part.key] = samples[part.key]._replace(offsets_read=offsets_read)
+        return {key: extrapolate(sample, sample.offsets) for key, sample in samples.items()}
+
+    def read(
+        self,
+        ranges: Sequence[OffsetRange],
+        *,
+        follow: bool = False,
+        rate: int | None = None,
+        markers: bool = False,
+        after: Mapping[TopicPartition, LogPosition] | None = None,
+    ) -> RangeReader:
+        """Start to read ranges, at most one for each partition. markers: also return those of transactions."""
+        self._keep_metadata_of(offset_range.key for offset_range in ranges)
+        settings = self._settings._replace(markers=markers)
+        return RangeReader(self.network, settings, ranges, follow=follow, rate=rate, after=after)
+
+    def limit_fetches(self, partition_bytes: int) -> None:
+        """Let later readers request at most this much of a partition at a time: for short ranges of many."""
+        self._settings = self._settings._replace(partition_bytes=min(self._settings.partition_bytes, partition_bytes))
+
+    def _keep_metadata_of(self, keys: Iterable[TopicPartition]) -> None:
+        if new_topics := {topic for topic, _ in keys} - self._topics:
+            self._describe(sorted(new_topics))
+
+    def _describe(self, names: Sequence[str]) -> dict[str, TopicView]:
+        """The present metadata of topics, which is kept fresh from now on. Raises UnknownTopic."""
+        network, topics = self.network, self._topics | set(names)
+        former_ms, deadline_ms = network.metadata_at, network.now_ms() + self._settings.api_ms
+        network.keep_metadata_of(topics)
+        while network.metadata_at == former_ms or not all(map(self._is_described, names)):
+            if network.now_ms() >= deadline_ms:
+                raise Unreachable(f"No broker has described {few_of(names)} in time.")
+            if network.metadata_at != former_ms:
+                network.refresh_metadata()
+            network.poll(deadline_ms - network.now_ms())
+        views = {name: network.topology.topics[name] for name in names}
+        for name, view in views.items():
+            if view.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+                suggestion = topic_suggestions.did_you_mean(name, topic_suggestions.other_topics(network))
+                network.keep_metadata_of(self._topics)
+                raise UnknownTopic(f"Topic {name} does not exist", suggestion)
+            if view.error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+                raise Refused(view.error, f"Not authorized to access topics: [{name}]")
+            if view.error == ErrorCode.INVALID_TOPIC_EXCEPTION:
+                raise Refused(view.error, f"Invalid topics: [{name}]")
+            if view.error:
+                raise Refused(view.error)
+        self._topics = topics
+        return views
+
+    def _is_described(self, topic: str) -> bool:
+        view = self.network.topology.topics.get(topic)
+        return view is not None and view.error != ErrorCode.LEADER_NOT_AVAILABLE
+
+    def _last_records(self, ranges: Sequence[OffsetRange], count: int) -> list[OffsetRange]:
+        """Shorten each range to its last records."""
+        network, last_records = self.network, LastRecords(count)
+        fetcher = Fetcher(network, without_waiting(self._settings)._replace(reset="earliest"))
+        pending = {offset_range.key: offset_range for offset_range in ranges if offset_range.length and count}
+        starts = {offset_range.key: offset_range.end for offset_range in ranges}
+        fetcher.assign({key: last_records.start(key, part.start, part.end) for key, part in pending.items()})
+        leaderless = LeaderlessPartitions(network, fetcher, lambda: pending)
+        deadline_ms = network.now_ms() + self._settings.api_ms
+        while pending:
+            batches, _ = fetcher.poll(leaderless.check())
+            for batch in batches:
+                if (key := (batch.topic, batch.partition)) in pending and last_records.take(batch):
+                    starts[key] = min(max(batch.start, batch.head.base_offset), pending.pop(key).end)
+                    fetcher.drop([key])
+            last_records.advance(fetcher)
+            for key in pending.keys() - last_records.counting:
+                if fetcher.position(key) >= pending[key].end:  # the range has no records
+                    del pending[key]
+                    fetcher.drop([key])
+            if batches:
+                deadline_ms = network.now_ms() + self._settings.api_ms
+            elif network.now_ms() >= deadline_ms:
+                leaderless.raise_if_unread()
+        return [offset_range._replace(start=starts[offset_range.key]) for offset_range in ranges]
+
+
+def describe_open_transactions(stable: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int]) -> list[str]:
+    """Lines about the partitions whose last stable offset is before their end; none if there are none."""
+    blocked = sorted(key for key in stable.keys() & ends.keys() if ends[key] > stable[key])
+    if not blocked:
+        return []
+    positions = [f"{key[0]}-{key[1]} from offset {stable[key]} on" for key in blocked]
+    topic, partition = blocked[0]
+    command = ("transactions", "describe-producers", "--topic", topic, "--partition", str(partition))
+    return [
+        f"Open transactions hold back the records of {few_of(positions)}",
+        f"To see their producers: {suggestions.suggest_command(*command)}",
+    ]
+
+
+def _not_after(offsets: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
+    return {key: end if offsets[key] < 0 else min(offsets[key], end) for key, end in ends.items()}
+
+
+def _part(offset_range: OffsetRange, index: int) -> OffsetRange:
+    """One of SAMPLES parts of equal length."""
+    start, length = offset_range.start, offset_range.length
+    return offset_range._replace(start=start + length * index // SAMPLES, end=start + length * (index + 1) // SAMPLES)

@@ -1,0 +1,33 @@
+"""The schemas that records name, for commands that take the records to another cluster."""
+
+from contextlib import suppress
+
+from kcli.client.pipeline.decoding import FetchedBatch, has_leading_zero
+from kcli.records.registry import RegistryRefused, RegistryUnreachable, SchemaSource, subjects
+from kcli.records.registry.client import RegistryClient
+from kcli.records.registry.folder import SchemaFolder, SchemaId
+from kcli.records.serialization.framing import HEADER_ENDING
+from kcli_protocol.records.batch import Record
+
+
+def records_with_schemas(batch: FetchedBatch) -> list[Record]:
+    """All records of a batch, unless its bytes show that none of them names a schema. Raises Corrupt."""
+    if batch.head.is_control:
+        return []
+    return batch.records_at(lambda data: None if HEADER_ENDING in data or has_leading_zero(data) else ())
+
+
+def versions_of(source: SchemaSource, schema_id: SchemaId, context: str, topic_subject: str) -> list[tuple[str, int]]:
+    """The subjects that have a schema of this context, each with the version; that of the topic comes first.
+
+    Decoding does not need them, so a registry may refuse to tell: then there are none.
+    """
+    versions: list[tuple[str, int]] = []
+    if isinstance(source, SchemaFolder):
+        versions = source.versions_of(schema_id, context)
+    elif isinstance(source, RegistryClient):
+        with suppress(RegistryRefused, RegistryUnreachable):
+            places = [(context, schema_id)] if isinstance(schema_id, int) else source.ids_of_guid(schema_id)
+            for context_of_id, number in places:
+                versions += source.subjects_of_id(number, subjects.qualified(context_of_id, topic_subject))
+    return sorted(versions, key=lambda version: subjects.split(version[0])[1] != topic_subject)

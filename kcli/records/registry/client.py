@@ -1,0 +1,294 @@
+"""Blocking requests to a schema registry, each with a deadline.
+
+Source: the API reference of Confluent's Schema Registry.
+"""
+
+import functools
+import json
+import ssl
+import time
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from typing import Any, TypeVar
+from urllib.parse import quote, urlencode
+from urllib.request import Request
+
+from kcli.records.registry import LATEST, NOT_FOUND, RegistryRefused, RegistryUnreachable, Schema, SchemaVersion
+from kcli.records.registry.login import USER_INFO, RegistryLogin
+from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
+from kcli_security import http_exchange
+
+MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
+MAX_RESPONSE_BYTES = 64 << 20
+MAX_MESSAGE_CHARACTERS = 2_000
+FORBIDDEN = 403
+# After these, a request is repeated.
+BUSY = frozenset({408, 429, 502, 503, 504})
+# After these, the next instance is asked, as by RestService of Confluent's client.
+INSTANCE_FAILED = BUSY | {500}
+RETRY_PAUSES_S = (0.2, 1.0)
+SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND, CONFIG_NOT_FOUND = 40401, 40403, 40408
+_LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client's properties, and the rights of that user."
+Value = TypeVar("Value")
+
+
+class _UnknownPath(RegistryUnreachable):
+    """What answers has no such path: it is no registry, or one without this part of the interface."""
+
+
+class RegistryClient:
+    """settings: those of a Connection, with schema.registry.url. Raises Setup: one of them is invalid.
+
+    All requests raise RegistryRefused and RegistryUnreachable. Several threads may use one client.
+    """
+
+    def __init__(self, settings: Mapping[str, str]) -> None:
+        self._login = RegistryLogin(settings)
+        self.url = self._login.urls[0]  # the instance that answered last
+
+    def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
+        """See SchemaSource."""
+        path = f"/schemas/ids/{schema_id}"
+        try:
+            schema, names_subject = self._read(
+                lambda fields: (Schema.from_json(fields, subject), "subject" in fields), "GET", path, subject=subject
+            )
+        except RegistryRefused as refusal:
+            if refusal.status != FORBIDDEN or not subject or context_of(subject) != DEFAULT_CONTEXT:
+                raise
+            # The login may have rights only for the subjects that exist, such as those named after records.
+            return self.schema_by_id(schema_id)
+        if schema.references and subject and not names_subject:
+            # Older registries do not say in which context they have found the id.
+            with suppress(RegistryRefused, _UnknownPath):
+                for name, _ in self.subjects_of_id(schema_id, subject)[:1]:
+                    return schema._replace(context=context_of(name))
+        return schema
+
+    def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
+        """See SchemaSource."""
+        schema = self._read(Schema.from_json, "GET", f"/schemas/guids/{_segment(guid)}")._replace(guid=guid)
+        if schema.references:
+            with suppress(RegistryRefused, _UnknownPath):
+                return schema._replace(context=self._context_of_guid(guid, subject))
+        return schema
+
+    def ids_of_guid(self, guid: str) -> list[tuple[str, int]]:
+        """The contexts that have this schema, each with the id there."""
+        path = f"/schemas/guids/{_segment(guid)}/ids"
+        return self._read(lambda rows: sorted((str(row["context"]), int(row["id"])) for row in rows), "GET", path)
+
+    def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
+        """deleted: also find a version that was deleted, but not permanently"""
+        path = f"/subjects/{_segment(subject)}/versions/{_segment(version)}"
+        return self._read(_schema_version, "GET", path, deleted=deleted)
+
+    def subjects(self, *, deleted: bool = False) -> list[str]:
+        return self._read(_texts, "GET", "/subjects", deleted=deleted)
+
+    def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
+        return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions", deleted=deleted)
+
+    def subjects_of_id(self, schema_id: int, subject: str = "") -> list[tuple[str, int]]:
+        """The subjects that have this schema, each with the version. subject: chooses the context of the id"""
+        path = f"/schemas/ids/{schema_id}/versions"
+        return self._read(_subject_versions, "GET", path, subject=subject)
+
+    def referring_ids(self, subject: str, version: int) -> list[int]:
+        """The ids of the schemas that have this version among their references."""
+        return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions/{version}/referencedby")
+
+    def register(self, subject: str, schema: Schema, *, normalize: bool = False) -> int:
+        """Add a version, unless the subject has this schema already. Returns the id of the schema."""
+        path = f"/subjects/{_segment(subject)}/versions"
+        return self._read(lambda fields: int(fields["id"]), "POST", path, schema.to_json(), normalize=normalize)
+
+    def lookup(self, subject: str, schema: Schema, *, normalize: bool = False) -> SchemaVersion | None:
+        """The version of the subject that has this schema; None: there is none."""
+        path = f"/subjects/{_segment(subject)}"
+        try:
+            return self._read(_schema_version, "POST", path, schema.to_json(), normalize=normalize)
+        except RegistryRefused as refusal:
+            if refusal.code in (SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND):
+                return None
+            raise
+
+    def incompatibilities(self, subject: str, schema: Schema, version: int | str | None = None) -> list[str]:
+        """Why the schema could not be registered; empty: it could.
+
+        version  compare it only with this one; None: with those that the subject's compatibility level requires
+        """
+        path = f"/compatibility/subjects/{_segment(subject)}/versions"
+        if version is None:
+            try:
+                return self._read(_incompatibilities, "POST", path, schema.to_json(), verbose=True)
+            except _UnknownPath:  # Karapace's; it applies the level to a check against the latest version
+                version = LATEST
+        return self._read(_incompatibilities, "POST", f"{path}/{_segment(version)}", schema.to_json(), verbose=True)
+
+    def delete_subject(self, subject: str, *, permanent: bool = False) -> list[int]:
+        """Returns the deleted versions. Only what was deleted before can be deleted permanently."""
+        return self._read(_numbers, "DELETE", f"/subjects/{_segment(subject)}", permanent=permanent)
+
+    def delete_version(self, subject: str, version: int | str, *, permanent: bool = False) -> int:
+        """Returns the number of the deleted version."""
+        path = f"/subjects/{_segment(subject)}/versions/{_segment(version)}"
+        return self._read(int, "DELETE", path, permanent=permanent)
+
+    def compatibility(self, subject: str | None = None) -> str:
+        """The compatibility level that applies to a subject; None: the registry's default."""
+        return self._setting("config", "compatibilityLevel", subject)
+
+    def set_compatibility(self, level: str, subject: str | None = None) -> None:
+        self.request("PUT", _setting_path("config", subject), {"compatibility": level})
+
+    def reset_compatibility(self, subject: str) -> None:
+        """Let the registry's default apply to a subject. Its other settings there are removed, too."""
+        try:
+            self.request("DELETE", _setting_path("config", subject))
+        except RegistryRefused as refusal:
+            if refusal.code not in (SUBJECT_NOT_FOUND, CONFIG_NOT_FOUND):
+                raise
+
+    def mode(self, subject: str | None = None) -> str:
+        """The mode that applies to a subject, such as READWRITE; None: the registry's default."""
+        return self._setting("mode", "mode", subject)
+
+    def set_mode(self, mode: str, subject: str | None = None) -> None:
+        self.request("PUT", _setting_path("mode", subject), {"mode": mode})
+
+    def request(self, method: str, path: str, body: object = None, **query: str | int | bool) -> Any:
+        """Send any request, and return the JSON of its response. Parameters that are False or empty are left out."""
+        parameters = {
+            name: "true" if value is True else value
+            for name, value in query.items()
+            if value is not False and value != ""
+        }
+        target = f"{path}?{urlencode(parameters, errors='surrogateescape')}" if parameters else path
+        data = None if body is None else json.dumps(body).encode()
+        response = self._exchange(method, target, data)
+        for pause_s in RETRY_PAUSES_S:
+            if response.status in BUSY:
+                time.sleep(pause_s)
+                response = self._exchange(method, target, data)
+        if not 200 <= response.status < 300:
+            raise self._refusal(response)
+        try:
+            return json.loads(response.body or b"null")
+        except (ValueError, RecursionError) as error:
+            raise self._not_a_registry("its response is not JSON") from error
+
+    def _context_of_guid(self, guid: str, subject: str) -> str:
+        ids = self.ids_of_guid(guid)
+        for context, schema_id in ids if subject and len(ids) > 1 else ():
+            name = qualified(context, subject)
+            if context_of(name) == context and name in dict(self.subjects_of_id(schema_id, name)):
+                return context
+        return ids[0][0] if ids else DEFAULT_CONTEXT
+
+    def _read(
+        self, parse: Callable[[Any], Value], method: str, path: str, body: object = None, **query: str | bool
+    ) -> Value:
+        content = self.request(method, path, body, **query)
+        try:
+            return parse(content)
+        except (KeyError, TypeError, ValueError) as error:
+            raise self._not_a_registry(f"its response to {method} {path} has other fields") from error
+
+    def _setting(self, kind: str, field: str, subject: str | None) -> str:
+        try:
+            path = _setting_path(kind, subject)
+            return self._read(lambda fields: str(fields[field]), "GET", path, defaultToGlobal=subject is not None)
+        except RegistryRefused as refusal:
+            if subject is None or refusal.status != NOT_FOUND:
+                raise
+        return self._setting(kind, field, None)
+
+    def _exchange(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
+        """The response of the first instance that works; if none does, that of the last one that answers."""
+        login_headers, problems, response = self._login.headers(), [], None
+        for url in sorted(self._login.urls, key=lambda url: url != self.url):
+            headers = {"Accept": f"{MEDIA_TYPE}, application/json", "Content-Type": MEDIA_TYPE}
+            request = Request(url + target, data, headers, method=method)
+            for name, value in login_headers.items():
+                request.add_unredirected_header(name, value)  # a redirect may lead to another host
+            tls_context = self._tls_context if url.startswith("https:") else None
+            try:
+                response = http_exchange.send_request(
+                    request, self._login.timeout_s, tls_context, MAX_RESPONSE_BYTES, self._login.proxy
+                )
+            except http_exchange.RequestFailed as error:
+                route = f" through the proxy {self._login.proxy}" if self._login.proxy else ""
+                problems.append(f"{url} cannot be reached{route}: {error}")
+            else:
+                self.url = url
+                if response.status not in INSTANCE_FAILED:
+                    break
+        if response is not None:
+            return response
+        is_untrusted = any("CERTIFICATE_VERIFY_FAILED" in problem for problem in problems)
+        advice = (
+            "Set schema.registry.ssl.truststore.location to the certificate of its authority."
+            if is_untrusted
+            else "Check schema.registry.url, and that the registry runs."
+        )
+        raise RegistryUnreachable(f"The schema registry at {'; '.join(problems)}", advice)
+
+    @functools.cached_property
+    def _tls_context(self) -> ssl.SSLContext:
+        return self._login.tls_context()
+
+    def _refusal(self, response: http_exchange.Response) -> RegistryRefused | RegistryUnreachable:
+        status = response.status
+        try:
+            fields = json.loads(response.body)
+            code, message = int(fields["error_code"]), " ".join(str(fields["message"]).split())
+        except (KeyError, TypeError, ValueError, RecursionError):
+            code, message = status, ""
+        if status in (401, FORBIDDEN):
+            refused = f"The schema registry at {self.url} refuses the login: {message or f'HTTP status {status}'}"
+            return RegistryRefused(status, code, refused[:MAX_MESSAGE_CHARACTERS], _LOGIN_ADVICE)
+        if status in BUSY:
+            return RegistryUnreachable(f"The schema registry at {self.url} is not available: HTTP status {status}")
+        if not message:
+            failure = self._not_a_registry(f"HTTP status {status}")
+            return _UnknownPath(failure.message, failure.advice) if status in (NOT_FOUND, 405) else failure
+        return RegistryRefused(status, code, message[:MAX_MESSAGE_CHARACTERS])
+
+    def _not_a_registry(self, reason: str) -> RegistryUnreachable:
+        advice = "Check schema.registry.url. Apicurio has this interface below /apis/ccompat/v7."
+        return RegistryUnreachable(f"{self.url} does not answer like a schema registry: {reason}", advice)
+
+
+def _segment(name: str | int) -> str:
+    """A name as one segment of a path. The subjects of Protobuf imports contain slashes."""
+    return quote(str(name), safe="", errors="surrogateescape")
+
+
+def _setting_path(kind: str, subject: str | None) -> str:
+    return f"/{kind}" if subject is None else f"/{kind}/{_segment(subject)}"
+
+
+def _schema_version(fields: Mapping[str, Any]) -> SchemaVersion:
+    schema = Schema.from_json(fields)
+    return SchemaVersion(str(fields["subject"]), int(fields["version"]), int(fields["id"]), schema, fields.get("guid"))
+
+
+def _subject_versions(rows: Iterable[Mapping[str, Any]]) -> list[tuple[str, int]]:
+    return [(str(row["subject"]), int(row["version"])) for row in rows]
+
+
+def _incompatibilities(fields: Mapping[str, Any]) -> list[str]:
+    if fields["is_compatible"]:
+        return []
+    return _texts(fields.get("messages") or ["The registry gives no reason."])
+
+
+def _texts(content: object) -> list[str]:
+    if not isinstance(content, list):
+        raise TypeError("not a list")
+    return [str(item) for item in content]
+
+
+def _numbers(content: object) -> list[int]:
+    return [int(text) for text in _texts(content)]

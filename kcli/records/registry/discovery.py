@@ -1,0 +1,155 @@
+"""Finds the schema registry of a cluster: the one in the client's settings, or the one that a local cluster runs.
+
+For reading, a folder may stand in for it: a file:// URL in the settings, or the schemas of a local clone.
+"""
+
+import ipaddress
+import os
+import shlex
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from kcli.client import admin as admin_client
+from kcli.client.connection import Connection
+from kcli.client.connection.registry_settings import URL
+from kcli.client.model import ConfigResource
+from kcli.errors import Failure, Refused, Setup
+from kcli.files.user_folders import CLONE_SCHEMAS
+from kcli.records.registry import SchemaSource
+
+if TYPE_CHECKING:
+    from kcli.records.registry.client import RegistryClient
+    from kcli.records.registry.folder import FolderReader
+
+LISTENER = "schema.registry.listener"  # a setting of kcli's brokers
+LOG_DIRS, FOLDER_URL = "log.dirs", "file://"
+LOOKUP_TIMEOUT_MS = 3_000
+ALL_ADDRESSES = ("", "0.0.0.0", "[::]")
+HOW_TO_NAME_ONE = f"Name one: kcli context set NAME --schema-registry URL, or --command-property {URL}=URL."
+
+
+def schema_source(connection: Connection) -> SchemaSource | None:
+    """Where the schemas of this cluster's records are; None: nowhere. Raises Setup: a setting is invalid."""
+    url = connection.settings.get(URL)
+    if url is None:
+        brokers = _local_brokers(connection)
+        path, registry = _folder_of_clone(brokers), _local_registry(brokers)
+        if path is None:
+            return registry
+        if registry is not None:
+            from kcli.records.registry.folder import FolderWithRegistry
+
+            return FolderWithRegistry(path, registry)
+        url = FOLDER_URL + path
+    if not url.startswith(FOLDER_URL):
+        return find_registry(connection)
+    from kcli.records.registry.folder import SchemaFolder
+
+    return SchemaFolder.existing(url.removeprefix(FOLDER_URL))
+
+
+def find_registry(connection: Connection) -> "RegistryClient | None":
+    """None: the cluster has no known registry. Raises Setup: a setting is invalid."""
+    url = connection.settings.get(URL)
+    if url is None:
+        return _local_registry(_local_brokers(connection))
+    if url.startswith(FOLDER_URL):
+        raise Setup(f"{url} is a folder: it only serves to decode and encode records", HOW_TO_NAME_ONE)
+    return _client(connection.settings) if url else None  # an empty address turns it off
+
+
+def _client(settings: Mapping[str, str]) -> "RegistryClient":
+    from kcli.records.registry.client import RegistryClient  # HTTP is slow to import
+
+    return RegistryClient(settings)
+
+
+def require_registry(connection: Connection) -> "RegistryClient":
+    """Raises Setup: the cluster has no known registry; Unreachable: it is a local one, and down."""
+    registry = find_registry(connection)
+    if registry is None:
+        advice = HOW_TO_NAME_ONE
+        if URL not in connection.settings and _is_local(connection):
+            with admin_client.connect(connection) as admin:
+                admin.describe_cluster()  # raises if the cluster is down, which is the real problem then
+            if folder := _folder_of_clone(_local_brokers(connection)):
+                raise _only_a_folder(connection, folder)
+            advice += " A local cluster serves one after: kcli cluster down; kcli cluster up --schema-registry"
+        raise Setup(f"No schema registry is known for the cluster at {connection.named}", advice)
+    return registry
+
+
+def readable_registry(connection: Connection) -> "RegistryClient | FolderReader":
+    """As `require_registry`, for commands that only read: a folder serves, too, if the cluster has no registry."""
+    from kcli.records.registry.folder import FolderReader, FolderWithRegistry, SchemaFolder
+
+    source = schema_source(connection)
+    if isinstance(source, SchemaFolder) and not isinstance(source, FolderWithRegistry):
+        return FolderReader(source)
+    return require_registry(connection)
+
+
+def _only_a_folder(connection: Connection, folder: str) -> Setup:
+    directory = f"--dir {shlex.quote(os.path.dirname(folder))}"
+    return Setup(
+        f"The clone at {connection.named} has no schema registry, only a folder from which schemas can be read",
+        f"To serve one with them: kcli cluster down {directory}; kcli cluster up --schema-registry {directory}",
+    )
+
+
+class _LocalBroker(NamedTuple):
+    host: str
+    settings: Mapping[str, str]
+
+
+def _local_brokers(connection: Connection) -> list[_LocalBroker]:
+    """The brokers of a cluster on this machine, with the settings that lead to schemas. Others are not asked."""
+    if not _is_local(connection):
+        return []
+    # The registry of a secured cluster needs a login, and is named in its client settings.
+    is_secured = connection.settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
+    try:
+        with admin_client.connect(connection) as admin, admin.within(LOOKUP_TIMEOUT_MS):
+            hosts = {ConfigResource("broker", str(node.id)): node.host for node in admin.describe_cluster().brokers}
+            answers = admin.describe_configs([*hosts], [LOG_DIRS] if is_secured else [LISTENER, LOG_DIRS])
+    except Failure:  # the command's own requests report a cluster that does not answer
+        return []
+    return [
+        _LocalBroker(hosts[broker], {setting.name: setting.value for setting in settings if setting.value})
+        for broker, settings in answers.items()
+        if not isinstance(settings, Refused)
+    ]
+
+
+def _local_registry(brokers: Sequence[_LocalBroker]) -> "RegistryClient | None":
+    """It gets no login: one in the client's settings was meant for another registry."""
+    urls = [_url(broker.settings[LISTENER], broker.host) for broker in brokers if LISTENER in broker.settings]
+    return _client({URL: ",".join(urls)}) if urls else None
+
+
+def _folder_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:
+    """The schemas beside the folder of a node, DIR/node-0/data. They have the ids that the cloned records name."""
+    for broker in brokers:
+        data = broker.settings.get(LOG_DIRS, "").partition(",")[0]
+        folder = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)
+        if os.path.isabs(folder) and os.path.isdir(folder):
+            return folder
+    return None
+
+
+def _url(listener: str, broker_host: str) -> str:
+    host, _, port = listener.removeprefix("http://").rpartition(":")
+    if host in ALL_ADDRESSES:
+        host = f"[{broker_host}]" if ":" in broker_host else broker_host
+    return f"http://{host}:{port}"
+
+
+def _is_local(connection: Connection) -> bool:
+    return all(_is_loopback(host) for host, _ in connection.bootstrap)
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host.lower() == "localhost"

@@ -1,0 +1,173 @@
+"""Schemas in a folder instead of a registry: schema.registry.url=file:///PATH.
+
+The folder has one file, schemas.json (schemas/schema-folder.schema.json). `kcli cluster up --from` writes it.
+"""
+
+import json
+import os
+from contextlib import suppress
+from typing import Self
+from urllib.parse import unquote
+
+from kcli.errors import Failure, Setup
+from kcli.files import atomic_writes, documents
+from kcli.records.registry import LATEST, NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion
+from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
+
+FILE, VERSION = "schemas.json", 1
+SUBJECT_NOT_FOUND, VERSION_NOT_FOUND, SCHEMA_NOT_FOUND = 40401, 40402, 40403
+SchemaId = int | str  # a number, or a GUID
+
+
+class SchemaFolder:
+    """A SchemaSource. The folder need not exist before `save`. Raises Setup: its file cannot be read.
+
+    schemas   by context and id, and by context and GUID
+    versions  by subject and version
+    """
+
+    def __init__(self, path: str) -> None:
+        self.path, self._file = path, os.path.join(path, FILE)
+        self.schemas: dict[tuple[str, SchemaId], Schema] = {}
+        self.versions: dict[tuple[str, int], SchemaVersion] = {}
+        if os.path.exists(self._file):
+            content = documents.load(self._file, "schema-folder")
+            for row in content["withoutSubject"]:
+                self.add_schema(row["id"], Schema.from_json(row)._replace(context=row.get("context", DEFAULT_CONTEXT)))
+            for row in content["versions"]:
+                self.add(SchemaVersion(row["subject"], row["version"], row["id"], Schema.from_json(row), row["guid"]))
+
+    @classmethod
+    def existing(cls, path: str) -> Self:
+        """The folder at the path of a URL, with or without escapes. Raises Setup: there is none."""
+        for candidate in (path, unquote(path)):
+            if os.path.exists(os.path.join(candidate, FILE)):
+                return cls(candidate)
+        raise Setup(f"{path} is no folder with a {FILE}", "kcli cluster up --from writes one: DIR/clone-schemas.")
+
+    def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
+        return self._schema(schema_id, subject, [context_of(subject)])
+
+    def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
+        return self._schema(guid, subject, sorted(context for context, name in self.schemas if name == guid))
+
+    def _schema(self, schema_id: SchemaId, subject: str, other_contexts: list[str]) -> Schema:
+        """other_contexts: where to look if no subject of this name has the schema"""
+        contexts = sorted(
+            context_of(name)
+            for (name, _), row in self.versions.items()
+            if schema_id in (row.id, row.guid) and name == qualified(context_of(name), subject)
+        )
+        for context in (*contexts, *other_contexts):
+            if (context, schema_id) in self.schemas:
+                return self.schemas[context, schema_id]
+        raise RegistryRefused(NOT_FOUND, SCHEMA_NOT_FOUND, f"{self.path} has no schema {schema_id}.")
+
+    def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
+        of_subject = {str(number): row for (name, number), row in sorted(self.versions.items()) if name == subject}
+        if not of_subject:
+            raise RegistryRefused(NOT_FOUND, SUBJECT_NOT_FOUND, f"{self.path} has no subject {subject}.")
+        number = next(reversed(of_subject)) if str(version) in (LATEST, "-1") else str(version)
+        if number not in of_subject:
+            raise RegistryRefused(NOT_FOUND, VERSION_NOT_FOUND, f"{self.path} has no version {version} of {subject}.")
+        return of_subject[number]
+
+    def versions_of(self, schema_id: SchemaId, context: str) -> list[tuple[str, int]]:
+        """The subjects that have a schema of this context, each with the version."""
+        return sorted(
+            (subject, number)
+            for (subject, number), row in self.versions.items()
+            if schema_id in (row.id, row.guid) and context_of(subject) == context
+        )
+
+    @property
+    def count(self) -> int:
+        """The number of different schemas."""
+        return len({schema.content for schema in self.schemas.values()})
+
+    def add(self, version: SchemaVersion) -> None:
+        self.versions[version.subject, version.version] = version
+        context = context_of(version.subject)
+        self.schemas |= {(context, name): version.schema for name in (version.id, version.guid) if name is not None}
+
+    def add_schema(self, schema_id: SchemaId, schema: Schema) -> None:
+        """Add a schema whose subjects are unknown."""
+        self.schemas.setdefault((schema.context, schema_id), schema)
+
+    def save(self) -> None:
+        """Raises Failure."""
+        with_subject = {
+            (context_of(row.subject), name) for row in self.versions.values() for name in (row.id, row.guid)
+        }
+        content = {
+            "version": VERSION,
+            "versions": [
+                {"subject": row.subject, "version": row.version, "id": row.id, "guid": row.guid} | row.schema.to_json()
+                for _, row in sorted(self.versions.items())
+            ],
+            "withoutSubject": [
+                {"id": name, "context": context, "guid": schema.guid} | schema.to_json()
+                for (context, name), schema in self.schemas.items()
+                if (context, name) not in with_subject
+            ],
+        }
+        try:
+            os.makedirs(self.path, mode=0o700, exist_ok=True)
+            atomic_writes.replace_file(self._file, json.dumps(content, indent=2) + "\n")
+        except OSError as error:
+            raise Failure(f"Cannot write {self._file}: {error.strerror}.") from error
+
+
+class FolderWithRegistry(SchemaFolder):
+    """The schemas of a clone that also runs a registry, which has those that were registered there later.
+
+    The ids of cloned records mean what they mean in the folder, whatever the registry has.
+    """
+
+    def __init__(self, path: str, registry: SchemaSource) -> None:
+        super().__init__(path)
+        self._registry = registry
+
+    def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
+        with suppress(RegistryRefused):
+            return super().schema_by_id(schema_id, subject)
+        return self._registry.schema_by_id(schema_id, subject)
+
+    def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
+        with suppress(RegistryRefused):
+            return super().schema_by_guid(guid, subject)
+        return self._registry.schema_by_guid(guid, subject)
+
+    def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
+        """The registry knows the latest version, unless it has refused the subject."""
+        sources = (super().version, self._registry.version)
+        first, second = sources if isinstance(version, int) and version > 0 else reversed(sources)
+        with suppress(RegistryRefused):
+            return first(subject, version, deleted=deleted)
+        return second(subject, version, deleted=deleted)
+
+
+class FolderReader:
+    """A folder with the methods of a RegistryClient that `kcli schemas` needs to list, show and compare schemas."""
+
+    def __init__(self, folder: SchemaFolder) -> None:
+        self._folder, self.url = folder, folder.path
+        self.schema_by_id, self.schema_by_guid, self.version = (
+            folder.schema_by_id,
+            folder.schema_by_guid,
+            folder.version,
+        )
+
+    def subjects(self, *, deleted: bool = False) -> list[str]:
+        return sorted({subject for subject, _ in self._folder.versions})
+
+    def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
+        """Raises RegistryRefused: there is no such subject."""
+        self.version(subject)
+        return sorted(number for name, number in self._folder.versions if name == subject)
+
+    def subjects_of_id(self, schema_id: int, subject: str = "") -> list[tuple[str, int]]:
+        return self._folder.versions_of(schema_id, context_of(subject))
+
+    def compatibility(self, subject: str | None = None) -> None:
+        """A folder has no compatibility levels."""

@@ -1,0 +1,149 @@
+"""The addresses of a registry and the login there, from the settings of Confluent's clients.
+
+The login of the brokers is never used for a registry, unless a setting says so (SASL_INHERIT).
+Source: SchemaRegistryClientConfig of Confluent's registry; the options of confluent-kafka's SchemaRegistryClient.
+"""
+
+import base64
+import re
+import ssl
+from collections.abc import Callable, Mapping
+from urllib.parse import unquote, urlsplit
+
+from kcli.client.connection import librdkafka, registry_settings
+from kcli.client.connection.registry_settings import PREFIX, URL
+from kcli.errors import Setup
+from kcli_security import jaas, tls, token_sources
+from kcli_security.security_error import SecurityError
+
+BASIC_SOURCE, USER_INFO = "basic.auth.credentials.source", "basic.auth.user.info"
+BEARER_SOURCE, TOKEN = "bearer.auth.credentials.source", "bearer.auth.token"
+ISSUER = "bearer.auth.issuer.endpoint.url"
+TIMEOUTS = ("http.connect.timeout.ms", "http.read.timeout.ms")
+DEFAULT_TIMEOUT_S = 15.0
+PROXY_HOST, PROXY_PORT = "proxy.host", "proxy.port"
+_CLOUD_HEADERS = {
+    "bearer.auth.logical.cluster": "target-sr-cluster",
+    "bearer.auth.identity.pool.id": "Confluent-Identity-Pool-Id",
+}
+_OAUTH_SETTINGS = {  # with the names under which the brokers' login has them
+    ISSUER: token_sources.ENDPOINT,
+    "bearer.auth.client.id": token_sources.CLIENT_ID,
+    "bearer.auth.client.secret": token_sources.CLIENT_SECRET,
+    "bearer.auth.scope": token_sources.SCOPE,
+}
+
+
+class RegistryLogin:
+    """Raises Setup: a setting is missing or invalid.
+
+    urls       of the instances of one registry, without names and passwords
+    timeout_s  for one request with its complete response
+    proxy      HOST:PORT of an HTTP proxy; None: that of the environment, if it has one
+    """
+
+    def __init__(self, settings: Mapping[str, str]) -> None:
+        self._client_settings = settings
+        prefixed = {name.removeprefix(PREFIX): text for name, text in settings.items() if name.startswith(PREFIX)}
+        self._tls_settings = {name: text for name, text in prefixed.items() if name.startswith("ssl.")}
+        self._settings = {**settings, **prefixed}
+        typed_urls = registry_settings.parse_urls(settings.get(URL, ""))
+        self.urls = tuple(map(registry_settings.without_login, typed_urls))
+        self.timeout_s = self._timeout_s()
+        self.proxy = self._proxy()
+        try:
+            self._authorization = self._bearer() or self._basic(typed_urls[0])
+        except SecurityError as error:
+            raise _as_setup(error) from error
+
+    def headers(self) -> dict[str, str]:
+        """The headers that log in. A token may have to be requested first. Raises Setup."""
+        headers = {header: self._settings[name] for name, header in _CLOUD_HEADERS.items() if self._settings.get(name)}
+        try:
+            return {**headers, "Authorization": self._authorization()} if self._authorization else headers
+        except SecurityError as error:
+            raise _as_setup(error) from error
+
+    def tls_context(self) -> ssl.SSLContext:
+        """Raises Setup."""
+        try:
+            return tls.client_context(librdkafka.to_kafka_settings(self._tls_settings))
+        except SecurityError as error:
+            raise Setup(f"{PREFIX}ssl.*: {error.message}", error.advice) from error
+
+    def _timeout_s(self) -> float:
+        """Confluent's clients have separate time-outs for connecting and reading. Here their sum applies."""
+        texts = {name: self._settings[name] for name in TIMEOUTS if name in self._settings}
+        for name, text in texts.items():
+            if not (text.isascii() and text.isdigit() and len(text) < 10):
+                raise Setup(f"{name}={text} is not a number of milliseconds")
+        return sum(map(int, texts.values())) / 1000 or DEFAULT_TIMEOUT_S
+
+    def _proxy(self) -> str | None:
+        host, port = self._settings.get(PROXY_HOST, "").strip(), self._settings.get(PROXY_PORT, "").strip()
+        if not host:
+            return None
+        if not re.fullmatch(r"[\w.-]+|\[?[0-9a-fA-F.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*\]?", host):
+            raise Setup(f"{PREFIX}{PROXY_HOST} is not the name of a host", "Write it without http://, login and port.")
+        if not (re.fullmatch(r"[0-9]{1,5}", port) and 0 < int(port) < 1 << 16):
+            raise Setup(f"{PREFIX}{PROXY_HOST} needs a port", f"Set {PREFIX}{PROXY_PORT} to a number from 1 to 65535.")
+        return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
+
+    def _basic(self, url: str) -> Callable[[], str] | None:
+        address = urlsplit(url)
+        in_url = f"{unquote(address.username)}:{unquote(address.password or '')}" if address.username else None
+        match self._settings.get(BASIC_SOURCE, "").upper():
+            case "":
+                user_info = self._settings.get(USER_INFO) or in_url
+            case "URL":
+                user_info = in_url
+            case "USER_INFO":
+                user_info = self._required(USER_INFO)
+            case "SASL_INHERIT":
+                options = self._jaas_options()
+                user_info = f"{options.get('username', '')}:{options.get('password', '')}"
+            case source:
+                raise Setup(f"{BASIC_SOURCE}={source} is not supported", "Choose from URL, USER_INFO, SASL_INHERIT.")
+        if user_info is None:
+            return None
+        if ":" not in user_info:
+            raise Setup(f"{USER_INFO} has no password", "Write it as NAME:PASSWORD.")
+        credentials = base64.b64encode(user_info.encode(errors="surrogateescape")).decode()
+        return lambda: f"Basic {credentials}"
+
+    def _bearer(self) -> Callable[[], str] | None:
+        implied = "STATIC_TOKEN" if self._settings.get(TOKEN) else "OAUTHBEARER" if self._settings.get(ISSUER) else ""
+        match self._settings.get(BEARER_SOURCE, implied).upper():
+            case "":
+                return None
+            case "STATIC_TOKEN":
+                token = self._required(TOKEN)
+                if not (token.isascii() and token.isprintable()):
+                    raise Setup(f"{TOKEN} has characters that no token has", "Copy it again, as one line.")
+                return lambda: f"Bearer {token}"
+            case "OAUTHBEARER":
+                for name in (ISSUER, "bearer.auth.client.id", "bearer.auth.client.secret"):
+                    self._required(name)
+                settings = {token_sources.HANDLER: token_sources.KAFKAS, **self._oauth_settings()}
+                options = self._tls_settings
+            case "SASL_OAUTHBEARER_INHERIT":
+                settings, options = {**self._client_settings, **self._oauth_settings()}, self._jaas_options()
+            case source:
+                advice = "Choose from STATIC_TOKEN, OAUTHBEARER, SASL_OAUTHBEARER_INHERIT."
+                raise Setup(f"{BEARER_SOURCE}={source} is not supported", advice)
+        return lambda: f"Bearer {token_sources.TOKENS.get(settings, options)}"
+
+    def _oauth_settings(self) -> dict[str, str]:
+        return {ours: self._settings[theirs] for theirs, ours in _OAUTH_SETTINGS.items() if theirs in self._settings}
+
+    def _jaas_options(self) -> dict[str, str]:
+        return jaas.options(self._required(librdkafka.JAAS))
+
+    def _required(self, name: str) -> str:
+        if not self._settings.get(name):
+            raise Setup(f"The login at the schema registry needs {name}", "Add it to the client's properties.")
+        return self._settings[name]
+
+
+def _as_setup(error: SecurityError) -> Setup:
+    return Setup(f"Cannot log in at the schema registry: {error.message}", error.advice)

@@ -1,0 +1,1 @@
+"""The formatters and templates that print records."""

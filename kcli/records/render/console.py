@@ -1,0 +1,394 @@
+"""The formatters of the console consumer: those of Kafka's tool, and one JSON object per line.
+
+A formatter turns records into bytes. It raises Failure for a value that its deserializer does not accept. The
+deserializers are those of org.apache.kafka.common.serialization, and print the same as in Java.
+"""
+
+import base64
+import re
+import struct
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from typing import NamedTuple, Protocol
+from uuid import UUID
+
+from kcli.errors import Failure, Usage
+from kcli.text import java, utf8
+from kcli.text.format_timestamps import format_utc
+
+PACKAGE = "org.apache.kafka.tools.consumer."
+DEFAULT, LOGGING, NOTHING, OFFSETS, GROUP_METADATA, TRANSACTION_LOG = (
+    f"{PACKAGE}{name}MessageFormatter"
+    for name in ("Default", "Logging", "NoOp", "Offsets", "GroupMetadata", "TransactionLog")
+)
+SHARE_STATE = f"{PACKAGE}group.share.ShareGroupStateMessageFormatter"
+# Formatters for the records of coordinators: the schema, and the types of records that each prints.
+COORDINATORS: Mapping[str, tuple[str, Container[int]]] = {
+    OFFSETS: ("GROUPS", (0, 1)),
+    GROUP_METADATA: ("GROUPS", (2,)),
+    TRANSACTION_LOG: ("TRANSACTIONS", (0,)),
+    SHARE_STATE: ("SHARE_STATE", (0, 1)),
+}
+# The names up to Kafka 3.7, which many web pages still mention.
+FORMER = {
+    "kafka.tools.DefaultMessageFormatter": DEFAULT,
+    "kafka.tools.LoggingMessageFormatter": LOGGING,
+    "kafka.tools.NoOpMessageFormatter": NOTHING,
+    "kafka.coordinator.group.GroupMetadataManager$OffsetsMessageFormatter": OFFSETS,
+    "kafka.coordinator.group.GroupMetadataManager$GroupMetadataMessageFormatter": GROUP_METADATA,
+    "kafka.coordinator.transaction.TransactionLog$TransactionLogMessageFormatter": TRANSACTION_LOG,
+}
+SERDES = "org.apache.kafka.common.serialization."
+
+
+class Record(Protocol):
+    @property
+    def offset(self) -> int: ...
+    @property
+    def timestamp(self) -> int: ...
+    @property
+    def key(self) -> bytes | None: ...
+    @property
+    def value(self) -> bytes | None: ...
+    @property
+    def headers(self) -> Sequence[tuple[str, bytes | None]]: ...
+
+
+class DecodedPart(Protocol):
+    """A key or value, as decoded by `kcli.records.serialization`."""
+
+    @property
+    def json(self) -> bytes: ...
+    @property
+    def schema(self) -> Mapping[str, object]: ...
+
+
+class DecodedRecord(NamedTuple):
+    """A record whose key and value are the texts to print. original: the record with its own bytes"""
+
+    offset: int
+    timestamp: int
+    key: bytes | None
+    value: bytes | None
+    headers: Sequence[tuple[str, bytes | None]]
+    original: Record
+    decoded_key: DecodedPart | None
+    decoded_value: DecodedPart | None
+
+
+def original(record: Record) -> Record:
+    """A record as it was fetched."""
+    return record.original if isinstance(record, DecodedRecord) else record
+
+
+class CoordinatorRecord(Protocol):
+    """A record of a coordinator, as parsed by `kcli.server_files`."""
+
+    @property
+    def number(self) -> int: ...
+    @property
+    def key(self) -> Mapping[str, object]: ...
+    @property
+    def version(self) -> int: ...
+    @property
+    def value(self) -> Mapping[str, object] | None: ...
+
+
+Decode = Callable[[bytes], bytes]
+ReadCoordinator = Callable[[str, bytes, bytes | None], CoordinatorRecord | None]  # takes the name of the schema
+_UNPRINTABLE = re.compile(rb"[^ -\[\]-~]")
+
+
+class Formatter:
+    """The base class: formats records of one partition at a time.
+
+    append_time  whether the broker has set their timestamps
+    """
+
+    values_only = False  # whether only values are printed, so that `values` can be used, which is faster
+    schema_header = b""  # values with a header of this name need `records`; empty: none do
+    parts: Collection[str] = ()  # which of "key" and "value" are printed in their decoded form
+    prints_headers = False
+
+    def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
+        """The records as `records` needs them. Call it once for each: it counts what cannot be decoded."""
+        return records
+
+    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+        raise NotImplementedError
+
+    def values(self, values: Sequence[bytes | None]) -> bytes | None:
+        """None: one of them needs `records`."""
+        raise NotImplementedError
+
+    def count_values(
+        self, values: Sequence[bytes | None], topic: str, partition: int, records: Callable[[], Sequence[Record]]
+    ) -> None:
+        """Call it for the values that `values` has printed. records: makes their records, which takes time"""
+
+    def problems(self) -> list[str]:
+        """Lines for the end of the run, about records that could not be decoded."""
+        return []
+
+
+class Text(Formatter):
+    """Kafka's DefaultMessageFormatter. `dates`: print timestamps as dates, not as numbers as Kafka's tool does."""
+
+    def __init__(
+        self,
+        properties: Mapping[str, str],
+        complain: Callable[[str], None] = lambda text: None,
+        *,
+        dates: bool = False,
+    ) -> None:
+        self._dates = dates
+
+        def is_printed(name: str, default: str = "false") -> bool:
+            return properties.get(f"print.{name}", default).strip().lower() == "true"
+
+        def text(name: str, default: str) -> bytes:
+            return properties.get(name, default).encode()
+
+        shown = ("timestamp", "partition", "offset", "delivery", "epoch", "headers", "key")
+        self._shown = [name for name in shown if is_printed(name)] + (["value"] if is_printed("value", "true") else [])
+        self.parts = [name for name in ("key", "value") if name in self._shown]
+        self.prints_headers = "headers" in self._shown
+        self._separator = text("key.separator", "\t")
+        self._end = text("line.separator", "\n")
+        self._header_separator = text("headers.separator", ",")
+        self._null = text("null.literal", "null")
+        self._decoders: dict[str, Decode | None] = {}
+        for field in ("key", "value", "headers"):
+            name = properties.get(f"{field}.deserializer")
+            self._decoders[field] = _decoder(name, complain) if name else None
+        self.values_only = self._shown == ["value"] and self._decoders["value"] in (None, _string)
+
+    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+        if not self._shown:
+            return b""
+        kind = "LogAppendTime" if append_time else "CreateTime"
+        place = f"Partition:{partition}".encode()
+        lines = []
+        for record in records:
+            fields: list[bytes] = []
+            for name in self._shown:
+                if name == "value":
+                    fields.append(self._field(name, record.value))
+                elif name == "key":
+                    fields.append(self._field(name, record.key))
+                elif name == "headers":
+                    fields.append(self._headers(record.headers))
+                elif name == "offset":
+                    fields.append(b"Offset:%d" % record.offset)
+                elif name == "partition":
+                    fields.append(place)
+                elif name == "timestamp":
+                    when = record.timestamp
+                    fields.append(
+                        b"NO_TIMESTAMP" if when < 0 else f"{kind}:{format_utc(when) if self._dates else when}".encode()
+                    )
+                elif name == "delivery":  # only records of share groups have it
+                    fields.append(f"Delivery:{getattr(original(record), 'delivery_count', 'NOT_PRESENT')}".encode())
+                else:  # records of Kafka's tool have no epoch either
+                    fields.append(b"Epoch:NOT_PRESENT")
+            lines.append(self._separator.join(fields))
+        lines.append(b"")
+        return self._end.join(lines)
+
+    def values(self, values: Sequence[bytes | None]) -> bytes:
+        end = self._end
+        try:
+            lines = end.join(values) + end if values else b""  # type: ignore[arg-type]  # raises TypeError if a value is None
+        except TypeError:
+            null = self._null
+            lines = end.join([null if value is None else value for value in values]) + end
+        if self._decoders["value"] is None or lines.isascii():
+            return lines
+        return b"".join([self._field("value", value) + end for value in values])
+
+    def _headers(self, headers: Sequence[tuple[str, bytes | None]]) -> bytes:
+        if not headers:
+            return b"NO_HEADERS"
+        shown = [_string(utf8.raw(name)) + b":" + self._field("headers", content) for name, content in headers]
+        return self._header_separator.join(shown)
+
+    def _field(self, name: str, content: bytes | None) -> bytes:
+        if content is None:
+            return self._null
+        decode = self._decoders[name]
+        return decode(content) if decode else content
+
+
+class Nothing(Formatter):
+    """Kafka's NoOpMessageFormatter: prints nothing, so that records are only counted."""
+
+    values_only = True
+
+    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+        return b""
+
+    def values(self, values: Sequence[bytes | None]) -> bytes:
+        return b""
+
+
+class Json(Formatter):
+    """One JSON object per line. Bytes that are not UTF-8 are encoded in a field whose name ends with `_base64`.
+
+    A decoded key or value has further fields; the others always have the bytes, so that the record can be copied.
+    """
+
+    parts = ("key", "value")
+    prints_headers = True
+
+    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+        import orjson  # slow to import, and only needed here
+
+        kind = "LogAppendTime" if append_time else "CreateTime"
+        lines = []
+        for printed in records:
+            record = original(printed)
+            fields: dict[str, object] = {"topic": topic, "partition": partition, "offset": record.offset}
+            if record.timestamp >= 0:
+                fields |= {"timestamp": record.timestamp, "timestamp_type": kind}
+            fields |= _text_or_base64("key", record.key) | _text_or_base64("value", record.value)
+            if isinstance(printed, DecodedRecord):
+                for name, part in (("key", printed.decoded_key), ("value", printed.decoded_value)):
+                    if part is not None:
+                        fields[f"{name}_decoded"] = orjson.Fragment(part.json)
+                        fields |= {f"{name}_schema": part.schema} if part.schema else {}
+            if delivery := getattr(record, "delivery_count", None):
+                fields["delivery_count"] = delivery
+            if record.headers:
+                fields["headers"] = [
+                    _text_or_base64("key", utf8.raw(name)) | _text_or_base64("value", value)
+                    for name, value in record.headers
+                ]
+            lines.append(orjson.dumps(fields))
+        lines.append(b"")
+        return b"\n".join(lines)
+
+
+class Coordinator(Formatter):
+    """Kafka's formatters for the records of coordinators; each prints only some types of records.
+
+    Each object is on its own line, while Kafka's tool prints no separator between them.
+    """
+
+    def __init__(self, schema: str, numbers: Container[int], read: ReadCoordinator) -> None:
+        self._schema = schema
+        self._numbers = numbers
+        self._read = read
+
+    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+        import orjson
+
+        lines = []
+        for record in records:
+            parsed = None if record.key is None else self._read(self._schema, record.key, record.value)
+            if parsed is None or parsed.number not in self._numbers:
+                continue
+            value = None if parsed.value is None else {"version": parsed.version, "data": parsed.value}
+            lines.append(orjson.dumps({"key": {"type": parsed.number, "data": parsed.key}, "value": value}))
+        lines.append(b"")
+        return b"\n".join(lines)
+
+
+def _text_or_base64(name: str, content: bytes | None) -> dict[str, object]:
+    if content is None:
+        return {name: None}
+    try:
+        return {name: content.decode()}
+    except UnicodeDecodeError:
+        return {f"{name}_base64": base64.b64encode(content).decode()}
+
+
+def formatter(
+    name: str,
+    properties: Mapping[str, str],
+    complain: Callable[[str], None],
+    read: ReadCoordinator,
+    *,
+    dates: bool = False,
+) -> Formatter:
+    """The formatter with this class name, with or without its package. Raises Usage."""
+    full = FORMER.get(name) or (name if "." in name else f"{PACKAGE}{name}")
+    if full in (DEFAULT, LOGGING):  # in Kafka's tool, too, the log of LoggingMessageFormatter is not visible
+        return Text(properties, complain, dates=dates)
+    if full == NOTHING:
+        return Nothing()
+    if full in COORDINATORS:
+        return Coordinator(*COORDINATORS[full], read)
+    known = ", ".join((DEFAULT, LOGGING, NOTHING, *COORDINATORS))
+    raise Usage(name, f"There is no such formatter. Choose from {known}.")
+
+
+def summary(count: int) -> str:
+    return f"Processed a total of {count} messages"
+
+
+# --- Kafka's deserializers
+
+
+def _decoder(name: str, complain: Callable[[str], None]) -> Decode | None:
+    """Formats bytes as a deserializer does; None: prints them unchanged."""
+    short = name.removeprefix(SERDES)
+    if short in ("ByteArrayDeserializer", "ByteBufferDeserializer"):  # Java prints their address or size
+        return None
+    if short not in _DECODERS:
+        complain(f"Unable to instantiate a deserializer from {name}; the bytes are printed as they are")
+        return None
+    return _DECODERS[short]
+
+
+def _string(content: bytes) -> bytes:
+    return content if content.isascii() else utf8.text(content).encode()
+
+
+def _bytes(content: bytes) -> bytes:
+    """Escape backslashes, and bytes that are not printable ASCII, as \\xFF."""
+    return _UNPRINTABLE.sub(lambda found: b"\\x%02X" % found[0][0], content)
+
+
+def _fixed(name: str, layout: str, show: Callable[[float], str]) -> Decode:
+    size = struct.calcsize(layout)
+
+    def decode(content: bytes) -> bytes:
+        if len(content) != size:
+            raise Failure(f"Size of data received by {name} is not {size}")
+        return show(struct.unpack(layout, content)[0]).encode()
+
+    return decode
+
+
+def _boolean(content: bytes) -> bytes:
+    if content not in (b"\0", b"\1"):
+        raise Failure("Unexpected byte received by BooleanDeserializer: a boolean is one byte, 0 or 1")
+    return b"true" if content == b"\1" else b"false"
+
+
+def _uuid(content: bytes) -> bytes:
+    try:
+        return str(UUID(content.decode())).encode()
+    except ValueError as error:
+        raise Failure("Error parsing data into UUID") from error
+
+
+def _void(content: bytes) -> bytes:
+    raise Failure("Data should be null for a VoidDeserializer.")
+
+
+_DECODERS: dict[str, Decode] = {
+    name: _fixed(name, layout, show)
+    for name, layout, show in (
+        ("ShortDeserializer", ">h", str),
+        ("IntegerDeserializer", ">i", str),
+        ("LongDeserializer", ">q", str),
+        ("FloatDeserializer", ">f", lambda value: java.number(value, single=True)),
+        ("DoubleDeserializer", ">d", java.number),
+    )
+} | {
+    "StringDeserializer": _string,
+    "BytesDeserializer": _bytes,
+    "BooleanDeserializer": _boolean,
+    "UUIDDeserializer": _uuid,
+    "VoidDeserializer": _void,
+}

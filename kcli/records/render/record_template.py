@@ -1,0 +1,104 @@
+r"""The option --format: a text with placeholders for the parts of a record, as in kcat.
+
+    %T %p/%o %k %h %s\n        1769860800000 3/4711 ann source=web {"id": 1}
+
+`\n`, `\t` and `\r` are the characters that they are elsewhere. `\x1B`, `\033` and `\27` are the same byte: in
+hexadecimal, octal and decimal. Any other character after a backslash stands for itself. Nothing is added: a line needs
+its `\n`.
+"""
+
+import re
+import struct
+from collections.abc import Callable, Iterable, Sequence
+
+from kcli.errors import Setup
+from kcli.records.render.console import Formatter, Record, original
+from kcli.text import utf8
+
+PLACEHOLDERS = {
+    "t": "the topic",
+    "p": "the partition",
+    "o": "the offset",
+    "k": "the key",
+    "s": "the value",
+    "v": "the value",
+    "h": "the headers as NAME=VALUE,...",
+    "T": "the timestamp in ms",
+    "K": "the size of the key",
+    "S": "the size of the value",
+    "R": "the same as 4 bytes",
+    "%": "a percent sign",
+}
+_PARTS = re.compile(r"%(.?)|\\(x[0-9a-fA-F]{1,2}|0[0-7]{0,3}|[1-9][0-9]{0,2}|[^%])", re.DOTALL)
+_ESCAPES = {"n": b"\n", "t": b"\t", "r": b"\r"}
+_DECODED = {"k": "key", "s": "value", "v": "value"}
+Part = Callable[[str, int, Record], bytes]
+
+
+class Template(Formatter):
+    """Raises Setup: the text has an unknown placeholder, or an escape that is no byte."""
+
+    def __init__(self, text: str) -> None:
+        self._pieces: list[bytes | Part] = []
+        end = 0
+        for match in _PARTS.finditer(text):
+            self._pieces += [text[end : match.start()].encode(), _part(match)]
+            end = match.end()
+        self._pieces.append(text[end:].encode())
+        self.parts = {_DECODED[match[1]] for match in _PARTS.finditer(text) if match[1] in _DECODED}
+        self.prints_headers = any(match[1] == "h" for match in _PARTS.finditer(text))
+
+    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+        return b"".join(
+            [
+                part if isinstance(part, bytes) else part(topic, partition, record)
+                for record in records
+                for part in self._pieces
+            ]
+        )
+
+
+def _part(match: re.Match[str]) -> bytes | Part:
+    """What a placeholder or an escape stands for."""
+    placeholder, escape = match.groups()
+    if escape is not None:
+        return _escaped(escape)
+    if placeholder not in _PARTS_BY_PLACEHOLDER:
+        known = ", ".join(f"%{name} ({meaning})" for name, meaning in PLACEHOLDERS.items())
+        raise Setup(f"--format: there is no placeholder %{placeholder}", f"Use {known}.")
+    return _PARTS_BY_PLACEHOLDER[placeholder]
+
+
+def _escaped(escape: str) -> bytes:
+    if escape[0] == "x" and len(escape) > 1:
+        return bytes([int(escape[1:], 16)])
+    if not (escape.isascii() and escape.isdigit()):
+        return _ESCAPES.get(escape) or escape.encode()
+    number = int(escape, 8 if escape[0] == "0" else 10)
+    if number > 0xFF:
+        raise Setup(f"--format: \\{escape} is not a byte", r"Use \0 to \255, \0377 in octal, or \xFF.")
+    return bytes([number])
+
+
+def _size(field: bytes | None) -> int:
+    return -1 if field is None else len(field)
+
+
+def _headers(headers: Sequence[tuple[str, bytes | None]]) -> bytes:
+    return b",".join(utf8.raw(name) + b"=" + (b"NULL" if value is None else value) for name, value in headers)
+
+
+_PARTS_BY_PLACEHOLDER: dict[str, bytes | Part] = {
+    "t": lambda topic, partition, record: topic.encode(),
+    "p": lambda topic, partition, record: b"%d" % partition,
+    "o": lambda topic, partition, record: b"%d" % record.offset,
+    "k": lambda topic, partition, record: record.key or b"",
+    "s": lambda topic, partition, record: record.value or b"",
+    "v": lambda topic, partition, record: record.value or b"",
+    "h": lambda topic, partition, record: _headers(record.headers),
+    "T": lambda topic, partition, record: b"%d" % record.timestamp,
+    "K": lambda topic, partition, record: b"%d" % _size(original(record).key),
+    "S": lambda topic, partition, record: b"%d" % _size(original(record).value),
+    "R": lambda topic, partition, record: struct.pack(">i", _size(original(record).value)),
+    "%": b"%",
+}

@@ -1,0 +1,70 @@
+"""Keys and values as JSON values, and back: Avro, Protobuf and JSON Schema, and formats without a schema.
+
+`decoder` reads records, `encoder` writes them. A library is imported when the first record needs it.
+"""
+
+import enum
+from collections.abc import Callable, Sequence
+from typing import Protocol
+
+from kcli.text.json_value import JsonValue as JsonValue
+
+Headers = Sequence[tuple[str, bytes | None]]
+KEY, VALUE = "key", "value"
+# Gets what is odd about a key or value that can still be shown. The text can follow "1 value has".
+Remark = Callable[[str], None]
+INVALID_TEXT = "a text that is not UTF-8; its invalid bytes are shown as U+FFFD"
+UNKNOWN_FIELDS = "fields that the schema lacks; they are left out"
+
+
+class Notation(enum.Enum):
+    """How data with a schema is written as JSON. docs/record-formats.md has a table."""
+
+    READABLE = enum.auto()  # unions without their type, dates as text, Protobuf fields by the names in the schema
+    NUMERIC = enum.auto()  # the same for calculations: decimals and Protobuf's 64-bit integers are numbers
+    CONFLUENT = enum.auto()  # as in Confluent's console tools: Avro's JSON encoding, Protobuf's JSON mapping
+    CONFLUENT_PROTO_NAMES = enum.auto()  # the same, with Protobuf fields by the names in the schema
+
+    @property
+    def is_readable(self) -> bool:
+        return self in (Notation.READABLE, Notation.NUMERIC)
+
+
+class Undecodable(Exception):
+    """Bytes that are not in the expected format. The text says why, and can follow a colon."""
+
+
+class InvalidValue(Exception):
+    """A JSON value that does not fit a schema.
+
+    path  the names and indexes that lead to the wrong part; empty: it is the whole value
+    """
+
+    def __init__(self, problem: str, path: Sequence[str | int] = ()) -> None:
+        super().__init__(problem)
+        self.problem, self.path = problem, tuple(path)
+
+    def inside(self, step: str | int) -> "InvalidValue":
+        """The same error, as seen from the object or array that contains the value."""
+        return type(self)(self.problem, (step, *self.path))
+
+    def describe(self, root: str) -> str:
+        """For example `value.items[2].price: expected a number, not "cheap"`."""
+        steps = (f"[{step}]" if isinstance(step, int) else f".{step}" for step in self.path)
+        return f"{root}{''.join(steps)}: {self.problem}"
+
+
+def ignore_remark(text: str) -> None:
+    """The `Remark` of callers that need only the value."""
+
+
+class Codec(Protocol):
+    """Converts between bytes without a frame and JSON values."""
+
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        """Raises Undecodable."""
+        ...
+
+    def encode(self, value: JsonValue) -> bytes:
+        """Raises InvalidValue."""
+        ...

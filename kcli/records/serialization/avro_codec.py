@@ -1,0 +1,80 @@
+"""Avro's binary encoding, by fastavro."""
+
+import io
+from collections.abc import Iterable
+
+import fastavro
+from fastavro import _read_py
+from fastavro.schema import SchemaParseException
+
+from kcli.records.serialization import (
+    INVALID_TEXT,
+    InvalidValue,
+    JsonValue,
+    Notation,
+    Remark,
+    Undecodable,
+    ignore_remark,
+)
+from kcli.records.serialization.avro_schema import AvroSchema
+from kcli_schemas import InvalidSchema
+
+# fastavro's compiled reader does not count its recursions, and a byte can begin a level. Longer data of a recursive
+# schema could overflow the stack, and is left to fastavro's reader in Python.
+MAX_COMPILED_RECURSIVE_BYTES = 1_000
+
+
+class AvroCodec:
+    """Raises InvalidSchema.
+
+    references  the texts of schemas whose types it uses, each after those that it uses
+    is_framed   for Confluent's serializers, which write a value of the schema "bytes" without its length
+    """
+
+    def __init__(self, text: str, references: Iterable[str], notation: Notation, *, is_framed: bool) -> None:
+        schema = AvroSchema(text, references, notation)
+        self._root, self._is_recursive = schema.root, schema.is_recursive
+        self._is_raw = is_framed and schema.root.name == "bytes"
+        try:
+            self._bare_schema = fastavro.parse_schema(schema.root.bare_schema({}))
+        except SchemaParseException as error:
+            raise InvalidSchema(str(error)) from error
+
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        if self._is_raw:
+            return self._root.to_json(payload)
+        try:
+            return self._read(payload, "strict")
+        except UnicodeDecodeError:
+            value = self._read(payload, "replace")
+            remark(INVALID_TEXT)
+            return value
+
+    def _read(self, payload: bytes, text_errors: str) -> JsonValue:
+        stream = io.BytesIO(payload)
+        library = _read_py if self._is_recursive and len(payload) > MAX_COMPILED_RECURSIVE_BYTES else fastavro
+        try:
+            datum = library.schemaless_reader(stream, self._bare_schema, None, handle_unicode_errors=text_errors)
+            value = self._root.to_json(datum)
+        except UnicodeDecodeError:
+            raise
+        except EOFError as error:
+            raise Undecodable("it ends too early for its schema") from error
+        except RecursionError as error:
+            raise Undecodable("it is nested too deeply") from error
+        except (ValueError, LookupError, OverflowError, TypeError) as error:
+            raise Undecodable("it does not fit its schema") from error
+        if stream.tell() != len(payload):
+            raise Undecodable("it is longer than its schema allows")
+        return value
+
+    def encode(self, value: JsonValue) -> bytes:
+        try:
+            datum = self._root.from_json(value, {})
+        except RecursionError as error:
+            raise InvalidValue("it is nested too deeply") from error
+        if self._is_raw and isinstance(datum, bytes):
+            return datum
+        stream = io.BytesIO()
+        fastavro.schemaless_writer(stream, self._bare_schema, datum)
+        return stream.getvalue()

@@ -1,0 +1,189 @@
+"""Avro's logical types as JSON values that people can read and type.
+
+fastavro's own conversions are not used: they refuse dates beyond the year 9999, which databases use for "never", know
+no nanoseconds, and write local times by the clock of this machine.
+Source: "Logical Types" in the specification of Apache Avro 1.12.
+"""
+
+import re
+import struct
+import uuid
+from collections.abc import Callable, Mapping
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache, partial
+from typing import Any, NamedTuple
+
+from kcli.records.serialization import InvalidValue, JsonValue, Notation, Undecodable, decimals, framing, json_values
+from kcli.records.serialization.json_values import BYTES_FIELD, refuse, to_uuid
+
+DIGITS = {"millis": 3, "micros": 6, "nanos": 9}  # of the fraction of a second
+SECONDS_PER_DAY = 86_400
+CACHED_SECONDS = 1_024  # neighbouring records often have the same
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_DURATION, _DURATION_FIELDS = struct.Struct("<III"), ("months", "days", "milliseconds")
+_FRACTION = re.compile(r"(?<=:\d\d)[.,](\d+)")
+
+
+class Conversion(NamedTuple):
+    """How the values of a simple type are converted.
+
+    to_json     from what fastavro has read
+    from_json   to what fastavro writes; raises InvalidValue
+    json_types  `from_json` refuses the values of all other types
+    """
+
+    to_json: Callable[[Any], JsonValue] | None
+    from_json: Callable[[JsonValue], object]
+    json_types: tuple[type, ...] = (int, float, str, dict)
+
+
+def conversion(schema: Mapping[str, Any], notation: Notation) -> Conversion | None:
+    """None: the schema has no valid logical type, so its underlying type applies, as the specification says."""
+    size = schema.get("size") if schema["type"] == "fixed" else None
+    kind, _, unit = str(schema.get("logicalType")).rpartition("-")
+    match schema["type"], kind, unit:
+        case "bytes" | "fixed", "", "decimal":
+            return _decimal(schema.get("precision"), schema.get("scale", 0), size, notation)
+        case "bytes", "big", "decimal":
+            return _or_bytes(partial(_big_decimal_json, notation), _big_decimal_bytes)
+        case "string", "", "uuid":
+            return Conversion(None, json_values.to_uuid_text)
+        case "fixed", "", "uuid" if size == 16:
+            return Conversion(lambda data: str(uuid.UUID(bytes=data)), lambda value: to_uuid(value).bytes)
+        case "fixed", "", "duration" if size == _DURATION.size:
+            return Conversion(lambda data: dict(zip(_DURATION_FIELDS, _DURATION.unpack(data), strict=True)), _duration)
+        case "int", "", "date":
+            return Conversion(_date_text, _days)
+        case ("int", "time", "millis") | ("long", "time", "micros"):
+            return Conversion(partial(_time_text, DIGITS[unit]), partial(_time_units, DIGITS[unit]))
+        case "long", "timestamp" | "local-timestamp", _ if unit in DIGITS:
+            settings = (DIGITS[unit], "Z" if kind == "timestamp" else "")
+            return Conversion(partial(_timestamp_text, *settings), partial(_timestamp_units, *settings))
+    return None
+
+
+def _decimal(precision: object, scale: object, size: int | None, notation: Notation) -> Conversion | None:
+    if not (isinstance(precision, int) and isinstance(scale, int) and 0 <= scale <= precision <= decimals.MAX_DIGITS):
+        return None
+
+    def from_json(value: JsonValue) -> bytes:
+        digits, given_scale = decimals.parse(value)
+        unscaled, lost = divmod(digits * 10**scale, 10**given_scale)
+        if lost:
+            refuse(f"at most {scale} digits after the point", value)
+        data = decimals.shortest_bytes(unscaled)
+        if abs(unscaled) >= 10**precision or len(data) > (size or len(data)):
+            refuse(f"at most {precision - scale} digits before the point", value)
+        return data if size is None else unscaled.to_bytes(size, signed=True)
+
+    def to_json(data: bytes) -> JsonValue:
+        return decimals.to_json(data, scale, notation)
+
+    return _or_bytes(to_json, from_json) if size is None else Conversion(to_json, from_json)
+
+
+def _or_bytes(to_json: Callable[[bytes], JsonValue], from_json: Callable[[JsonValue], bytes]) -> Conversion:
+    """The conversion of a logical type of `bytes`. Those that are no value of it are {"@bytes": BASE64}."""
+
+    def any_to_json(data: bytes) -> JsonValue:
+        try:
+            return to_json(data)
+        except Undecodable:
+            return {BYTES_FIELD: json_values.from_bytes(data)}
+
+    def any_from_json(value: JsonValue) -> bytes:
+        if isinstance(value, dict) and value.keys() == {BYTES_FIELD}:
+            return json_values.to_bytes(value[BYTES_FIELD])
+        return from_json(value)
+
+    return Conversion(any_to_json, any_from_json)
+
+
+def _big_decimal_json(notation: Notation, data: bytes) -> JsonValue:
+    size, start = framing.read_varint(data, 0)
+    return decimals.to_json(data[start : start + size], framing.read_varint(data, start + size)[0], notation)
+
+
+def _big_decimal_bytes(value: JsonValue) -> bytes:
+    unscaled, scale = decimals.parse(value)
+    data = decimals.shortest_bytes(unscaled)
+    return framing.varint(len(data)) + data + framing.varint(scale)
+
+
+def _duration(value: JsonValue) -> bytes:
+    if not isinstance(value, dict) or value.keys() - set(_DURATION_FIELDS):
+        refuse("an object with months, days and milliseconds", value)
+    try:
+        return _DURATION.pack(*(value.get(name, 0) for name in _DURATION_FIELDS))
+    except struct.error as error:
+        raise InvalidValue("months, days and milliseconds must be whole numbers from 0 to 4294967295") from error
+
+
+def _date_text(days: int) -> str | int:
+    """What no calendar of Python has stays a number; so it does for times."""
+    try:
+        return (_EPOCH + timedelta(days)).date().isoformat()
+    except OverflowError:
+        return days
+
+
+def _days(value: JsonValue) -> int:
+    if isinstance(value, int):
+        return json_values.to_integer(value, 32)
+    if not isinstance(value, str) or not re.fullmatch(r"\d{4}-\d\d-\d\d", value):
+        refuse("a date such as 2026-01-31", value)
+    return _parse_time(value, 0, "a date such as 2026-01-31", value)[0] // SECONDS_PER_DAY
+
+
+def _time_text(digits: int, units: int) -> str | int:
+    if not 0 <= units < SECONDS_PER_DAY * 10**digits:
+        return units
+    return str(_timestamp_text(digits, "", units)).partition("T")[2]
+
+
+def _time_units(digits: int, value: JsonValue) -> int:
+    if isinstance(value, int):
+        return json_values.to_integer(value, 32 if digits == DIGITS["millis"] else 64)
+    units, has_zone = _parse_time(f"1970-01-01T{value}", digits, "a time such as 12:30:00", value)
+    if has_zone:
+        refuse("a time without a zone", value)
+    return units
+
+
+def _timestamp_text(digits: int, zone: str, units: int) -> str | int:
+    seconds, fraction = divmod(units, 10**digits)
+    try:
+        return f"{_second_text(seconds)}.{str(fraction).zfill(digits)}{zone}"
+    except OverflowError:
+        return units
+
+
+@lru_cache(CACHED_SECONDS)
+def _second_text(seconds: int) -> str:
+    return (_EPOCH + timedelta(0, seconds)).isoformat()[:19]
+
+
+def _timestamp_units(digits: int, zone: str, value: JsonValue) -> int:
+    if isinstance(value, int):
+        return json_values.to_integer(value, 64)
+    expected = f"a time such as 2026-01-31T12:30:00{zone}"
+    units, has_zone = _parse_time(str(value), digits, expected, value)
+    if has_zone and not zone:
+        refuse("a local time, without a zone", value)
+    if not -(1 << 63) <= units < 1 << 63:
+        refuse("a time between the years 1678 and 2261", value)
+    return units
+
+
+def _parse_time(text: str, digits: int, expected: str, value: JsonValue) -> tuple[int, bool]:
+    """The units since 1970, and whether the text has a zone; without one it is in UTC. Raises InvalidValue."""
+    match = _FRACTION.search(text)
+    fraction = match[1].rstrip("0") if match else ""
+    if len(fraction) > digits:
+        refuse(f"at most {digits} digits after the seconds", value)
+    try:
+        moment = datetime.fromisoformat(_FRACTION.sub("", text) if isinstance(value, str) else "")
+    except ValueError:
+        refuse(expected, value)
+    seconds = (moment.replace(tzinfo=moment.tzinfo or UTC) - _EPOCH) // timedelta(seconds=1)
+    return seconds * int(10**digits) + int(fraction.ljust(digits, "0") or 0), moment.tzinfo is not None

@@ -1,0 +1,144 @@
+"""Reads an Avro schema into the types of `avro_types`. Source: the specification of Apache Avro 1.12."""
+
+import json
+import operator
+from collections.abc import Iterable, Mapping
+from functools import cached_property, partial
+from typing import Any
+
+from kcli.errors import few_of
+from kcli.records.serialization import JsonValue, Notation, avro_logical_types, json_values
+from kcli.records.serialization.avro_logical_types import Conversion
+from kcli.records.serialization.avro_types import Array, AvroType, Map, Record, Simple
+from kcli.records.serialization.avro_unions import Union, UnionInDefault
+from kcli.records.serialization.json_values import refuse
+from kcli_schemas import InvalidSchema, without_comments
+
+
+def _exactly(python_type: type, expected: str, value: JsonValue) -> JsonValue:
+    return value if isinstance(value, python_type) else refuse(expected, value)
+
+
+def _latin_bytes(value: JsonValue) -> bytes:
+    """Bytes as Avro's JSON encoding has them: one character for each."""
+    if not isinstance(value, str) or max(value, default="") > "\xff":
+        refuse(r"bytes as characters from \u0000 to \u00ff", value)
+    return value.encode("latin-1")
+
+
+_PRIMITIVES = {
+    "null": Conversion(None, partial(_exactly, type(None), "null")),
+    "boolean": Conversion(None, partial(_exactly, bool, "true or false"), (bool,)),
+    "int": Conversion(None, partial(json_values.to_integer, bits=32), (int,)),
+    "long": Conversion(None, partial(json_values.to_integer, bits=64), (int,)),
+    "float": Conversion(json_values.from_float, json_values.to_float),
+    "double": Conversion(json_values.from_double, json_values.to_double),
+    "string": Conversion(None, partial(_exactly, str, "a string"), (str,)),
+}
+_BYTES_IN_BASE64 = Conversion(json_values.from_bytes, json_values.to_bytes, (str,))
+_BYTES_AS_CHARACTERS = Conversion(lambda data: data.decode("latin-1"), _latin_bytes, (str,))
+
+
+class AvroSchema:
+    """Raises InvalidSchema. references: the texts of schemas whose types it uses, each after those that it uses
+
+    root          the type of a whole value
+    is_recursive  whether a record can contain one of its own type
+    """
+
+    _union_class = Union
+
+    def __init__(self, text: str, references: Iterable[str], notation: Notation) -> None:
+        self._texts, self._notation = (*references, text), notation
+        self._bytes = _BYTES_IN_BASE64 if notation.is_readable else _BYTES_AS_CHARACTERS
+        self._named: dict[str, AvroType] = {}
+        self._unfinished: set[str] = set()
+        self.is_recursive = False
+        try:
+            for schema_text in self._texts:
+                self.root = self._type(json.loads(without_comments(schema_text)), "")
+        except json.JSONDecodeError as error:
+            raise InvalidSchema(f"it is not JSON: {error}") from error
+        except KeyError as error:
+            raise InvalidSchema(f"a type or a field has no {error}") from error
+        except (TypeError, AttributeError, RecursionError) as error:
+            raise InvalidSchema("it does not have the form of an Avro schema") from error
+
+    def _type(self, schema: Any, namespace: str) -> AvroType:
+        if isinstance(schema, list):
+            return self._union_class([self._type(branch, namespace) for branch in schema], self._notation)
+        if isinstance(schema, str):
+            schema = {"type": schema}
+        match kind := schema["type"]:
+            case "record" | "error" | "enum" | "fixed":
+                return self._named_type(schema, namespace)
+            case "array":
+                return Array(self._type(schema["items"], namespace))
+            case "map":
+                return Map(self._type(schema["values"], namespace))
+            case str() if kind in _PRIMITIVES or kind == "bytes":
+                return Simple(kind, self._logical(schema) or _PRIMITIVES.get(kind) or self._bytes)
+            case str():
+                return self._defined_type(kind, namespace)
+        return self._type(kind, namespace)
+
+    def _defined_type(self, name: str, namespace: str) -> AvroType:
+        for full_name in (f"{namespace}.{name}", name):
+            if full_name in self._named:
+                self.is_recursive |= full_name in self._unfinished
+                return self._named[full_name]
+        raise InvalidSchema(f"the type {name} is not defined")
+
+    def _named_type(self, schema: Mapping[str, Any], enclosing_namespace: str) -> AvroType:
+        name, namespace = schema["name"], schema.get("namespace", enclosing_namespace)
+        full_name = name if "." in name or not namespace else f"{namespace}.{name}"
+        if schema["type"] == "enum":
+            symbols = [str(symbol) for symbol in schema["symbols"]]
+            conversion = Conversion(None, partial(_symbol, symbols), (str,))
+            self._named[full_name] = Simple(full_name, conversion, {"type": "enum", "symbols": symbols})
+        elif schema["type"] == "fixed":
+            size = operator.index(schema["size"])
+            conversion = self._logical(schema) or Conversion(self._bytes.to_json, partial(_fixed, self._bytes, size))
+            self._named[full_name] = Simple(full_name, conversion, {"type": "fixed", "size": size})
+        else:
+            record = self._named[full_name] = Record(full_name)
+            self._unfinished.add(full_name)
+            self._add_fields(record, schema["fields"])
+            self._unfinished.discard(full_name)
+        return self._named[full_name]
+
+    def _add_fields(self, record: Record, fields: Iterable[Mapping[str, Any]]) -> None:
+        namespace = record.name.rpartition(".")[0]
+        types = {field["name"]: self._type(field["type"], namespace) for field in fields}
+        defaults = {
+            field["name"]: partial(self._default, record.name, field["name"], field["default"])
+            for field in fields
+            if "default" in field
+        }
+        record.set_fields(types, defaults)
+
+    def _default(self, record_name: str, field_name: str, default: JsonValue) -> object:
+        """The datum of a default, which a schema has in Avro's own notation. Raises InvalidValue."""
+        record = self._in_avros_notation._named[record_name]
+        assert isinstance(record, Record)
+        return record.fields[field_name].from_json(default, {})
+
+    @cached_property
+    def _in_avros_notation(self) -> "AvroSchema":
+        return _SchemaOfDefaults(self._texts[-1], self._texts[:-1], Notation.CONFLUENT)
+
+    def _logical(self, schema: Mapping[str, Any]) -> Conversion | None:
+        return avro_logical_types.conversion(schema, self._notation) if self._notation.is_readable else None
+
+
+class _SchemaOfDefaults(AvroSchema):
+    _union_class = UnionInDefault
+
+
+def _symbol(symbols: list[str], value: JsonValue) -> JsonValue:
+    return value if value in symbols else refuse(f"one of {few_of(symbols, most=10)}", value)
+
+
+def _fixed(as_bytes: Conversion, size: int, value: JsonValue) -> object:
+    data = as_bytes.from_json(value)
+    return data if isinstance(data, bytes) and len(data) == size else refuse(f"{size} bytes", value)

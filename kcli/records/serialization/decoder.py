@@ -1,0 +1,176 @@
+"""Decodes the keys and values of records. One that cannot be decoded is counted, and is left to be shown as bytes."""
+
+import functools
+from collections import Counter
+from collections.abc import Callable
+from typing import NamedTuple
+
+from kcli.client.connection import Connection
+from kcli.client.connection.registry_settings import URL
+from kcli.client.pipeline.decoding import has_leading_zero
+from kcli.errors import Failure
+from kcli.records.registry import SchemaSource
+from kcli.records.serialization import (
+    KEY,
+    VALUE,
+    Headers,
+    JsonValue,
+    Notation,
+    Undecodable,
+    formats,
+    framing,
+    ignore_remark,
+    named_formats,
+)
+from kcli.records.serialization.formats import Format
+from kcli.records.serialization.schema_cache import SchemaCache, SchemaFacts
+
+MAX_REASONS = 5  # for keys, and for values; further ones are counted together
+_OTHER_REASONS = "other reasons"
+_AUTOMATIC = Format()
+
+
+class Decoded(NamedTuple):
+    """A key or value.
+
+    text    what is printed and searched: compact JSON, or for the formats text and uuid the text itself
+    schema  type, and id or guid; for Protobuf also message. Empty: the user has named the format
+    """
+
+    value: JsonValue
+    text: bytes
+    schema: SchemaFacts
+
+    @property
+    def json(self) -> bytes:
+        return _dumps()(self.value) if isinstance(self.value, str) else self.text
+
+
+class RecordDecoder:
+    """Several threads may use it. Raises Setup: the schema file of a format cannot be used.
+
+    find_source  is called once, when a record first names a schema; None: there is no registry
+    on_outage    gets the failure when the registry cannot be used for the first time; without it, `problems` has it
+    """
+
+    def __init__(
+        self,
+        find_source: Callable[[], SchemaSource | None],
+        key_format: Format = _AUTOMATIC,
+        value_format: Format = _AUTOMATIC,
+        *,
+        notation: Notation = Notation.READABLE,
+        on_outage: Callable[[Failure], None] | None = None,
+    ) -> None:
+        self._outages: list[Failure] = []
+        self._schemas = SchemaCache(find_source, notation, on_outage or self._outages.append)
+        self._formats = {KEY: key_format, VALUE: value_format}
+        self._readers = {
+            part: named_formats.reader(chosen, part, notation, find_source) for part, chosen in self._formats.items()
+        }
+        self._remarks = Counter[tuple[str, str]]()
+        self._remarkers = {part: functools.partial(self._add_remark, part) for part in self._formats}
+        self._failures = {KEY: Counter[str](), VALUE: Counter[str]()}
+
+    @property
+    def is_active(self) -> bool:
+        """Whether any record could be decoded. The first call may look for the registry of a local cluster."""
+        uses_registry = any(chosen.uses_registry for chosen in self._formats.values())
+        return any(self._readers.values()) or (uses_registry and self.has_registry)
+
+    @property
+    def has_registry(self) -> bool:
+        return self._schemas.source is not None
+
+    def may_decode_part(self, part: str) -> bool:
+        """Whether keys, or values, are decoded if they have a schema."""
+        return self._formats[part].name != formats.BYTES
+
+    def has_named_format(self, part: str) -> bool:
+        """Whether all keys, or all values, are expected to be decodable."""
+        return self._readers[part] is not None or self._formats[part].name not in (formats.AUTOMATIC, formats.BYTES)
+
+    def may_decode_batch(self, records: bytes) -> bool:
+        """Whether the records of a batch, as decompressed bytes, may have a key or value to decode."""
+        if self.has_named_format(KEY) or self.has_named_format(VALUE):
+            return True
+        return self.is_active and (framing.HEADER_ENDING in records or has_leading_zero(records))
+
+    def key(
+        self, data: bytes | None, headers: Headers = (), topic: str = "", *, is_shown: bool = True
+    ) -> Decoded | None:
+        """As `value`."""
+        return None if data is None else self._decode(KEY, data, headers, topic, is_shown)
+
+    def value(
+        self, data: bytes | None, headers: Headers = (), topic: str = "", *, is_shown: bool = True
+    ) -> Decoded | None:
+        """None: it is null, has no schema, or cannot be decoded.
+
+        topic     decides in which context an id counts
+        is_shown  False: it is only searched, so its odd fields are not counted
+        """
+        return None if data is None else self._decode(VALUE, data, headers, topic, is_shown)
+
+    def problems(self) -> list[str]:
+        """Sentences for the end of a run: how many keys and values could not be decoded, or only in part, and why."""
+        lines = [line for failure in self._outages for line in failure.lines]
+        for part, reasons in self._failures.items():
+            for reason, count in reasons.most_common():
+                subject = f"1 {part} was" if count == 1 else f"{count:,} {part}s were"
+                lines.append(f"{subject} not decoded: {reason.rstrip('.')}.")
+        for (part, remark), count in self._remarks.items():
+            lines.append(f"1 {part} has {remark}." if count == 1 else f"{count:,} {part}s have {remark}.")
+        return lines
+
+    def _add_remark(self, part: str, remark: str) -> None:
+        self._remarks[part, remark] += 1
+
+    def _decode(self, part: str, data: bytes, headers: Headers, topic: str, is_shown: bool) -> Decoded | None:
+        remark = self._remarkers[part] if is_shown else ignore_remark
+        try:
+            if (read := self._readers[part]) is not None:
+                value, schema = read(data, headers, remark)
+                is_text = self._formats[part].name in formats.TEXTS
+                return Decoded(value, str(value).encode() if is_text else _dumps()(value), schema)
+            frame = framing.frame_of(data, headers, part)
+            if frame is None and self.has_named_format(part):
+                raise Undecodable("it names no schema of the registry")
+            if frame is None or not self._formats[part].uses_registry or not self.has_registry:
+                return None
+            reading, payload = self._schemas.reading(frame, part, topic)
+            value = reading.codec.decode(payload, remark)
+            return Decoded(value, _dumps()(value), reading.schema)
+        except (Undecodable, RecursionError) as error:
+            reasons = self._failures[part]
+            reason = str(error) if isinstance(error, Undecodable) else "it is nested too deeply"
+            reasons[reason if reason in reasons or len(reasons) < MAX_REASONS else _OTHER_REASONS] += 1
+            return None
+
+
+def record_decoder(
+    connection: Connection,
+    key_format: Format = _AUTOMATIC,
+    value_format: Format = _AUTOMATIC,
+    *,
+    notation: Notation = Notation.READABLE,
+    on_outage: Callable[[Failure], None] | None = None,
+) -> RecordDecoder:
+    """A decoder with the registry of this cluster. Raises Setup: its settings, or a schema file, cannot be used."""
+
+    @functools.cache
+    def find_source() -> SchemaSource | None:
+        from kcli.records.registry import discovery
+
+        return discovery.schema_source(connection)
+
+    if URL in connection.settings:
+        find_source()  # invalid settings are reported before the first record
+    return RecordDecoder(find_source, key_format, value_format, notation=notation, on_outage=on_outage)
+
+
+@functools.cache
+def _dumps() -> Callable[[JsonValue], bytes]:
+    from kcli.text import exact_json  # orjson is slow to import
+
+    return exact_json.dumps

@@ -1,0 +1,192 @@
+"""Encodes JSON values as keys or values of records: with a schema of a registry, or in a format that needs none."""
+
+import functools
+import re
+from collections.abc import Callable
+from typing import TYPE_CHECKING, NamedTuple
+
+from kcli.errors import Setup, few_of
+from kcli.records.registry import LATEST, NOT_FOUND, PROTOBUF, RegistryRefused, Schema, SchemaSource
+from kcli.records.serialization import (
+    INVALID_TEXT,
+    UNKNOWN_FIELDS,
+    Codec,
+    InvalidValue,
+    JsonValue,
+    Notation,
+    Remark,
+    Undecodable,
+    formats,
+    framing,
+)
+from kcli.records.serialization.formats import Format
+from kcli.text import exact_json
+from kcli_schemas import InvalidSchema
+
+if TYPE_CHECKING:
+    from kcli.records.serialization.protobuf_codec import ProtobufSchema
+
+MAX_SCHEMA_ID = (1 << 31) - 1
+
+
+class UnknownSchema(Setup):
+    """The registry has no schema of the name that the user gave."""
+
+
+class FoundSchema(NamedTuple):
+    """version: in its subject; None: it was named by its id"""
+
+    id: int
+    schema: Schema
+    version: int | None = None
+
+
+class Encoder(NamedTuple):
+    """prefix: the frame that names the schema
+
+    header       the value of a header that names it instead
+    indexes      those of a Protobuf message in its schema
+    is_text      whether values are typed as they are, not as JSON
+    version      of the schema in its subject, if that is known
+    for_message  for Protobuf: the encoder of a line that names its message; raises InvalidValue
+    """
+
+    codec: Codec
+    prefix: bytes = b""
+    indexes: tuple[int, ...] | None = None
+    is_text: bool = False
+    header: bytes | None = None
+    version: int | None = None
+    for_message: "Callable[[str], Encoder] | None" = None
+
+    def with_header(self, guid: str) -> "Encoder":
+        """The same encoder, for records that name their schema in a header."""
+        for_message = self.for_message
+        return self._replace(
+            prefix=b"",
+            header=framing.header_value(guid, self.indexes),
+            for_message=None if for_message is None else lambda name: for_message(name).with_header(guid),
+        )
+
+    def encode(self, value: JsonValue) -> bytes:
+        """Raises InvalidValue."""
+        return self.prefix + self.codec.encode(value)
+
+    def encode_text(self, text: bytes) -> bytes:
+        """Encode what a user has typed. Raises InvalidValue."""
+        return self.encode(self._parse(text))
+
+    def encode_printed(self, text: bytes, original: bytes, remark: Remark) -> bytes:
+        """Encode what the consumer has printed, and the user may have changed. Raises InvalidValue.
+
+        JSON does not show all of a payload, such as the order of a Protobuf map or the bytes of an invalid text. So if
+        the original payload is the same value for this schema, it is kept: a key stays the same key.
+        """
+        value = self._parse(text)
+        payload, remarks = self.codec.encode(value), list[str]()
+        if payload == original:
+            return self.prefix + payload
+        try:
+            is_unchanged = exact_json.dumps(self.codec.decode(original, remarks.append)) == exact_json.dumps(value)
+        except Undecodable:
+            # It has another schema than this one.
+            return self.prefix + payload
+        if UNKNOWN_FIELDS in remarks:
+            # The user may have chosen this schema to remove them.
+            remark(UNKNOWN_FIELDS)
+        elif is_unchanged:
+            return self.prefix + original
+        if INVALID_TEXT in remarks and "\ufffd".encode() in text:
+            raise InvalidValue("one of its texts was not UTF-8, and has U+FFFD for the lost bytes. Correct that text")
+        return self.prefix + payload
+
+    def _parse(self, text: bytes) -> JsonValue:
+        try:
+            return text.decode() if self.is_text else exact_json.loads(text)
+        except UnicodeDecodeError as error:
+            raise InvalidValue("it is not text in UTF-8") from error
+        except ValueError as error:
+            raise InvalidValue(f"it is not JSON: {error}") from error
+
+
+def format_encoder(chosen: Format) -> Encoder | None:
+    """The encoder of a format that needs no registry; None for the others, and for bytes. Raises Setup."""
+    if chosen.name == "protobuf" and chosen.schema_file is not None:
+        with formats.using_schema(chosen.schema_file):
+            messages = formats.protobuf_file(chosen.schema_file, chosen.message_type, Notation.READABLE)
+            return _protobuf_encoder(messages, chosen.message_type, None)
+    codec = formats.local_codec(chosen, Notation.READABLE)
+    return None if codec is None else Encoder(codec, is_text=chosen.name in formats.TEXTS)
+
+
+def schema_encoder(
+    source: SchemaSource,
+    name: str,
+    message_type: str | None = None,
+    notation: Notation = Notation.READABLE,
+    *,
+    subject: str = "",
+) -> Encoder:
+    """The encoder of a registered schema. For the arguments and errors, see `find_schema`."""
+    schema_id, schema, version = find_schema(source, name, message_type, subject)
+    with formats.using_schema(name):
+        if schema.type == PROTOBUF:
+            encoder = _protobuf_encoder(formats.protobuf_schema(source, schema, notation), message_type, schema_id)
+        else:
+            encoder = Encoder(formats.registered_codec(source, schema, notation), framing.prefix(schema_id))
+    return encoder._replace(version=version)
+
+
+def _protobuf_encoder(messages: "ProtobufSchema", message_type: str | None, schema_id: int | None) -> Encoder:
+    """schema_id: None for records without a frame. Raises InvalidSchema."""
+
+    def encoder_at(indexes: tuple[int, ...]) -> Encoder:
+        prefix = b"" if schema_id is None else framing.prefix(schema_id, indexes)
+        return Encoder(messages.codec_at(indexes), prefix, indexes)
+
+    default = encoder_at(messages.indexes_of(message_type))
+
+    @functools.cache
+    def for_message(name: str) -> Encoder:
+        try:
+            # The message may have moved to another package.
+            indexes = messages.indexes_of(name if name in messages.message_names else name.rpartition(".")[2])
+        except InvalidSchema:
+            if message_type is not None:
+                return default
+            problem = f"it is a {name}, but the schema has {few_of(messages.message_names)}"
+            raise InvalidValue(
+                f"{problem}. To write it as one of these, name that with --value-type or --key-type"
+            ) from None
+        if message_type is not None and indexes != default.indexes:
+            raise InvalidValue(f"it is a {name}, but the options name the message {message_type}")
+        return encoder_at(indexes)
+
+    return default._replace(for_message=for_message)
+
+
+def find_schema(source: SchemaSource, name: str, message_type: str | None, subject: str = "") -> FoundSchema:
+    """Raises Setup, RegistryRefused, RegistryUnreachable.
+
+    name          SUBJECT, SUBJECT@VERSION, or an id
+    message_type  the name of a Protobuf message; None: the first of its file
+    subject       that of the topic; it decides in which context an id counts
+    """
+    result = _fetch(source, name, subject)
+    if message_type is not None and (schema_type := result.schema.type) != PROTOBUF:
+        raise Setup(f"The schema {name} has no message {message_type}: its type is {schema_type}, not {PROTOBUF}")
+    return result
+
+
+def _fetch(source: SchemaSource, name: str, subject: str) -> FoundSchema:
+    with_version = re.fullmatch(rf"(.+)@([0-9]{{1,9}}|{LATEST})", name)
+    try:
+        if re.fullmatch(r"[0-9]{1,10}", name) and int(name) <= MAX_SCHEMA_ID:
+            return FoundSchema(int(name), source.schema_by_id(int(name), subject))
+        registered = source.version(*with_version.groups()) if with_version else source.version(name)
+    except RegistryRefused as refusal:
+        if refusal.status != NOT_FOUND:
+            raise
+        message = f"The schema registry has no schema {name}: {refusal.message}"
+        raise UnknownSchema(message, "List the subjects:", command=("schemas", "list")) from refusal
+    return FoundSchema(registered.id, registered.schema, registered.version)

@@ -1,0 +1,135 @@
+"""The formats that a user can name for keys and values, and the codecs of schemas in files and in a registry."""
+
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+
+from kcli.errors import Setup
+from kcli.records.registry import AVRO, JSON, PROTOBUF, Schema, SchemaSource
+from kcli.records.registry.references import referenced_schemas
+from kcli.records.serialization import Codec, Notation
+from kcli_schemas import InvalidSchema, read_schema_file
+
+if TYPE_CHECKING:
+    from kcli.records.serialization.protobuf_codec import ProtobufSchema
+
+AUTOMATIC, BYTES = "auto", "bytes"
+SCHEMA_TYPES = {"avro": AVRO, "protobuf": PROTOBUF, "json": JSON}
+TEXTS = ("text", "uuid")  # their values are printed and typed without quotes
+NAMES = (AUTOMATIC, *SCHEMA_TYPES, "text", BYTES, "int", "long", "double", "uuid", "msgpack")
+DESCRIPTOR_SET_ENDINGS = (".desc", ".protoset", ".binpb")
+BY_FILE_ENDING = {".avsc": "avro", ".json": "json", **dict.fromkeys((".proto", *DESCRIPTOR_SET_ENDINGS), "protobuf")}
+
+
+class Format(NamedTuple):
+    """The format of keys, or of values.
+
+    name          one of NAMES. AUTOMATIC: that of the schema that a record names; BYTES: nothing is converted
+    schema_file   for avro, protobuf and json; None: the registry has the schema, or JSON has none
+    message_type  the name of a Protobuf message; None: the first of its file
+    subject       instead of a file: SUBJECT, SUBJECT@VERSION or an id, whose schema reads records that name none
+    """
+
+    name: str = AUTOMATIC
+    schema_file: str | None = None
+    message_type: str | None = None
+    subject: str | None = None
+
+    @property
+    def uses_registry(self) -> bool:
+        """Whether each record names its schema in the registry."""
+        return self.schema_file is None and self.subject is None and self.name in (AUTOMATIC, "avro", "protobuf")
+
+
+@contextmanager
+def using_schema(name: str) -> Iterator[None]:
+    """Turns InvalidSchema into a message for the user. name: of the file or subject"""
+    try:
+        yield
+    except InvalidSchema as error:
+        raise Setup(f"Cannot use the schema {name}: {error}") from error
+
+
+def local_codec(chosen: Format, notation: Notation) -> Codec | None:
+    """The codec of a format that needs no registry; None for the others, and for BYTES. Raises Setup.
+
+    A .proto file has a codec for each message: use `protobuf_file` for it.
+    """
+    if chosen.uses_registry or chosen.name == BYTES:
+        return None
+    if chosen.schema_file is None:
+        return _plain_codec(chosen.name)
+    with using_schema(chosen.schema_file):
+        return _file_codec(chosen.name, chosen.schema_file, notation)
+
+
+def registered_codec(source: SchemaSource, schema: Schema, notation: Notation) -> Codec:
+    """The codec of a registry's Avro schema or JSON Schema. Raises InvalidSchema, and what the source raises."""
+    if schema.type == AVRO:
+        from kcli.records.serialization.avro_codec import AvroCodec
+
+        return AvroCodec(schema.text, _referenced_texts(source, schema).values(), notation, is_framed=True)
+    if schema.type == JSON:
+        from kcli.records.serialization.json_codec import JsonSchemaCodec
+
+        return JsonSchemaCodec(schema.text, partial(_referenced_text, _referenced_texts(source, schema)))
+    raise InvalidSchema(f"its type {schema.type} is not supported")
+
+
+def protobuf_schema(source: SchemaSource, schema: Schema, notation: Notation) -> "ProtobufSchema":
+    """The messages of a registry's Protobuf schema. Raises InvalidSchema, and what the source raises."""
+    from kcli.records.serialization.protobuf_codec import ProtobufSchema
+    from kcli_schemas.proto_compiler import compile_for_records
+
+    return ProtobufSchema(compile_for_records(schema.text, _referenced_texts(source, schema)), notation)
+
+
+def protobuf_file(path: str, message_type: str | None, notation: Notation) -> "ProtobufSchema":
+    """The messages of a file. In a descriptor set, message_type chooses the file. Raises InvalidSchema."""
+    from kcli.records.serialization.protobuf_codec import ProtobufSchema
+    from kcli.records.serialization.protobuf_files import compile_messages
+
+    return ProtobufSchema(compile_messages(path, message_type), notation)
+
+
+def _file_codec(name: str, path: str, notation: Notation) -> Codec:
+    if name == "avro":
+        from kcli.records.serialization.avro_codec import AvroCodec
+
+        return AvroCodec(read_schema_file(path), (), notation, is_framed=False)
+    from kcli.records.serialization.json_codec import JsonSchemaCodec
+
+    return JsonSchemaCodec(read_schema_file(path), partial(_text_beside, path))
+
+
+def _plain_codec(name: str) -> Codec:
+    from kcli.records.serialization import json_codec, json_values, plain_codecs
+
+    codecs: dict[str, Codec] = {
+        "json": json_codec.JsonCodec(),
+        "text": plain_codecs.TextCodec(),
+        "int": plain_codecs.NumberCodec(">i", int, partial(json_values.to_integer, bits=32)),
+        "long": plain_codecs.NumberCodec(">q", int, partial(json_values.to_integer, bits=64)),
+        "double": plain_codecs.NumberCodec(">d", json_values.from_double, json_values.to_double),
+        "uuid": plain_codecs.UuidCodec(),
+        "msgpack": plain_codecs.MessagePackCodec(),
+    }
+    return codecs[name]
+
+
+def _referenced_texts(source: SchemaSource, schema: Schema) -> dict[str, str]:
+    return {name: referenced.text for name, referenced in referenced_schemas(source, schema).items()}
+
+
+def _referenced_text(texts: Mapping[str, str], uri: str) -> str | None:
+    """A reference has the name that its `$ref` has, which the validator has resolved against the `$id` around it."""
+    endings = (text for name, text in texts.items() if f"/{uri}".endswith(f"/{name.lstrip('./')}"))
+    return texts.get(uri) or next(endings, None)
+
+
+def _text_beside(path: str, uri: str) -> str | None:
+    """The file that a `$ref` names, beside the schema: by its relative path, or by the last part of its address."""
+    candidates = (os.path.join(os.path.dirname(path), name) for name in (uri, uri.rpartition("/")[2]))
+    return next((read_schema_file(candidate) for candidate in candidates if os.path.isfile(candidate)), None)

@@ -1,0 +1,92 @@
+"""JSON text, with or without a JSON Schema. Values are validated when they are written, not when they are read."""
+
+import functools
+import json
+import re
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from kcli.records.serialization import INVALID_TEXT, InvalidValue, JsonValue, Remark, Undecodable, ignore_remark
+from kcli.text import exact_json
+from kcli_schemas import InvalidSchema
+
+if TYPE_CHECKING:
+    from jsonschema.protocols import Validator
+    from referencing import Resource
+
+MAX_PROBLEM_CHARACTERS = 300
+
+
+class JsonCodec:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        try:
+            return exact_json.loads(payload)
+        except ValueError as error:
+            repaired = payload.decode(errors="replace").encode()
+            if repaired == payload:
+                raise Undecodable("it is not JSON") from error
+        value = self.decode(repaired)
+        remark(INVALID_TEXT)
+        return value
+
+    def encode(self, value: JsonValue) -> bytes:
+        return exact_json.dumps(value)
+
+
+class JsonSchemaCodec(JsonCodec):
+    """Raises InvalidSchema.
+
+    referenced_text  the schema at the address of a `$ref`; None: there is none. Nothing is fetched from the network.
+    """
+
+    def __init__(self, text: str, referenced_text: Callable[[str], str | None]) -> None:
+        self._validator = _validator(text, referenced_text)
+
+    def encode(self, value: JsonValue) -> bytes:
+        from jsonschema.exceptions import best_match
+        from referencing.exceptions import Unresolvable
+
+        try:
+            error = best_match(self._validator.iter_errors(value))
+        except Unresolvable as unresolvable:
+            raise InvalidValue(f"its schema refers to {unresolvable.ref}, which was not found") from unresolvable
+        except RecursionError as recursion:
+            raise InvalidValue("it is nested too deeply, or its schema refers to itself") from recursion
+        except re.error as invalid:
+            raise InvalidValue(f"the pattern {invalid.pattern!r} of its schema cannot be used: {invalid.msg}") from None
+        if error is not None:
+            raise InvalidValue(error.message[-MAX_PROBLEM_CHARACTERS:], error.absolute_path)
+        return super().encode(value)
+
+
+def _validator(text: str, referenced_text: Callable[[str], str | None]) -> "Validator":
+    import jsonschema  # slow to import, and not needed for reading
+    from referencing import Registry, Resource
+    from referencing.exceptions import NoSuchResource
+    from referencing.jsonschema import DRAFT7
+
+    from kcli.records.serialization import json_keywords
+    from kcli_schemas import json_drafts, json_text
+
+    @functools.cache
+    def retrieve(uri: str) -> "Resource[Any]":
+        referenced = referenced_text(uri)
+        if referenced is None:
+            raise NoSuchResource(uri)
+        schema = json.loads(referenced, parse_float=exact_json.LongFraction)
+        return Resource.from_contents(json_text.with_shared_definitions(schema), DRAFT7)
+
+    try:
+        schema = json.loads(text, parse_float=exact_json.LongFraction)
+        if not isinstance(schema, dict | bool):
+            raise InvalidSchema("it is not a JSON object")
+        # Without `$schema`, Confluent's serializers use draft 7.
+        validator_class = jsonschema.validators.validator_for(schema, jsonschema.Draft7Validator)
+    except json.JSONDecodeError as error:
+        raise InvalidSchema(f"it is not JSON: {error}") from error
+    if violation := json_drafts.violation(validator_class, schema):
+        raise InvalidSchema(f"{violation.json_path}: {violation.message[-MAX_PROBLEM_CHARACTERS:]}")
+    schema = json_text.with_shared_definitions(schema)
+    registry_class: Callable[..., Registry[Any]] = Registry  # type checkers do not see its argument `retrieve`
+    validator: Validator = json_keywords.as_in_java(validator_class)(schema, registry=registry_class(retrieve=retrieve))
+    return validator

@@ -1,0 +1,99 @@
+"""Numbers, bytes and UUIDs as JSON values, and back."""
+
+import base64
+import binascii
+import math
+import struct
+import uuid
+from typing import NoReturn
+
+from kcli.records.serialization import InvalidValue, JsonValue
+from kcli.text.exact_json import dumps
+
+MAX_SHOWN = 60  # characters of a value in a message
+BYTES_FIELD = "@bytes"
+NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
+_FLOAT32 = struct.Struct("f")
+
+
+def from_double(number: float) -> float | str:
+    """JSON has no NaN and no infinities: they are texts."""
+    if math.isfinite(number):
+        return number
+    return "NaN" if math.isnan(number) else "Infinity" if number > 0 else "-Infinity"
+
+
+def from_float(number: float) -> float | str:
+    """A float of 32 bits with as few digits as identify it: 0.1, not 0.10000000149011612."""
+    if not math.isfinite(number):
+        return from_double(number)
+    for digits in range(6, 9):
+        rounded = float(f"{number:.{digits}g}")
+        if _FLOAT32.unpack(_FLOAT32.pack(rounded))[0] == number:
+            return rounded
+    return float(f"{number:.9g}")
+
+
+def to_double(value: JsonValue) -> float:
+    """Raises InvalidValue."""
+    if isinstance(value, str) and value in NOT_FINITE:
+        return NOT_FINITE[value]
+    if isinstance(value, bool) or not isinstance(value, int | float):
+        refuse("a number", value)
+    try:
+        return float(value)
+    except OverflowError:
+        refuse("a number that a double can hold", value)
+
+
+def to_float(value: JsonValue) -> float:
+    """Raises InvalidValue."""
+    number = to_double(value)
+    try:
+        struct.pack(">f", number)
+    except OverflowError:
+        refuse("a number that a float can hold", value)
+    return number
+
+
+def to_integer(value: JsonValue, bits: int) -> int:
+    """Raises InvalidValue."""
+    if type(value) is not int:
+        refuse("a whole number", value)
+    if not -(1 << bits - 1) <= value < 1 << bits - 1:
+        refuse(f"a whole number of {bits} bits", value)
+    return value
+
+
+def from_bytes(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+def to_bytes(value: JsonValue) -> bytes:
+    """Raises InvalidValue."""
+    if not isinstance(value, str):
+        refuse("bytes in base64", value)
+    try:
+        return binascii.a2b_base64(value, strict_mode=True)
+    except ValueError:
+        refuse("bytes in base64", value)
+
+
+def to_uuid(value: JsonValue) -> uuid.UUID:
+    """Raises InvalidValue."""
+    try:
+        return uuid.UUID(value if isinstance(value, str) else "")
+    except ValueError:
+        refuse("a UUID", value)
+
+
+def to_uuid_text(value: JsonValue) -> str:
+    """The text of a UUID as it is: in another spelling, a key would be another key. Raises InvalidValue."""
+    to_uuid(value)
+    return str(value)
+
+
+def refuse(expected: str, value: JsonValue) -> NoReturn:
+    """Raise InvalidValue for a value that is not what was expected."""
+    shown = "an object" if isinstance(value, dict) else "an array" if isinstance(value, list) else dumps(value).decode()
+    raise InvalidValue(f"expected {expected}, not {shown[:MAX_SHOWN]}{'...' * (len(shown) > MAX_SHOWN)}")

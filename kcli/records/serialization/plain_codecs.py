@@ -1,0 +1,107 @@
+"""Formats without a schema: text, numbers and UUIDs as Kafka's serializers write them, and MessagePack."""
+
+import struct
+import uuid
+from collections.abc import Callable
+from functools import partial
+
+from kcli.records.serialization import (
+    INVALID_TEXT,
+    InvalidValue,
+    JsonValue,
+    Remark,
+    Undecodable,
+    ignore_remark,
+    json_values,
+)
+from kcli.text import exact_json
+
+
+class TextCodec:
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        try:
+            return payload.decode()
+        except UnicodeDecodeError as error:
+            raise Undecodable("it is not text in UTF-8") from error
+
+    def encode(self, value: JsonValue) -> bytes:
+        return value.encode() if isinstance(value, str) else exact_json.dumps(value)
+
+
+class NumberCodec:
+    """A big-endian number. layout: for the module struct"""
+
+    def __init__(
+        self, layout: str, to_json: Callable[[float], JsonValue], from_json: Callable[[JsonValue], float]
+    ) -> None:
+        self._layout, self._to_json, self._from_json = struct.Struct(layout), to_json, from_json
+
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        if len(payload) != self._layout.size:
+            raise Undecodable(f"it does not have {self._layout.size} bytes")
+        return self._to_json(self._layout.unpack(payload)[0])
+
+    def encode(self, value: JsonValue) -> bytes:
+        return self._layout.pack(self._from_json(value))
+
+
+class UuidCodec:
+    """Kafka's UUIDSerializer writes the text of a UUID. Other programs write its 16 bytes, which are read, too."""
+
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        try:
+            return str(uuid.UUID(bytes=payload)) if len(payload) == 16 else json_values.to_uuid_text(payload.decode())
+        except (UnicodeDecodeError, InvalidValue) as error:
+            raise Undecodable("it is not a UUID") from error
+
+    def encode(self, value: JsonValue) -> bytes:
+        return json_values.to_uuid_text(value).encode()
+
+
+class MessagePackCodec:
+    """Binary data is shown in base64, timestamps as dates, and keys of maps as texts."""
+
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        import msgpack
+
+        unpack = partial(msgpack.unpackb, payload, strict_map_key=False, timestamp=3, object_pairs_hook=_with_text_keys)
+        try:
+            try:
+                content = unpack()
+            except UnicodeDecodeError:
+                content = unpack(unicode_errors="replace")
+                remark(INVALID_TEXT)
+            return _from_message_pack(content)
+        except (ValueError, OverflowError, RecursionError, msgpack.UnpackException) as error:
+            raise Undecodable("it is not MessagePack") from error
+
+    def encode(self, value: JsonValue) -> bytes:
+        import msgpack
+
+        try:
+            return bytes(msgpack.packb(value))
+        except (ValueError, OverflowError) as error:
+            raise InvalidValue(f"MessagePack cannot hold it: {error}") from error
+
+
+def _with_text_keys(pairs: list[tuple[object, object]]) -> dict[str, object]:
+    keys = (_from_message_pack(key) for key, _ in pairs)
+    texts = (key if isinstance(key, str) else exact_json.dumps(key).decode() for key in keys)
+    return dict(zip(texts, (content for _, content in pairs), strict=True))
+
+
+def _from_message_pack(content: object) -> JsonValue:
+    match content:
+        case None | str() | int():
+            return content
+        case float():
+            return json_values.from_double(content)
+        case bytes():
+            return json_values.from_bytes(content)
+        case dict():
+            return {key: _from_message_pack(item) for key, item in content.items()}
+        case list():
+            return list(map(_from_message_pack, content))
+        case tuple((code, data)):  # an extension
+            return {"type": code, "data": json_values.from_bytes(data)}
+    return str(content).replace(" ", "T").replace("+00:00", "Z")  # a timestamp

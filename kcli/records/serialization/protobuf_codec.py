@@ -1,0 +1,125 @@
+"""Protobuf's binary encoding, by its runtime, and the message of a schema that a record's indexes name."""
+
+from collections.abc import Collection, Iterator, Sequence
+
+from google.protobuf import message_factory
+from google.protobuf.descriptor import Descriptor
+from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
+from google.protobuf.message import DecodeError, Message
+
+from kcli.errors import few_of
+from kcli.records.serialization import (
+    INVALID_TEXT,
+    UNKNOWN_FIELDS,
+    JsonValue,
+    Notation,
+    Remark,
+    Undecodable,
+    ignore_remark,
+    protobuf_json,
+)
+from kcli.records.serialization.protobuf_texts import with_valid_texts
+from kcli_schemas import InvalidSchema
+from kcli_schemas.proto_compiler import CompiledProto
+
+Indexes = tuple[int, ...]
+
+
+class ProtobufCodec:
+    """For messages of one type. name: its full name"""
+
+    def __init__(self, descriptor: Descriptor, notation: Notation) -> None:
+        self.name, self._descriptor = descriptor.full_name, descriptor
+        self._to_json = protobuf_json.converter(descriptor, notation)
+        self._message_class = message_factory.GetMessageClass(descriptor)
+
+    def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
+        try:
+            message, has_invalid_text = self._parse(payload)
+        except (DecodeError, RecursionError) as error:
+            raise Undecodable(f"it is not a message of the type {self.name}") from error
+        value = self._to_json(message, remark)
+        if has_invalid_text:
+            remark(INVALID_TEXT)
+        if self._has_unknown_fields(message, payload):
+            remark(UNKNOWN_FIELDS)
+        return value
+
+    def _parse(self, payload: bytes) -> tuple[Message, bool]:
+        """The message, and whether its texts had to be repaired. Raises DecodeError."""
+        try:
+            return self._message_class.FromString(payload), False
+        except DecodeError:
+            return self._message_class.FromString(with_valid_texts(self._descriptor, payload)), True
+
+    def _has_unknown_fields(self, message: Message, payload: bytes) -> bool:
+        """The message loses them."""
+        message.DiscardUnknownFields()
+        known_size = len(message.SerializePartialToString())
+        # The sizes also differ if the writer has spelled out default values.
+        return known_size != len(payload) and known_size < len(self._parse(payload)[0].SerializePartialToString())
+
+    def encode(self, value: JsonValue) -> bytes:
+        message = self._message_class()
+        protobuf_json.fill(message, value)
+        return protobuf_json.serialize(message)
+
+
+class ProtobufSchema:
+    """The messages of one file."""
+
+    def __init__(self, compiled: CompiledProto, notation: Notation) -> None:
+        self._compiled, self._notation = compiled, notation
+        file = _file_with_messages(compiled)
+        scope = f"{file.package}." if file.package else ""
+        self._names = dict(_indexed(scope, file.message_type, compiled.implied_entries))
+        # Serializers other than Java's also count the entries of maps that the text of the schema does not have.
+        self._names_by_descriptor = dict(_indexed(scope, file.message_type, ()))
+        self._codecs: dict[str, ProtobufCodec] = {}
+
+    def codec_at(self, indexes: Indexes) -> ProtobufCodec:
+        """Raises Undecodable."""
+        name = self._names.get(indexes) or self._names_by_descriptor.get(indexes)
+        if name is None:
+            raise Undecodable(f"its schema has no message at the indexes {list(indexes)}")
+        return self._codec(name)
+
+    def indexes_of(self, name: str | None) -> Indexes:
+        """name: of a message, with or without its package; None: the first. Raises InvalidSchema."""
+        if not self._names:
+            raise InvalidSchema("it has no message")
+        if name is None:
+            return (0,)
+        exact = [indexes for indexes, full_name in self._names.items() if full_name == name.lstrip(".")]
+        matches = exact or [indexes for indexes, full_name in self._names.items() if full_name.endswith(f".{name}")]
+        if len(matches) != 1:
+            problem = "several messages" if matches else "no message"
+            raise InvalidSchema(f"it has {problem} of the name {name}. Choose from {few_of(self.message_names)}")
+        return matches[0]
+
+    @property
+    def message_names(self) -> Collection[str]:
+        return self._names.values()
+
+    def _codec(self, name: str) -> ProtobufCodec:
+        if name not in self._codecs:
+            self._codecs[name] = ProtobufCodec(self._compiled.pool.FindMessageTypeByName(name), self._notation)
+        return self._codecs[name]
+
+
+def _file_with_messages(compiled: CompiledProto) -> FileDescriptorProto:
+    """A file that has nothing but one public import stands for the imported one, as in Confluent's serializers."""
+    file, imports = compiled.file, {file.name: file for file in compiled.imports}
+    while not file.message_type and len(file.public_dependency) == 1:
+        file = imports[file.dependency[file.public_dependency[0]]]
+    return file
+
+
+def _indexed(
+    scope: str, messages: Sequence[DescriptorProto], uncounted: Collection[str], outer: Indexes = ()
+) -> Iterator[tuple[Indexes, str]]:
+    """The indexes and the full name of each message, and of those that are nested in it."""
+    for index, message in enumerate(message for message in messages if scope + message.name not in uncounted):
+        if not message.options.map_entry:
+            yield (*outer, index), scope + message.name
+            yield from _indexed(f"{scope}{message.name}.", message.nested_type, uncounted, (*outer, index))

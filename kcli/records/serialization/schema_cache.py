@@ -1,0 +1,154 @@
+"""The codecs of a registry's schemas. Each is fetched once; a registry that is down is left alone for a while."""
+
+import threading
+import time
+from collections.abc import Callable
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+from kcli.errors import Failure
+from kcli.records.registry import JSON, NOT_FOUND, PROTOBUF, RegistryRefused, Schema, SchemaSource, subjects
+from kcli.records.serialization import Codec, JsonValue, Notation, Undecodable, formats
+from kcli.records.serialization.framing import Frame
+from kcli_schemas import InvalidSchema
+
+if TYPE_CHECKING:
+    from kcli.records.serialization.protobuf_codec import ProtobufSchema
+
+RETRY_AFTER_S = 60.0
+MAX_SCHEMAS = 10_000
+# Numbers and other binary data may begin like a frame, each with another id. After this many unknown ids, no others
+# are looked up until RETRY_AFTER_S have passed.
+MAX_UNKNOWN_SCHEMAS = 100
+UNAUTHORIZED = 401
+SchemaId = int | str
+SchemaFacts = dict[str, JsonValue]
+Key = TypeVar("Key")
+
+
+class Reading(NamedTuple):
+    """A codec, and the schema that it has: type, id or guid, and for Protobuf the message."""
+
+    codec: Codec
+    schema: SchemaFacts
+
+
+Unframe = Callable[[Frame], tuple[Reading, bytes]]  # also returns the payload; raises Undecodable
+
+
+class SchemaCache:
+    """Several threads may use it.
+
+    find_source  is called once, when a schema is first needed; it may raise Failure
+    on_outage    gets the failure when the registry cannot be used for the first time
+    """
+
+    def __init__(
+        self,
+        find_source: Callable[[], SchemaSource | None],
+        notation: Notation,
+        on_outage: Callable[[Failure], None],
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._find_source, self._notation, self._on_outage, self._clock = find_source, notation, on_outage, clock
+        self._lock = threading.Lock()
+        # Each context of a registry has ids of its own, and the subject decides which context a record means.
+        self._schemas: dict[tuple[str, str, SchemaId], Unframe] = {}
+        # Topics that name the same schema share its codec.
+        self._compiled: dict[tuple[SchemaId, Schema], Unframe] = {}
+        # For the keys and for the values of each topic: why an id cannot be used.
+        self._unusable: dict[tuple[str, str], dict[SchemaId, str]] = {}
+        self._outage: Failure | None = None
+        self._has_reported_outage = False
+        self._retry_at_s = 0.0
+
+    @cached_property
+    def source(self) -> SchemaSource | None:
+        return self._find_source()
+
+    def reading(self, frame: Frame, part: str, topic: str = "") -> tuple[Reading, bytes]:
+        """How to read a key or value, and its payload. Raises Undecodable."""
+        place = (topic, part, frame.schema_id)
+        unframe = self._schemas.get(place)
+        if unframe is None:
+            with self._lock:
+                unframe = self._schemas.get(place) or self._load(*place)
+        return unframe(frame)
+
+    def _load(self, topic: str, part: str, schema_id: SchemaId) -> Unframe:
+        if self._clock() >= self._retry_at_s:
+            self._unusable, self._outage = {}, None
+            self._retry_at_s = self._clock() + RETRY_AFTER_S
+        unusable = self._unusable.setdefault((topic, part), {})
+        if self._outage is not None:
+            raise Undecodable("the schema registry cannot be used")
+        if schema_id not in unusable:
+            if len(unusable) >= MAX_UNKNOWN_SCHEMAS:
+                raise Undecodable(f"the schema registry did not have {MAX_UNKNOWN_SCHEMAS} other schemas")
+            try:
+                unframe = self._fetch(schema_id, subjects.of_topic(topic, part))
+                return _remember(self._schemas, (topic, part, schema_id), unframe)
+            except InvalidSchema as error:
+                unusable[schema_id] = f"schema {schema_id} cannot be used: {error}"
+            except Failure as failure:
+                unusable[schema_id] = self._reason(schema_id, failure)
+        raise Undecodable(unusable[schema_id])
+
+    def _reason(self, schema_id: SchemaId, failure: Failure) -> str:
+        if isinstance(failure, RegistryRefused) and failure.status != UNAUTHORIZED:
+            if failure.status == NOT_FOUND:
+                return f"the schema registry has no schema {schema_id}"
+            return f"schema {schema_id} cannot be fetched: {failure.message}"
+        self._outage, self._retry_at_s = failure, self._clock() + RETRY_AFTER_S
+        if not self._has_reported_outage:
+            self._has_reported_outage = True
+            self._on_outage(failure)
+        return "the schema registry cannot be used"
+
+    def _fetch(self, schema_id: SchemaId, subject: str) -> Unframe:
+        source = self.source
+        assert source is not None
+        if isinstance(schema_id, str):
+            id_name, schema = "guid", source.schema_by_guid(schema_id, subject)
+        else:
+            id_name, schema = "id", source.schema_by_id(schema_id, subject)
+        if (schema_id, schema) in self._compiled:
+            return self._compiled[schema_id, schema]
+        try:
+            unframe = self._unframer(source, schema, {"type": schema.type, id_name: schema_id})
+        except RegistryRefused as refusal:
+            raise InvalidSchema(f"one of its references cannot be fetched: {refusal.message}") from refusal
+        return _remember(self._compiled, (schema_id, schema), unframe)
+
+    def _unframer(self, source: SchemaSource, schema: Schema, facts: SchemaFacts) -> Unframe:
+        if schema.type == PROTOBUF:
+            return _ProtobufReadings(formats.protobuf_schema(source, schema, self._notation), facts).unframe
+        if schema.type == JSON:  # reading needs neither the schema nor its references
+            from kcli.records.serialization.json_codec import JsonCodec
+
+            reading = Reading(JsonCodec(), facts)
+        else:
+            reading = Reading(formats.registered_codec(source, schema, self._notation), facts)
+        return lambda frame: (reading, frame.body)
+
+
+def _remember(cache: dict[Key, Unframe], key: Key, unframe: Unframe) -> Unframe:
+    if len(cache) >= MAX_SCHEMAS:
+        del cache[next(iter(cache))]
+    cache[key] = unframe
+    return unframe
+
+
+class _ProtobufReadings:
+    """The messages of one schema, by their indexes."""
+
+    def __init__(self, schema: "ProtobufSchema", facts: SchemaFacts) -> None:
+        self._schema, self._facts = schema, facts
+        self._readings: dict[tuple[int, ...], Reading] = {}
+
+    def unframe(self, frame: Frame) -> tuple[Reading, bytes]:
+        indexes, payload = frame.protobuf_parts()
+        if indexes not in self._readings:
+            codec = self._schema.codec_at(indexes)
+            self._readings[indexes] = Reading(codec, {**self._facts, "message": codec.name})
+        return self._readings[indexes], payload

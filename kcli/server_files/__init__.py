@@ -1,0 +1,139 @@
+"""Access to the server's file formats and settings; the only package of kcli for this, besides kcli.cluster.
+
+`features` has feature levels, `storage` the files of a log directory. The server is imported only where it is needed,
+to keep commands quick. Errors are raised as Failure.
+"""
+
+import base64
+import os
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING
+
+from kcli.client.model import SettingManual
+from kcli.errors import Failure
+from kcli.text.spelling import did_you_mean
+
+if TYPE_CHECKING:
+    from kcli_server.model.settings.definition import Table
+
+
+def check_topic_configs(configs: Mapping[str, str]) -> None:
+    """Check a new topic's settings as Kafka's tool does before its request. Raises Failure with Kafka's message."""
+    from kcli_protocol.errors import Rejected
+    from kcli_server.model.settings import topic
+
+    try:
+        topic.check(dict(configs))
+    except Rejected as error:
+        unknown_name = next((name for name in configs if name not in topic.TOPIC), None)
+        suggestion = (
+            (name_for_topics(unknown_name) or did_you_mean(unknown_name, list(topic.TOPIC))) if unknown_name else None
+        )
+        raise Failure(error.message or error.code.name, suggestion) from error
+
+
+def name_for_topics(name: str) -> str | None:
+    """Advice for a broker setting that is used for a topic; None: topics have no such setting."""
+    from kcli_server.model.settings.topic import TOPIC
+
+    for setting in TOPIC.values():
+        for synonym, factor in setting.synonyms:
+            if synonym == name != setting.name:
+                return f"For a topic it is {setting.name}{'' if factor == 1 else ', in milliseconds'}."
+    return None
+
+
+def name_for_brokers(name: str) -> str | None:
+    """Advice for a setting that brokers do not have; None: they have it."""
+    from kcli_server.config import knows
+    from kcli_server.model.settings.broker import DYNAMIC
+    from kcli_server.model.settings.topic import TOPIC
+
+    if knows(name) or name in DYNAMIC:
+        return None
+    if name in TOPIC and TOPIC[name].synonyms:
+        return f"For brokers it is {TOPIC[name].synonyms[0][0]}."
+    return did_you_mean(name, list(DYNAMIC)) or "Does it belong to a plugin?"
+
+
+def unknown_node_settings(settings: Mapping[str, str]) -> tuple[str, ...]:
+    """A line for each setting that no node has, since it is misspelt or from another release. Nodes ignore these."""
+    from kcli_server.config import knows
+    from kcli_server.model.settings.broker import BROKER
+    from kcli_server.model.settings.topic import TOPIC
+
+    lines = []
+    for name, value in settings.items():
+        if not knows(name):
+            suggestion = (
+                f"Did you mean {TOPIC[name].synonyms[0][0]}?" if name in TOPIC and TOPIC[name].synonyms else None
+            )
+            advice = (
+                suggestion or did_you_mean(name, list(BROKER)) or "Names are those of Apache Kafka's broker settings."
+            )
+            lines.append(f"--config {name}={value}: there is no such setting; it is ignored. {advice}")
+    return tuple(lines)
+
+
+def new_id() -> str:
+    """A random id for a cluster or directory in Kafka's form: 22 characters, without `-` at the start."""
+    while True:
+        raw = bytearray(os.urandom(16))
+        raw[6] = raw[6] & 0x0F | 0x40  # a random (version 4) UUID of RFC 9562; never one of the low, reserved ones
+        raw[8] = raw[8] & 0x3F | 0x80
+        text = base64.urlsafe_b64encode(raw).rstrip(b"=").decode()
+        if not text.startswith("-"):  # it would look like an option
+            return text
+
+
+def id_trouble(text: str) -> str | None:
+    """Why a text is not a valid id of a directory or topic, with Kafka's message; None: it is valid."""
+    from kcli_protocol.ids import uuid_of
+
+    try:
+        uuid_of(text)
+    except ValueError as error:
+        return str(error)
+    return None
+
+
+def broker_settings() -> Collection[str]:
+    """The names of broker settings. These functions leave out internal settings."""
+    from kcli_server.model.settings.broker import BROKER
+
+    return _listed(BROKER)
+
+
+def topic_settings() -> Collection[str]:
+    from kcli_server.model.settings.topic import TOPIC
+
+    return _listed(TOPIC)
+
+
+def group_settings() -> Collection[str]:
+    from kcli_server.model.settings.group import GROUP
+
+    return _listed(GROUP)
+
+
+def setting_manuals(kind: str) -> dict[str, SettingManual]:
+    """What the settings of a topic or of a broker mean, by name; empty for other kinds."""
+    from kcli_server.model.settings.broker import BROKER
+    from kcli_server.model.settings.definition import REQUIRED, Type, text_of
+    from kcli_server.model.settings.topic import TOPIC
+    from kcli_server.model.settings.validators import OneOf
+
+    manuals = {}
+    for name, setting in {"topic": TOPIC, "broker": BROKER}.get(kind, {}).items():
+        words = setting.valid.words if isinstance(setting.valid, OneOf) else ()
+        manuals[name] = SettingManual(
+            setting.doc,
+            None if setting.default is REQUIRED else text_of(setting.default),
+            ("true", "false") if setting.type is Type.BOOLEAN else words,
+            dict(setting.synonyms),
+        )
+    return manuals
+
+
+def _listed(table: "Table") -> Collection[str]:
+    return [name for name, setting in table.items() if not setting.internal]

@@ -1,0 +1,58 @@
+"""JSON text to values and back, without losing digits of long numbers."""
+
+import json
+import re
+
+import orjson
+
+from kcli.text.json_value import JsonValue
+
+_LONG_NUMBER = re.compile(rb"[0-9][0-9.]{15}")  # which a double may not hold
+
+
+class LongFraction(float):
+    """A number that keeps its text, which may have more digits than a double."""
+
+    text: str
+
+    def __new__(cls, text: str) -> "LongFraction":
+        number = super().__new__(cls, text)
+        number.text = text
+        return number
+
+
+def loads(text: bytes) -> JsonValue:
+    """Raises ValueError."""
+    value: JsonValue = orjson.loads(text)  # also the stricter of the two parsers
+    if _LONG_NUMBER.search(text):
+        try:
+            value = json.loads(text, parse_float=_fraction)
+        except RecursionError as error:
+            raise ValueError("it is nested too deeply") from error
+    return value
+
+
+def dumps(value: JsonValue) -> bytes:
+    """Compact JSON in UTF-8. Raises RecursionError."""
+    try:
+        return orjson.dumps(value, default=_original_text)
+    except orjson.JSONEncodeError:  # an integer of more than 64 bits, or more than 255 levels
+        return _text(value).encode(errors="backslashreplace")
+
+
+def _text(value: JsonValue) -> str:
+    if isinstance(value, dict):
+        return "{" + ",".join(map("{}:{}".format, map(_text, value), map(_text, value.values()))) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join(map(_text, value)) + "]"
+    return value.text if isinstance(value, LongFraction) else json.dumps(value, ensure_ascii=False)
+
+
+def _fraction(text: str) -> float:
+    return float(text) if repr(float(text)) == text else LongFraction(text)
+
+
+def _original_text(number: object) -> orjson.Fragment:
+    if not isinstance(number, LongFraction):
+        raise TypeError(f"{type(number).__name__} is not a JSON value")
+    return orjson.Fragment(number.text)

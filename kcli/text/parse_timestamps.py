@@ -1,0 +1,98 @@
+"""Parse the timestamps that users type, in the same way for all commands.
+
+    2026-01-31T12:00                      also with seconds and milliseconds, with a space for the T, or a date alone
+    2026-01-31T12:00:00.000+01:00         with a time zone; without one it is UTC, as in Kafka's tools
+    1769860800000                         milliseconds since 1970
+    -5m, -36h, -1d12h                     before now, in days, hours, minutes and seconds
+    now
+
+One or two digits after the decimal point are milliseconds, as in Java's SimpleDateFormat.
+
+A number is never guessed to be seconds, a date or an offset. `doubtful_number` recognizes those that probably are one:
+a command refuses them if it would change something and Kafka's tool does not accept them, and else warns.
+"""
+
+import re
+from datetime import UTC, datetime, timedelta
+
+from kcli.text.typed_timestamp import DoubtfulNumber, TypedTimestamp
+
+EXAMPLES = "2026-01-31T12:00 (UTC), 2026-01-31T12:00+01:00, or -5m for five minutes ago"
+DATE = r"(?P<year>\d{4})(?P<dash>-?)(?P<month>\d\d)(?P=dash)(?P<day>\d\d)"
+TIME = r"(?P<hour>\d\d)(?::?(?P<minute>\d\d)(?::?(?P<second>\d\d)(?:[.,](?P<fraction>\d{1,9}))?)?)?"
+ZONE = r"(?P<zone>Z|(?P<sign>[+-])(?P<hours>\d\d)(?::?(?P<minutes>\d\d))?)"
+DATE_AND_TIME = re.compile(f"{DATE}(?:[T ]{TIME}{ZONE}?)?", re.ASCII)
+TIME_AGO = re.compile(r"-(?=\d)(?:(\d{1,9})d)?(?:(\d{1,9})h)?(?:(\d{1,9})m)?(?:(\d{1,9})s)?", re.ASCII)
+MILLISECONDS = re.compile(r"\d{1,18}", re.ASCII)
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+END_OF_1970_MS = 365 * 86_400_000
+DATE_WITHOUT_DASHES = re.compile(r"((?:19|20)\d\d)(\d\d)(\d\d)(?:(\d\d)(\d\d)(\d\d)?)?")
+# From 2000 to 2100.
+LIKELY_SECONDS = range(946_684_800, 4_102_444_800)
+
+
+def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
+    """The timestamp that a text names; None if it names none."""
+    if MILLISECONDS.fullmatch(text):
+        return TypedTimestamp(int(text))
+    if text.lower() == "now":
+        return TypedTimestamp(now_ms)
+    if time_ago := TIME_AGO.fullmatch(text):
+        days, hours, minutes, seconds = (int(part or 0) for part in time_ago.groups())
+        return TypedTimestamp(now_ms - 1000 * (((days * 24 + hours) * 60 + minutes) * 60 + seconds))
+    parts = DATE_AND_TIME.fullmatch(text)
+    if parts is None:
+        return None
+    names = ("year", "month", "day", "hour", "minute", "second", "hours", "minutes")
+    year, month, day, hour, minute, second, zone_hours, zone_minutes = (int(parts[name] or 0) for name in names)
+    try:
+        time = datetime(year, month, day, hour, minute, second, tzinfo=UTC)
+    except ValueError:  # no such day or time
+        return None
+    zone_offset = timedelta(hours=zone_hours, minutes=zone_minutes)
+    since_epoch = time - EPOCH + (zone_offset if parts["sign"] == "-" else -zone_offset)
+    ms = since_epoch // timedelta(milliseconds=1) + int((parts["fraction"] or "0")[:3])
+    return TypedTimestamp(ms, has_zone=parts["zone"] is not None)
+
+
+def doubtful_number(number: int, offset_option: str | None = None) -> DoubtfulNumber | None:
+    """Why a number is hardly meant as a time in ms: that is in 1970, or its digits spell a date. None: no doubt.
+
+    0 and negative numbers have special meanings, and are not in doubt.
+
+    offset_option  the option of the same command that takes an offset, if there is one
+    """
+    date = _spelled_date(number)
+    if date is None and not 0 < number < END_OF_1970_MS:
+        return None
+    message = f"{number} means {_iso_text(number)}: a number is a time in milliseconds since 1970."
+    if date is not None:
+        advice = f"If it is a date, write {date}."
+    elif number in LIKELY_SECONDS:
+        advice = f"If it is in seconds, write {number * 1000}, which is {_iso_text(number * 1000)}."
+    else:
+        advice = f"Write a time as {EXAMPLES}."
+    if offset_option is not None:
+        advice += f" For an offset, use {offset_option} {number}."
+    return DoubtfulNumber(message, advice)
+
+
+def doubtful_text(text: str, offset_option: str | None = None) -> DoubtfulNumber | None:
+    """`doubtful_number` for a typed time. One that is not a bare number, such as 1970-01-02, is meant as it is."""
+    digits = text.removeprefix("+")
+    return doubtful_number(int(digits), offset_option) if MILLISECONDS.fullmatch(digits) else None
+
+
+def _spelled_date(number: int) -> str | None:
+    """2026-01-31 for 20260131, and 2026-01-31T12:00 for 202601311200; None if the digits are no date."""
+    parts = DATE_WITHOUT_DASHES.fullmatch(str(number))
+    if parts is None:
+        return None
+    date, time = "-".join(parts.groups()[:3]), ":".join(filter(None, parts.groups()[3:]))
+    text = f"{date}T{time}" if time else date
+    return text if parse_timestamp(text, now_ms=0) else None
+
+
+def _iso_text(ms: int) -> str:
+    time = EPOCH + timedelta(milliseconds=ms)
+    return time.isoformat(timespec="milliseconds" if ms % 1000 else "seconds").replace("+00:00", "Z")

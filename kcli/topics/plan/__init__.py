@@ -1,0 +1,1 @@
+"""Decisions about topics, offsets, retention and transactions, as pure functions."""

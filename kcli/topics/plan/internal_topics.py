@@ -1,0 +1,40 @@
+"""The topics in which a cluster keeps its own state. Expressions and patterns never choose them for a change.
+
+Brokers flag only those of their coordinators as internal (`kcli.client.model.INTERNAL_TOPICS`), and output that mirrors
+Kafka's tools follows that flag.
+"""
+
+from collections.abc import Iterable, Mapping
+
+POLICY = "cleanup.policy"
+# What is lost if an internal topic loses records or gets more partitions, because its users then look elsewhere.
+LOSSES = {
+    "__consumer_offsets": "consumer groups lose their committed offsets",
+    "__transaction_state": "transactional producers lose their transactions",
+    "__share_group_state": "share groups lose their progress",
+    "__cluster_metadata": "the cluster loses its topics and settings",
+    "__remote_log_metadata": "brokers lose track of the records in tiered storage",
+    "_schemas": "the schema registry loses all schemas, and the records that use them can no longer be read",
+}
+OTHER_LOSS = "the cluster loses the records in it"
+
+
+def is_internal(name: str, *, flagged: bool = False) -> bool:
+    """flagged: whether the brokers report the topic as internal"""
+    return flagged or name in LOSSES
+
+
+def warning(name: str) -> str:
+    """What is lost when an internal topic is changed."""
+    return f"{name} is an internal topic: if it is changed, {LOSSES.get(name, OTHER_LOSS)}."
+
+
+def warnings(names: Iterable[str]) -> list[str]:
+    """A warning for each internal topic among these."""
+    return [warning(name) for name in sorted(set(names)) if is_internal(name)]
+
+
+def ends_compaction(new_settings: Mapping[str, object]) -> bool:
+    """Whether these changes let brokers delete the current state of a compacted topic. A value of None is removed."""
+    policy = new_settings.get(POLICY, "compact")
+    return policy is None or "delete" in str(policy)

@@ -1,0 +1,119 @@
+"""Select partitions and offsets for kafka-get-offsets.sh and kafka-delete-records.sh.
+
+Regular expressions for topics work as in kcli.topics.plan.selection.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import (
+    EARLIEST,
+    EARLIEST_LOCAL,
+    EARLIEST_PENDING_UPLOAD,
+    LATEST,
+    LATEST_TIERED,
+    MAX_TIMESTAMP,
+    RecordDeletion,
+)
+from kcli.errors import Failure, few_of
+from kcli.text import parse_timestamps as timestamps
+from kcli.text.typed_timestamp import TypedTimestamp
+from kcli.topics.plan.selection import topic_matcher
+
+PLACES = {
+    "latest": LATEST,
+    "earliest": EARLIEST,
+    "max-timestamp": MAX_TIMESTAMP,
+    "earliest-local": EARLIEST_LOCAL,
+    "latest-tiered": LATEST_TIERED,
+    "earliest-pending-upload": EARLIEST_PENDING_UPLOAD,
+}
+HIGH_WATERMARK = -1  # instead of the offset before which records are deleted
+PartitionFilter = Callable[[str, int], bool]  # takes a topic and the index of a partition
+RULE = re.compile(r"([^:,]*)(?::(?:([0-9]*)|([0-9]*)-([0-9]*)))?")
+
+
+def parse_time(text: str, now_ms: int) -> TypedTimestamp:
+    """Parse --time: one of PLACES, its number, or a timestamp. Raises Failure with Kafka's message."""
+    if text in PLACES:
+        return TypedTimestamp(PLACES[text])
+    if timestamp := timestamps.parse_timestamp(text, now_ms):
+        return timestamp
+    if not re.fullmatch(r"[+-]?[0-9]{1,19}", text) or not -(1 << 63) <= int(text) < 1 << 63:
+        known = " / ".join(f"{number} or {word}" for word, number in PLACES.items())
+        raise Failure(
+            f"Malformed time argument {text}. Please use {known}, or a specified long format timestamp",
+            f"A time is in milliseconds since 1970, for example 1700000000000, or as in {timestamps.EXAMPLES}.",
+        )
+    return TypedTimestamp(int(text))
+
+
+def partition_filter(topic: str | None, partitions: str | None, *, exclude_internal: bool) -> PartitionFilter:
+    """The partitions that --topic and --partitions select. Raises Failure with Kafka's message."""
+    matches = topic_matcher(topic, exclude_internal=exclude_internal)
+    indexes = None if not partitions else _parse_partitions(partitions)
+    return lambda name, index: (indexes is None or index in indexes) and matches(name)
+
+
+def rule_filter(text: str, *, exclude_internal: bool) -> PartitionFilter:
+    """The partitions that --topic-partitions selects: rules such as `topic`, `topic:N`, `topic:N-M`, M not included.
+
+    Raises Failure. Source: KIP-635.
+    """
+    texts = text.split(",")
+    while text and texts and not texts[-1]:  # as in Java, a comma at the end adds nothing
+        texts.pop()
+    rules = [_parse_rule(rule, exclude_internal) for rule in texts]
+    return lambda name, index: any(rule(name, index) for rule in rules)
+
+
+def sort_as_text(partitions: Iterable[TopicPartition]) -> list[TopicPartition]:
+    """The order of kafka-get-offsets.sh: as text, orders-10 before orders-2."""
+    return sorted(partitions, key=lambda partition: f"{partition[0]}-{partition[1]}")
+
+
+def offsets_in_document(document: Mapping[str, Any]) -> dict[TopicPartition, int]:
+    """The offsets of a document for schemas/delete-records. Raises Failure: a partition is in it twice."""
+    if document.get("version", 1) != 1:
+        raise Failure(f"Not supported version field value {document['version']}", "Version 1 is the only one.")
+    partitions = [(row["topic"], row["partition"]) for row in document["partitions"]]
+    duplicates = [partition for partition, count in Counter(partitions).items() if count > 1]
+    if duplicates:
+        names = few_of([f"{topic}-{partition}" for topic, partition in duplicates], ",")
+        raise Failure(f"Offset json file contains duplicate topic partitions: {names}")
+    return {(row["topic"], row["partition"]): row["offset"] for row in document["partitions"]}
+
+
+def record_deletions(
+    offsets: Mapping[TopicPartition, int], starts: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int]
+) -> tuple[RecordDeletion, ...]:
+    """What deleting the records before `offsets` would do to partitions with these starts and ends."""
+    deletions = []
+    for partition, offset in offsets.items():
+        start, end = starts[partition], ends[partition]
+        deletions.append(RecordDeletion(partition, start, max(start, end if offset == HIGH_WATERMARK else offset), end))
+    return tuple(deletions)
+
+
+def _parse_partitions(text: str) -> frozenset[int]:
+    parts: Sequence[str] = [part.strip() for part in text.split(",")]
+    if not all(re.fullmatch(r"[+-]?[0-9]{1,10}", part) for part in parts):
+        raise Failure(f"--partitions expects a comma separated list of numeric partition ids, but received: {text}")
+    return frozenset(map(int, parts))
+
+
+def _parse_rule(text: str, exclude_internal: bool) -> PartitionFilter:
+    match = RULE.fullmatch(text.strip())
+    if not match:
+        raise Failure(
+            f"Invalid rule specification: {text}", "A rule is TOPIC, TOPIC:N, TOPIC:N-M, TOPIC:N- or TOPIC:-M."
+        )
+    topic, single, low, high = match.groups()
+    matches = topic_matcher(topic or ".*", exclude_internal=exclude_internal)
+    if single:
+        return lambda name, index: index == int(single) and matches(name)
+    first, end = int(low or 0), int(high) if high else None
+    return lambda name, index: index >= first and (end is None or index < end) and matches(name)

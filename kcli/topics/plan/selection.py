@@ -1,0 +1,195 @@
+"""Topics: select them by regular expressions, find unhealthy partitions, and parse replica assignments.
+
+A regular expression must match the whole name, and a comma separates alternatives, as in Kafka's tools.
+Source: KIP-215 (throttled names), KIP-966 (eligible leader replicas) for what describe shows.
+"""
+
+import re
+from collections.abc import Callable, Collection, Iterable, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import INTERNAL_TOPICS, Partition, Reassignment, Setting, Topic, TopicDescription, TopicListing
+from kcli.errors import Failure
+from kcli.topics.plan.internal_topics import is_internal
+
+MAX_REPLICATION_FACTOR = 32767
+MIN_ISR = "min.insync.replicas"
+
+UNDER_REPLICATED, UNAVAILABLE = "under-replicated-partitions", "unavailable-partitions"
+UNDER_MIN_ISR, AT_MIN_ISR = "under-min-isr-partitions", "at-min-isr-partitions"
+CONDITIONS = (UNDER_REPLICATED, UNDER_MIN_ISR, AT_MIN_ISR, UNAVAILABLE)
+
+LEGAL = re.compile(r"[A-Za-z0-9._-]+")
+NAME = re.compile(r"[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*")  # looks like a name, though a dot matches any character
+
+
+def single_name(expression: str | None) -> str | None:
+    """The name that an expression matches, if it cannot match any other."""
+    name = None if expression is None else _normalized(expression)
+    return name if name and re.fullmatch(r"[A-Za-z0-9_-]+", name) else None
+
+
+def topic_matcher(expression: str | None, *, exclude_internal: bool = False) -> Callable[[str], bool]:
+    """A test for topic names. Raises Failure: the regular expression is wrong."""
+    if expression is None:
+        return lambda name: not (exclude_internal and name in INTERNAL_TOPICS)
+    text = _normalized(expression)
+    try:
+        pattern = re.compile(text)
+    except re.error as error:
+        raise Failure(f"{text} is an invalid regex.") from error
+    return lambda name: bool(pattern.fullmatch(name)) and not (exclude_internal and name in INTERNAL_TOPICS)
+
+
+def listed_names(expression: str) -> tuple[str, ...]:
+    """The names in an expression that is a list of names, such as `a.b,c`; empty for others, such as `a.*`."""
+    parts = _normalized(expression).split("|")
+    return tuple(parts) if all(map(NAME.fullmatch, parts)) else ()
+
+
+class TopicChoice(NamedTuple):
+    """The topics that a change applies to, and those that only match.
+
+    names     the topics to change
+    matched   whether some of them only match a regular expression, and are not named
+    spared    topics that match only because a dot in a name matches any character
+    internal  internal topics that match a regular expression; they are only changed if they are named
+    """
+
+    names: tuple[str, ...]
+    matched: bool = False
+    spared: tuple[str, ...] = ()
+    internal: tuple[str, ...] = ()
+
+
+def choose_topics(expression: str, topics: Iterable[TopicListing]) -> TopicChoice:
+    """Choose the topics to change or delete. Raises Failure: the regular expression is wrong."""
+    matches = topic_matcher(expression)
+    candidates = {row.name: is_internal(row.name, flagged=row.internal) for row in topics if matches(row.name)}
+    parts = {*_normalized(expression).split("|")}
+    named = {part for part in parts if NAME.fullmatch(part) or part in candidates}
+    # In a list of names, each name means only that topic; the other parts are regular expressions.
+    matches_other_parts = (
+        topic_matcher("|".join(sorted(parts - named))) if all(map(LEGAL.fullmatch, parts)) else matches
+    )
+    chosen = [
+        name for name, internal in candidates.items() if name in named or (matches_other_parts(name) and not internal)
+    ]
+    internal = [name for name, internal in candidates.items() if internal and name not in named]
+    spared = [name for name in candidates if name not in {*chosen, *internal}]
+    return TopicChoice(tuple(chosen), not {*chosen} <= named, tuple(spared), tuple(internal))
+
+
+def combine_descriptions(
+    topics: Iterable[Topic], settings: Callable[[str], Sequence[Setting]], moves: Iterable[Reassignment]
+) -> tuple[TopicDescription, ...]:
+    """Combine three answers of the cluster. `settings` returns the settings of a topic by its name."""
+    moves_by_partition = {(move.topic, move.partition): move for move in moves}
+    descriptions = []
+    for topic in topics:
+        all_settings = settings(topic.name)
+        changed = tuple(setting for setting in all_settings if not setting.default)
+        min_isr = next((int(setting.value) for setting in all_settings if setting.name == MIN_ISR and setting.value), 1)
+        keys = {row.id: (topic.name, row.id) for row in topic.partitions}
+        own_moves = {index: moves_by_partition[key] for index, key in keys.items() if key in moves_by_partition}
+        descriptions.append(TopicDescription(topic, changed, min_isr, own_moves))
+    return tuple(descriptions)
+
+
+def unhealthy_partitions(
+    topic: TopicDescription, conditions: Iterable[str], alive: frozenset[int], silent: Collection[int] = ()
+) -> tuple[Partition, ...]:
+    """The partitions for which at least one of these CONDITIONS is true.
+
+    alive   the brokers that can lead
+    silent  brokers that do not answer, though they are in sync according to the cluster
+    """
+    requested = {*conditions}
+
+    def is_unhealthy(partition: Partition) -> bool:
+        leaderless = partition.leader is None or partition.leader not in alive
+        in_sync = sum(broker not in silent for broker in partition.isr)
+        return (
+            (UNDER_REPLICATED in requested and topic.factor(partition) > in_sync)
+            or (UNDER_MIN_ISR in requested and (partition.leader is None or in_sync < topic.min_isr))
+            or (AT_MIN_ISR in requested and in_sync == topic.min_isr)
+            or (UNAVAILABLE in requested and leaderless)
+        )
+
+    return tuple(partition for partition in topic.topic.partitions if is_unhealthy(partition))
+
+
+def parse_assignment(text: str) -> tuple[tuple[int, ...], ...]:
+    """Parse `0:1,1:2`: the brokers of partition 0, of partition 1 and so on. Raises Failure with Kafka's message."""
+    assignment: list[tuple[int, ...]] = []
+    for index, part in enumerate(_java_split(text, ",")):
+        brokers = tuple(_parse_broker(word) for word in _java_split(part, ":"))
+        duplicates = [broker for position, broker in enumerate(brokers) if broker in brokers[:position]]
+        if duplicates:
+            names = ",".join(map(str, dict.fromkeys(duplicates)))
+            raise Failure(f"Partition replica lists may not contain duplicate entries: {names}")
+        if assignment and len(assignment[0]) != len(brokers):
+            raise Failure(f"Partition {index} has different replication factor: [{', '.join(map(str, brokers))}]")
+        assignment.append(brokers)
+    return tuple(assignment)
+
+
+def parse_configs(texts: Sequence[str]) -> dict[str, str]:
+    """Parse `name=value` texts; the last one for a name counts. Raises Failure with Kafka's message."""
+    configs = {}
+    for text in texts:
+        parts = _java_split(text, r"\s*=\s*")
+        if len(parts) != 2:
+            raise Failure(
+                'requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".'
+            )
+        configs[parts[0].strip()] = parts[1].strip()
+    return configs
+
+
+def parse_topic_id(text: str) -> str:
+    """Check a topic id as Kafka does: 16 bytes in URL-safe base64. Raises Failure with Kafka's message."""
+    if len(text) > 24:
+        raise Failure(f"Input string with prefix `{text[:24]}` is too long to be decoded as a base64 UUID")
+    digits = text.rstrip("=")
+    illegal = next((char for char in digits if not (char.isascii() and (char.isalnum() or char in "-_"))), None)
+    if illegal:
+        raise Failure(f"Illegal base64 character {ord(illegal):x}")
+    if len(digits) % 4 == 1:
+        raise Failure("Last unit does not have enough valid bits")
+    size = len(digits) * 3 // 4
+    if size != 16:
+        raise Failure(
+            f"Input string `{text}` decoded as {size} bytes, which is not equal to the expected 16 bytes "
+            "of a base64-encoded UUID"
+        )
+    return digits
+
+
+def _normalized(expression: str) -> str:
+    return expression.strip().replace(",", "|").replace(" ", "").strip("'\"")
+
+
+def _java_split(text: str, separator: str) -> list[str]:
+    """Split as Java does: empty parts at the end are dropped, and a text without the separator is one part."""
+    parts = re.split(separator, text)
+    if len(parts) > 1:
+        while parts and not parts[-1]:
+            parts.pop()
+    return parts
+
+
+def _parse_broker(text: str) -> int:
+    word = text.strip()
+    if not re.fullmatch(r"[+-]?[0-9]{1,10}", word) or not -(1 << 31) <= int(word) < 1 << 31:
+        raise Failure(f'For input string: "{word}"')
+    return int(word)
+
+
+def ignored_assignments(topic: Topic, replicas: Sequence[Sequence[int]]) -> list[int]:
+    """The existing partitions for which --replica-assignment of --alter names other replicas than they have."""
+    return [
+        partition.id
+        for partition in topic.partitions
+        if partition.id < len(replicas) and tuple(replicas[partition.id]) != tuple(partition.replicas)
+    ]

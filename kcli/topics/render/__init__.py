@@ -1,0 +1,1 @@
+"""Topics and offsets as text and as JSON data."""

@@ -1,0 +1,111 @@
+"""The output of kafka-get-offsets.sh and kafka-delete-records.sh, and the additions of kcli."""
+
+from collections.abc import Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import LogPosition, RecordDeletion
+from kcli.errors import Refused, exception_class
+from kcli.text.java import partition_order
+
+LowWatermarks = Mapping[TopicPartition, int | Refused]
+
+
+def offsets(rows: Sequence[tuple[TopicPartition, LogPosition]]) -> str:
+    return "".join(f"{topic}:{index}:{position.offset}\n" for (topic, index), position in rows)
+
+
+def skipped_partition(partition: TopicPartition, error: Refused) -> str:
+    name = f"{partition[0]}-{partition[1]}"
+    return f"Skip getting offsets for topic-partition {name} due to error: {java_exception(error)}"
+
+
+def offsets_data(
+    rows: Sequence[tuple[TopicPartition, LogPosition]], failed: Mapping[TopicPartition, Refused]
+) -> dict[str, object]:
+    """For --output json."""
+    return {
+        "offsets": [
+            {
+                **_partition_data(partition),
+                "offset": position.offset,
+                "timestampMs": None if position.timestamp_ms < 0 else position.timestamp_ms,
+            }
+            for partition, position in rows
+        ],
+        "failed": _errors_data(failed),
+    }
+
+
+def deleted(low_watermarks: LowWatermarks) -> str:
+    """The lines of Kafka's tool after records were deleted."""
+    lines = ["Executing records delete operation", "Records delete operation completed:"]
+    for partition in partition_order(low_watermarks):
+        result = low_watermarks[partition]
+        text = f"error: {java_exception(result)}" if isinstance(result, Refused) else f"low_watermark: {result}"
+        lines.append(f"partition: {partition[0]}-{partition[1]}\t{text}")
+    return "".join(f"{line}\n" for line in lines)
+
+
+def compacted_topic_error(topic: str) -> str:
+    """Why the records of a compacted topic cannot be deleted."""
+    return (
+        f"{topic} has a cleanup.policy without 'delete': brokers delete its records by their keys only. Write a null "
+        "for each key, or set cleanup.policy=delete temporarily."
+    )
+
+
+def deletion_preview(deletions: Sequence[RecordDeletion], failed: Mapping[TopicPartition, Refused]) -> list[str]:
+    """What delete-records would do: a line for each partition, and the total."""
+    lines = [
+        f"partition: {partition[0]}-{partition[1]}\tlow_watermark: {start} -> {until}\t"
+        f"would delete {until - start} record(s) and keep {end - until}"
+        for partition, start, until, end in deletions
+    ]
+    lines += [
+        f"partition: {partition[0]}-{partition[1]}\terror: {java_exception(failed[partition])}"
+        for partition in sorted(failed)
+    ]
+    total = sum(deletion.until - deletion.start for deletion in deletions)
+    return [*lines, f"{total} record(s) of {len(deletions)} partition(s) would be deleted"]
+
+
+def deleted_data(
+    low_watermarks: LowWatermarks, deletions: Sequence[RecordDeletion], *, dry_run: bool
+) -> dict[str, object]:
+    """For --output json. In a dry run, `low_watermarks` only has partitions that would fail."""
+    return {
+        "dryRun": dry_run,
+        "partitions": [
+            {**_partition_data(partition), "lowWatermark": result}
+            for partition, result in sorted(low_watermarks.items())
+            if not isinstance(result, Refused)
+        ],
+        "failed": _errors_data(
+            {partition: result for partition, result in low_watermarks.items() if isinstance(result, Refused)}
+        ),
+        "wouldDelete": [
+            {
+                **_partition_data(deletion.partition),
+                "from": deletion.start,
+                "until": deletion.until,
+                "endOffset": deletion.end,
+            }
+            for deletion in deletions
+        ],
+    }
+
+
+def java_exception(error: Refused) -> str:
+    """An error as Java prints an exception."""
+    return f"{exception_class(error.code)}: {error.message}"
+
+
+def _errors_data(failed: Mapping[TopicPartition, Refused]) -> list[dict[str, object]]:
+    return [
+        {**_partition_data(partition), "error": error.name, "message": error.message}
+        for partition, error in sorted(failed.items())
+    ]
+
+
+def _partition_data(partition: TopicPartition) -> dict[str, object]:
+    return {"topic": partition[0], "partition": partition[1]}

@@ -1,0 +1,175 @@
+"""The output of kafka-topics.sh, and data for --output json."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from kcli.client.model import ZERO_ID, CreatedTopic, Partition, Topic, TopicDescription, TopicListing
+from kcli.errors import few_lines, few_of
+from kcli.text.units import count_of, format_duration, format_size
+
+# A setting with more digits is Java's largest number, which means that there is no limit.
+MAX_DIGITS = 18
+MAX_NAMED, MAX_LISTED = 10, 50  # topics that a line names, and that a question lists
+
+
+def names(topics: Sequence[TopicListing]) -> str:
+    """One name per line; an empty line if there are none."""
+    return "\n".join(topic.name for topic in topics) + "\n"
+
+
+def header(description: TopicDescription) -> str:
+    """The line of a topic, separated by tabs; a space follows each colon, even without a value."""
+    topic = description.topic
+    fields = [f"Topic: {topic.name}"]
+    if topic.id != ZERO_ID:
+        fields.append(f"TopicId: {topic.id}")
+    fields.append(f"PartitionCount: {len(topic.partitions)}")
+    fields.append(f"ReplicationFactor: {description.replication_factor}")
+    # Brokers do not return sensitive values: Java prints null.
+    configs = [
+        f"{setting.name}={'null' if setting.value is None else setting.value}" for setting in description.settings
+    ]
+    fields.append(f"Configs: {','.join(configs)}")
+    return "\t".join(fields) + "\n"
+
+
+def partition(description: TopicDescription, partition: Partition) -> str:
+    """The line of a partition; it begins with a tab."""
+    move = description.moves.get(partition.id)
+    fields = [
+        f"\tTopic: {description.topic.name}",
+        f"Partition: {partition.id}",
+        f"Leader: {'none' if partition.leader is None else partition.leader}",
+        f"Replicas: {_ids(partition.replicas)}",
+        f"Isr: {_ids(partition.isr)}",
+    ]
+    if move:
+        fields += [f"Adding Replicas: {_ids(move.adding)}", f"Removing Replicas: {_ids(move.removing)}"]
+    fields += [f"Elr: {_ids_if_known(partition.elr)}", f"LastKnownElr: {_ids_if_known(partition.last_known_elr)}"]
+    return "\t".join(fields) + "\n"
+
+
+def listing_data(topics: Iterable[TopicListing]) -> list[dict[str, object]]:
+    """For --output json."""
+    return [{"topic": topic.name, "id": topic.id, "internal": topic.internal} for topic in topics]
+
+
+def data(description: TopicDescription, partitions: Iterable[Partition]) -> dict[str, object]:
+    """For --output json: a topic with the requested partitions."""
+    return {
+        "topic": description.topic.name,
+        "id": description.topic.id,
+        "internal": description.topic.internal,
+        "partitionCount": len(description.topic.partitions),
+        "replicationFactor": description.replication_factor,
+        "configs": {setting.name: setting.value for setting in description.settings},
+        "partitions": [_partition_data(description, partition) for partition in partitions],
+    }
+
+
+def _partition_data(description: TopicDescription, partition: Partition) -> dict[str, object]:
+    move = description.moves.get(partition.id)
+    row: dict[str, object] = {
+        "partition": partition.id,
+        "leader": partition.leader,
+        "leaderEpoch": partition.leader_epoch,
+        "replicas": list(partition.replicas),
+        "isr": list(partition.isr),
+        "elr": None if partition.elr is None else list(partition.elr),
+        "lastKnownElr": None if partition.last_known_elr is None else list(partition.last_known_elr),
+        "offlineReplicas": list(partition.offline),
+    }
+    if move:
+        row |= {"addingReplicas": list(move.adding), "removingReplicas": list(move.removing)}
+    return row
+
+
+def _ids(brokers: Iterable[int]) -> str:
+    return ",".join(map(str, brokers))
+
+
+def _ids_if_known(brokers: tuple[int, ...] | None) -> str:
+    return "N/A" if brokers is None else _ids(brokers)
+
+
+def created(topic: CreatedTopic, settings: Mapping[str, str], *, dry_run: bool) -> str:
+    if not dry_run:
+        return f"Created topic {topic.name}.\n"
+    partitions = count_of(topic.partitions, "partition")
+    lines = "".join(f"  {name}={value}{_with_unit(name, value)}\n" for name, value in settings.items())
+    return f"Would create topic {topic.name}: {partitions}, replication factor {topic.replication_factor}.\n{lines}"
+
+
+def _with_unit(name: str, value: str) -> str:
+    """What a setting of a time or a size means, as " (30 ms)"; empty for other settings and for special values."""
+    digits = value.strip()
+    if not (digits.isascii() and digits.isdigit() and len(digits) <= MAX_DIGITS):
+        return ""
+    number = int(digits)
+    if name.endswith(".ms"):
+        return f" ({number} ms)" if number < 1000 else f" ({format_duration(number / 1000)})"
+    return f" ({format_size(number)})" if name.endswith(".bytes") else ""
+
+
+def ignored_assignments_note(topic: str, partitions: Sequence[int]) -> str:
+    names = few_of([f"{topic}-{partition}" for partition in partitions])
+    return f"--replica-assignment is ignored for existing partitions: {names}. To move them: kcli reassign --help"
+
+
+def created_data(topic: CreatedTopic) -> dict[str, object]:
+    """For --output json."""
+    return {
+        "topic": topic.name,
+        "id": None if topic.id == ZERO_ID else topic.id,
+        "partitionCount": topic.partitions,
+        "replicationFactor": topic.replication_factor,
+    }
+
+
+def grown_topics(topics: Iterable[tuple[str, int, int]]) -> str:
+    """The output of alter in a dry run. `topics`: the name, and the number of partitions before and after."""
+    return "".join(
+        f"Would grow topic {name} from {before} to {count_of(after, 'partition')}.\n" for name, before, after in topics
+    )
+
+
+def grown_data(topics: Iterable[tuple[str, int, int]]) -> list[dict[str, object]]:
+    """For --output json."""
+    return [{"topic": name, "from": before, "to": after} for name, before, after in topics]
+
+
+def deleted(topics: Iterable[Topic]) -> str:
+    """The output of delete in a dry run."""
+    return "".join(
+        f"Would delete topic {topic.name} with {count_of(len(topic.partitions), 'partition')}.\n" for topic in topics
+    )
+
+
+def uncontrolled(reason: str, silent: Sequence[int]) -> list[str]:
+    """What is unknown while no controller answers. `silent`: the brokers that do not answer."""
+    lines = [f"Reassignments are unknown, and the leaders are the last known ones: {reason}"]
+    return [*lines, f"No answer from broker{'s' if silent[1:] else ''} {_ids(silent)}."] if silent else lines
+
+
+def spared_note(typed_name: str, names: Sequence[str]) -> str:
+    """That other topics match the text as a regular expression, and are not changed."""
+    return f"{_names_with_verb(names)} not changed: '{typed_name}' is taken as a name, not as a regular expression."
+
+
+def internal_topics_note(names: Sequence[str]) -> str:
+    """That a regular expression matches internal topics."""
+    return f"{_names_with_verb(names)} not changed: internal topics have to be named."
+
+
+def question(action: str, names: Sequence[str]) -> str:
+    """Ask whether to change topics. `action`: such as "Delete"."""
+    topics = f"these {len(names)} topics" if len(names) > MAX_LISTED else "these topics" if names[1:] else "this topic"
+    return "\n".join([*(f"  {line}" for line in few_lines(names, MAX_LISTED)), f"{action} {topics}?"])
+
+
+def few_names(names: Sequence[str]) -> str:
+    """The first of many names, and how many more there are."""
+    return few_of(names, most=MAX_NAMED)
+
+
+def _names_with_verb(names: Sequence[str]) -> str:
+    return f"{few_names(names)} {'is' if len(names) == 1 else 'are'}"

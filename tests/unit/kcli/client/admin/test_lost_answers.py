@@ -1,0 +1,133 @@
+"""Changes with a broker that loses requests, responses and its role as controller. Each change is made at most once,
+and the reported result is true.
+"""
+
+import random
+from typing import Any
+
+import pytest
+
+from kcli.client.model import CreatedTopic, NewTopic
+from kcli_protocol.messages import alter_partition_reassignments as altering
+from kcli_protocol.messages import create_partitions as growing
+from kcli_protocol.messages import create_topics as creating
+from kcli_protocol.messages import delete_groups as forgetting
+from kcli_protocol.messages import delete_topics as deleting
+from kcli_protocol.messages import describe_groups as describing
+from kcli_protocol.messages import find_coordinator as finding
+from kcli_protocol.messages import list_partition_reassignments as listing
+from kcli_protocol.messages import metadata
+from tests.support.scripted import HANG_UP, ScriptedBroker
+from tests.unit.kcli.client.admin.test_admin import admin
+
+UNKNOWN_TOPIC, LOADING, EXISTS, BAD_PARTITIONS, NOT_CONTROLLER, NOT_THERE, NOT_MOVING = 3, 14, 36, 37, 41, 69, 85
+
+
+class World:
+    """One broker with its topics, as numbers of partitions; its groups; and what moves."""
+
+    def __init__(self, seed: int) -> None:
+        self._rng = random.Random(seed)
+        self.topics: dict[str, int] = {}
+        self.groups = {"g"}
+        self.moving = {("t", 0)}
+        self.broker = ScriptedBroker(
+            {
+                "CreateTopics": lambda asked: self.changed(self.create, asked),
+                "DeleteTopics": lambda asked: self.changed(self.delete, asked),
+                "CreatePartitions": lambda asked: self.changed(self.grow, asked),
+                "AlterPartitionReassignments": lambda asked: self.changed(self.cancel, asked),
+                "DeleteGroups": lambda asked: self.changed(self.forget, asked),
+                "Metadata": lambda _: self.seen(),
+                "ListPartitionReassignments": lambda _: self.moves(),
+                "DescribeGroups": lambda asked: self.described(asked),
+                "FindCoordinator": lambda asked: finding.FindCoordinatorResponse(
+                    coordinators=tuple(
+                        finding.Coordinator(key, 1, *self.broker.address) for key in asked.coordinator_keys
+                    )
+                ),
+            }
+        )
+
+    def changed(self, change: Any, asked: Any) -> Any:
+        fate = self._rng.choice(["answered", "not done", "answer lost", "refused"])
+        if fate == "not done":
+            return HANG_UP
+        answer = change(asked, refused=fate == "refused")
+        return HANG_UP if fate == "answer lost" else answer
+
+    def create(self, asked: Any, *, refused: bool) -> Any:
+        (row,) = asked.topics
+        code = NOT_CONTROLLER if refused else EXISTS if row.name in self.topics else 0
+        if not code:
+            self.topics[row.name] = row.num_partitions
+        response = creating.CreatableTopicResult(
+            row.name, error_code=code, num_partitions=row.num_partitions, replication_factor=1
+        )
+        return creating.CreateTopicsResponse(topics=(response,))
+
+    def delete(self, asked: Any, *, refused: bool) -> Any:
+        (row,) = asked.topics
+        code = NOT_CONTROLLER if refused else 0 if self.topics.pop(row.name, 0) else UNKNOWN_TOPIC
+        return deleting.DeleteTopicsResponse(responses=(deleting.DeletableTopicResult(row.name, error_code=code),))
+
+    def grow(self, asked: Any, *, refused: bool) -> Any:
+        (row,) = asked.topics
+        code = NOT_CONTROLLER if refused else BAD_PARTITIONS if self.topics[row.name] >= row.count else 0
+        if not code:
+            self.topics[row.name] = row.count
+        return growing.CreatePartitionsResponse(results=(growing.CreatePartitionsTopicResult(row.name, code),))
+
+    def cancel(self, asked: Any, *, refused: bool) -> Any:
+        if refused:
+            return altering.AlterPartitionReassignmentsResponse(error_code=NOT_CONTROLLER)
+        code = 0 if self.moving else NOT_MOVING
+        self.moving.clear()
+        rows = (altering.ReassignablePartitionResponse(0, code),)
+        return altering.AlterPartitionReassignmentsResponse(responses=(altering.ReassignableTopicResponse("t", rows),))
+
+    def forget(self, asked: Any, *, refused: bool) -> Any:
+        code = LOADING if refused else 0 if self.groups else NOT_THERE
+        if not refused:
+            self.groups.clear()
+        return forgetting.DeleteGroupsResponse(results=(forgetting.DeletableGroupResult("g", code),))
+
+    def seen(self) -> Any:
+        rows = tuple(
+            metadata.MetadataResponseTopic(
+                name=name,
+                partitions=tuple(
+                    metadata.MetadataResponsePartition(partition_index=i, leader_id=1, replica_nodes=(1,))
+                    for i in range(n)
+                ),
+            )
+            for name, n in self.topics.items()
+        )
+        brokers = (metadata.MetadataResponseBroker(1, *self.broker.address),)
+        return metadata.MetadataResponse(brokers=brokers, controller_id=1, topics=rows)
+
+    def moves(self) -> Any:
+        rows = tuple(listing.OngoingPartitionReassignment(index, (1, 2), (2,)) for _, index in self.moving)
+        return listing.ListPartitionReassignmentsResponse(topics=(listing.OngoingTopicReassignment("t", rows),))
+
+    def described(self, asked: Any) -> Any:
+        state = "Empty" if self.groups else "Dead"
+        return describing.DescribeGroupsResponse(
+            groups=tuple(describing.DescribedGroup(0, None, group, state) for group in asked.groups)
+        )
+
+
+@pytest.mark.parametrize("seed", range(25))
+def test_a_change_is_made_once_and_told_as_it_was(seed: int) -> None:
+    world = World(seed)
+    with world.broker as broker, admin(broker) as kafka:
+        (made,) = kafka.create_topics([NewTopic("t", 2, 1)])
+        assert isinstance(made, CreatedTopic)
+        assert (made.partitions, world.topics) == (2, {"t": 2})
+        assert kafka.create_partitions({"t": 5}) == {"t": None}
+        assert world.topics == {"t": 5}
+        assert kafka.alter_partition_reassignments({("t", 0): None}) == {("t", 0): None}
+        assert kafka.list_partition_reassignments() == ()
+        assert kafka.delete_groups(["g"]) == {"g": None}
+        assert kafka.delete_topics(["t"]) == {"t": None}
+        assert world.topics == {}

@@ -1,0 +1,132 @@
+"""Topics over sockets: requests go to the controller if brokers do not forward them."""
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from kcli.client.admin import routing
+from kcli.client.model import NewTopic
+from kcli.errors import Refused
+from kcli_protocol.messages import alter_partition_reassignments as altering
+from kcli_protocol.messages import create_topics as creating
+from kcli_protocol.messages import delete_topics as deleting
+from kcli_protocol.messages import describe_cluster as clusters
+from kcli_protocol.messages import elect_leaders as electing
+from kcli_protocol.messages import list_partition_reassignments as moving
+from kcli_protocol.messages import metadata
+from tests.support.hasty import Hasty
+from tests.support.scripted import ScriptedBroker
+from tests.unit.kcli.client.admin.test_admin import admin
+
+NOT_CONTROLLER = 41
+
+
+def controlled(broker: ScriptedBroker) -> metadata.MetadataResponse:
+    return metadata.MetadataResponse(
+        brokers=(metadata.MetadataResponseBroker(2, *broker.address),), controller_id=2, topics=()
+    )
+
+
+def created(code: int) -> Callable[[creating.CreateTopicsRequest], creating.CreateTopicsResponse]:
+    return lambda asked: creating.CreateTopicsResponse(
+        topics=tuple(creating.CreatableTopicResult(row.name, error_code=code, num_partitions=1) for row in asked.topics)
+    )
+
+
+def deleted(code: int) -> Callable[[deleting.DeleteTopicsRequest], deleting.DeleteTopicsResponse]:
+    return lambda asked: deleting.DeleteTopicsResponse(
+        responses=tuple(deleting.DeletableTopicResult(row.name, error_code=code) for row in asked.topics)
+    )
+
+
+MOVED = altering.ReassignableTopicResponse("a", (altering.ReassignablePartitionResponse(0),))
+ELECTED = electing.ReplicaElectionResult("a", (electing.PartitionResult(0),))
+CHANGES: dict[str, tuple[Callable[[Any], Any], Any, Any]] = {
+    "CreateTopics": (lambda kafka: kafka.create_topics([NewTopic("a")])[0].name, created(NOT_CONTROLLER), created(0)),
+    "DeleteTopics": (lambda kafka: kafka.delete_topics(["a"]), deleted(NOT_CONTROLLER), deleted(0)),
+    "ListPartitionReassignments": (
+        lambda kafka: kafka.list_partition_reassignments(),
+        moving.ListPartitionReassignmentsResponse(error_code=NOT_CONTROLLER),
+        moving.ListPartitionReassignmentsResponse(),
+    ),
+    "AlterPartitionReassignments": (
+        lambda kafka: kafka.alter_partition_reassignments({("a", 0): (1,)}),
+        altering.AlterPartitionReassignmentsResponse(error_code=NOT_CONTROLLER),
+        altering.AlterPartitionReassignmentsResponse(responses=(MOVED,)),
+    ),
+    "ElectLeaders": (
+        lambda kafka: kafka.elect_leaders("PREFERRED", [("a", 0)]),
+        electing.ElectLeadersResponse(
+            replica_election_results=(electing.ReplicaElectionResult("a", (electing.PartitionResult(0, 41),)),)
+        ),
+        electing.ElectLeadersResponse(replica_election_results=(ELECTED,)),
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CHANGES)
+def test_who_is_not_the_controller_names_it_and_it_is_asked(name: str) -> None:
+    """Brokers of a cluster with ZooKeeper do not pass requests on. Source: KafkaAdminClient.ControllerNodeProvider."""
+    ask, refusal, answer = CHANGES[name]
+    with (
+        ScriptedBroker({name: answer}) as controller,
+        ScriptedBroker({name: refusal, "Metadata": lambda _: controlled(controller)}) as other,
+        admin(other) as kafka,
+    ):
+        assert ask(kafka) in ("a", {"a": None}, {("a", 0): None}, ())
+        ask(kafka)
+    assert [asked for asked, *_ in other.asked] == ["ApiVersions", name, "Metadata"]
+    assert [asked for asked, *_ in controller.asked] == ["ApiVersions", name, name]
+
+
+def test_a_controller_that_leads_no_more_is_looked_for_among_controllers() -> None:
+    """With --bootstrap-controller: they do not know Metadata, but one another."""
+    name = "ListPartitionReassignments"
+    refusal = moving.ListPartitionReassignmentsResponse(error_code=NOT_CONTROLLER)
+    with ScriptedBroker({name: moving.ListPartitionReassignmentsResponse()}) as active:
+        rows = (clusters.DescribeClusterBroker(7, *active.address),)
+        response = clusters.DescribeClusterResponse(endpoint_type=2, controller_id=7, brokers=rows)
+        with ScriptedBroker({name: refusal, "DescribeCluster": response}) as other, admin(other) as kafka:
+            assert kafka.list_partition_reassignments() == ()
+    assert other.asked[2][2].endpoint_type == 2
+
+
+@pytest.mark.parametrize("named", [-1, 2], ids=["nobody", "one that is gone"])
+def test_there_may_be_no_controller_for_long(named: int) -> None:
+    time = Hasty()
+    nobody = metadata.MetadataResponse(controller_id=named, topics=())
+    answers = {"DeleteTopics": deleted(NOT_CONTROLLER), "Metadata": nobody}
+    with ScriptedBroker(answers) as broker, admin(broker, time=time) as kafka:
+        (refused,) = kafka.delete_topics(["a"]).values()
+    assert isinstance(refused, Refused)
+    assert refused.code == NOT_CONTROLLER
+    assert 30 <= sum(time.slept) < 32
+
+
+def test_a_change_over_the_quota_is_asked_for_again_when_its_time_has_come() -> None:
+    """KIP-599: controllers refuse requests beyond the quota, and return the throttle time."""
+    time = Hasty()
+    over = deleting.DeleteTopicsResponse(
+        throttle_time_ms=1500,
+        responses=(deleting.DeletableTopicResult("a"), deleting.DeletableTopicResult("b", error_code=89)),
+    )
+    turns = [lambda _: over, deleted(0)]
+    with (
+        ScriptedBroker({"DeleteTopics": lambda asked: turns.pop(0)(asked)}) as broker,
+        admin(broker, time=time) as kafka,
+    ):
+        assert kafka.delete_topics(["a", "b"]) == {"a": None, "b": None}
+    assert [row.name for row in broker.asked[-1][2].topics] == ["b"]
+    assert sum(time.slept) == pytest.approx(1.5, abs=0.4)
+
+
+def test_many_changes_go_in_several_requests(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A new topic counts with its partitions, for controllers count records."""
+    monkeypatch.setattr(routing, "MAX_CHANGES", 6)
+    with ScriptedBroker({"CreateTopics": created(0)}) as broker, admin(broker) as kafka:
+        topics = kafka.create_topics(
+            [NewTopic(name, count) for name, count in {"a": 2, "b": 2, "c": 9, "d": 1}.items()]
+        )
+    assert [one.name for one in topics if not isinstance(one, Refused)] == ["a", "b", "c", "d"]
+    assert [[row.name for row in asked.topics] for _, _, asked in broker.asked[1:]] == [["a", "b"], ["c"], ["d"]]

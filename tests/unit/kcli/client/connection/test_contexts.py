@@ -1,0 +1,107 @@
+"""The file of contexts is read strictly, and replaced as a whole."""
+
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from kcli.client.connection import contexts
+from kcli.client.connection.contexts import Contexts
+from kcli.errors import Setup
+
+
+@pytest.fixture
+def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    (tmp_path / "kcli-kafka").mkdir()
+    return tmp_path / "kcli-kafka" / "config.toml"
+
+
+def test_no_file_is_no_context(config: Path) -> None:
+    assert (contexts.load(), contexts.cluster_source().bootstrap) == (Contexts(None, {}), contexts.DEFAULT_BOOTSTRAP)
+
+
+def test_what_is_saved_is_read_again(config: Path) -> None:
+    known = Contexts('a "b".c\n', {'a "b".c\n': {"bootstrap-server": "x:1", "command-config": "/é\\"}, "☺😀\x7f": {}})
+    contexts.save(known)
+    assert contexts.load() == known
+    assert contexts.cluster_source()[1:] == ("x:1", "/é\\", None)
+    contexts.save(Contexts(None, {}))
+    assert contexts.load() == Contexts(None, {})
+
+
+def test_a_link_to_the_file_stays_one(config: Path, tmp_path: Path) -> None:
+    """Settings are often kept together in a folder of their own."""
+    config.symlink_to(tmp_path / "kept.toml")
+    contexts.save(Contexts("a", {"a": {"bootstrap-server": "a:1"}}))
+    assert config.is_symlink()
+    assert contexts.load().current == "a"
+
+
+@pytest.mark.parametrize(
+    ("text", "complaint"),
+    [
+        ("current = ", "Cannot read "),
+        ('current = "gone"', "the current context 'gone' is not in the file"),
+        ("contexts = 5", "a context has bootstrap-server, command-config, schema-registry"),
+        ("[contexts.x]\nbootstrap-server = 5", "a context has bootstrap-server, command-config, schema-registry"),
+        ('[contexts.x]\nbootstrap = "a:1"', "a context has bootstrap-server, command-config, schema-registry"),
+    ],
+)
+def test_a_file_that_is_wrong_is_told(text: str, complaint: str, config: Path) -> None:
+    config.write_text(text)
+    with pytest.raises(Setup) as told:
+        contexts.load()
+    assert complaint in told.value.message
+
+
+def test_a_place_that_cannot_be_used_is_told(config: Path) -> None:
+    config.mkdir()
+    with pytest.raises(Setup, match=r"Cannot read .*: Is a directory"):
+        contexts.load()
+    with pytest.raises(Setup, match=r"Cannot write .*: Is a directory"):
+        contexts.save(Contexts(None, {}))
+
+
+def test_contexts_that_are_set_at_once_are_all_there(config: Path) -> None:
+    def add(at: int) -> None:
+        with contexts.changing() as known:
+            contexts.save(Contexts("c0", known.named | {"c0": {}, f"c{at}": {"bootstrap-server": f"h:{at}"}}))
+
+    with ThreadPoolExecutor(8) as pool:
+        [*pool.map(add, range(1, 41))]
+    assert len(contexts.load().named) == 41
+
+
+WHOLE = 'current = "b"\n\n[contexts.a]\nbootstrap-server = "a:1"\n\n[contexts."b c"]\ncommand-config = "/b"\n'
+
+
+def test_what_can_be_read_of_a_broken_file_is_kept(config: Path) -> None:
+    """Two writers at once left such a file."""
+    text = f'current = "b c"\n{WHOLE.partition(chr(10))[2]}[contexts.a]\nbootstrap-server = "x:1"\ncommand-conf'
+    config.write_text(text)
+    found, lost, copy = contexts.repair()
+    named = {"a": {"bootstrap-server": "x:1"}, "b c": {"command-config": "/b"}}
+    assert (found, lost) == (Contexts("b c", named), ("command-conf",))
+    assert contexts.load() == found
+    assert copy is not None
+    assert Path(copy).read_text() == text
+    assert contexts.repair() == (found, (), None)
+
+
+@given(st.data())
+def test_every_broken_file_can_be_repaired(data: st.DataObject) -> None:
+    text = bytearray(WHOLE.encode())
+    for _ in range(data.draw(st.integers(1, 4))):
+        at, end = sorted(data.draw(st.integers(0, len(text))) for _ in range(2))
+        text[at : min(end, at + 20)] = data.draw(
+            st.sampled_from([b"", b"\n", b'"', b"[", b"]", b"=", b"\\", b"\xff", b"\0", b"{"])
+        )
+    try:
+        contexts.parse_contexts(bytes(text))
+    except ValueError:
+        found, _ = contexts.read_damaged(bytes(text))
+        assert found.current is None or found.current in found.named
+        assert all({*settings} <= {*contexts.KEYS} for settings in found.named.values())

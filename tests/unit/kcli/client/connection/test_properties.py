@@ -1,0 +1,139 @@
+"""Java's .properties, addresses, and the default cluster."""
+
+import os
+from pathlib import Path
+
+import pytest
+
+from kcli.client.connection import Connection, properties
+from kcli.errors import Setup
+
+
+def test_the_last_of_a_key_counts(tmp_path: Path) -> None:
+    path = tmp_path / "x"
+    path.write_text("a=1\na=2\n")
+    assert properties.load(str(path)) == {"a": "2"}
+
+
+def test_a_file_that_cannot_be_read_is_told(tmp_path: Path) -> None:
+    with pytest.raises(Setup, match=r"Cannot read .*absent: No such file or directory"):
+        properties.load(str(tmp_path / "absent"))
+    with pytest.raises(Setup, match="Cannot read the file of settings: its name is empty"):
+        properties.load("")
+
+
+def test_a_line_that_cannot_be_read_is_told(tmp_path: Path) -> None:
+    path = tmp_path / "x"
+    path.write_text("a=1\nssl.truststore.location=C:\\users\\me.pem\n")
+    with pytest.raises(Setup, match=r"x:2: Malformed \\uxxxx encoding") as caught:
+        properties.load(str(path))
+    assert caught.value.advice == properties.BACKSLASHES
+
+
+def test_a_file_that_is_no_file_of_settings_is_refused_at_once() -> None:
+    with pytest.raises(Setup, match="/dev/zero is larger than 4 MB"):
+        properties.load("/dev/zero")
+
+
+def test_a_pipe_has_its_text_for_every_reader() -> None:
+    read, write = os.pipe()
+    os.write(write, b"security.protocol=SSL\n")
+    os.close(write)
+    try:
+        found = [properties.load(f"/dev/fd/{read}") for _ in range(2)]
+    finally:
+        os.close(read)
+    assert found == [{"security.protocol": "SSL"}] * 2
+
+
+def test_an_encoding_that_was_guessed_is_told_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    path = tmp_path / "x"
+    path.write_text("password=größe\n", encoding="utf-8")
+    assert [properties.load(str(path)) for _ in range(2)] == [{"password": "größe"}] * 2
+    assert capsys.readouterr().err.startswith(f"{path}:1: password is read as UTF-8")
+
+
+def test_pairs_split_at_the_first_equals_sign() -> None:
+    """CommandLineUtilsTest"""
+    texts = ["first.property==first", "second.property=second=", "third.property=thi=rd", "my.empty.property"]
+    assert properties.parse_pairs(texts) == {
+        "first.property": "=first",
+        "second.property": "second=",
+        "third.property": "thi=rd",
+        "my.empty.property": "",
+    }
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("a:1", [("a", 1)]),
+        (" a:1 , b.c-d_e:65535,", [("a", 1), ("b.c-d_e", 65535)]),
+        ("[::1]:9092", [("::1", 9092)]),
+        ("PLAINTEXT://a:1", [("a", 1)]),
+        ("127.0.0.1:9", [("127.0.0.1", 9)]),
+    ],
+)
+def test_addresses(text: str, expected: list[tuple[str, int]]) -> None:
+    assert list(properties.parse_addresses(text)) == expected
+
+
+@pytest.mark.parametrize("text", ["a", "a:", ":1", "a:b", "::1:9092", "a:1:2", "a b:1"])
+def test_what_is_no_address_is_told(text: str) -> None:
+    with pytest.raises(Setup, match=r"Invalid url in bootstrap\.servers: "):
+        properties.parse_addresses(text)
+
+
+@pytest.mark.parametrize("text", ["", " , "])
+def test_no_address_is_told(text: str) -> None:
+    with pytest.raises(Setup, match="No resolvable bootstrap urls"):
+        properties.parse_addresses(text)
+
+
+@pytest.mark.parametrize("port", [0, 65536])
+def test_what_is_no_port_is_told(port: int) -> None:
+    with pytest.raises(Setup, match=rf"Invalid port in bootstrap\.servers: a:{port}"):
+        properties.parse_addresses(f"a:{port}")
+
+
+def test_a_port_of_thousands_of_digits_is_refused_in_a_short_message() -> None:
+    with pytest.raises(Setup, match=r"Invalid port in bootstrap\.servers: a:999") as refused:
+        properties.parse_addresses("a:" + 5_000 * "9")
+    assert len(refused.value.message) < 300
+    assert properties.parse_addresses("a:" + 5_000 * "0" + "9092") == (("a", 9092),)
+
+
+def test_a_connection_is_named_as_it_is_typed() -> None:
+    assert Connection((("a", 1), ("::1", 2)), {}).named == "a:1,[::1]:2"
+
+
+def test_a_secret_may_be_in_a_file(tmp_path: Path) -> None:
+    path = tmp_path / "key"
+    path.write_text("se=cret\n")
+    pairs = properties.parse_pairs([f"ssl.key.password=@{path}", f"client.id=@{path}", "ssl.keystore.password=@home"])
+    assert pairs == {"ssl.key.password": "se=cret", "client.id": f"@{path}", "ssl.keystore.password": "@home"}
+    with pytest.raises(Setup, match="none"):
+        properties.parse_pairs([f"ssl.key.password=@{tmp_path}/none"])
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_file_with_a_secret_may_be_in_any_unicode_encoding(encoding: str, tmp_path: Path) -> None:
+    path = tmp_path / "key"
+    path.write_text("gehe\u00efm\r\n", encoding=encoding, newline="")
+    assert properties.read_secret(f"@{path}") == "gehe\u00efm"
+
+
+@pytest.mark.parametrize(
+    ("typed", "shown"),
+    [
+        ("retention.ms=1", "retention.ms=1"),
+        ("SCRAM-SHA-512=[iterations=8192,password=a,b]c]", "SCRAM-SHA-512=[iterations=8192,password=***]"),
+        ("SCRAM-SHA-512=[pasword=a]", "SCRAM-SHA-512=[***]"),
+        ("scram-sha-256=a", "scram-sha-256=***"),
+        ("--add-config=retention.ms=1,ssl.keystore.key=a", "--add-config=retention.ms=1,ssl.keystore.key=***"),
+        ('sasl.jaas.config=X required clientSecret="a";', "sasl.jaas.config=***"),
+        ("ssl.keystore.password", "ssl.keystore.password"),
+    ],
+)
+def test_a_line_is_shown_without_its_secrets(typed: str, shown: str) -> None:
+    assert properties.hide_secrets(typed) == shown

@@ -1,0 +1,192 @@
+"""Address and login of a call come from one source."""
+
+from pathlib import Path
+
+import pytest
+
+from kcli.client.connection import contexts, properties, target
+from kcli.errors import Setup
+
+LOGIN = "security.protocol=SASL_SSL\nsasl.jaas.config="
+
+
+class Home:
+    """A folder with files of settings, contexts and variables."""
+
+    def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.folder, self.monkeypatch = folder, monkeypatch
+        monkeypatch.setenv("XDG_CONFIG_HOME", str(folder))
+        self.variables(KCLI_BOOTSTRAP_SERVER="", KCLI_CONTEXT="")
+
+    def variables(self, **values: str) -> None:
+        for name, value in values.items():
+            self.monkeypatch.setenv(name, value)
+
+    def file(self, name: str, text: str) -> str:
+        (self.folder / name).write_text(text)
+        return str(self.folder / name)
+
+    def contexts(self, text: str) -> None:
+        (self.folder / "kcli-kafka").mkdir()
+        (self.folder / "kcli-kafka" / "config.toml").write_text(text.replace("~", str(self.folder)))
+
+    def where(
+        self, bootstrap: str | None = None, config: str | None = None, *typed: str, context: str | None = None
+    ) -> tuple[str, str]:
+        """The cluster, and who logs in there."""
+        connection = target.connection(bootstrap, config, typed, context)
+        return connection.named, connection.settings.get("sasl.jaas.config", "nobody")
+
+
+@pytest.fixture
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
+    home = Home(tmp_path, monkeypatch)
+    home.file("prod.properties", f"{LOGIN}prod\nclient.id=p\n")
+    home.contexts(
+        'current = "prod"\n[contexts.prod]\nbootstrap-server = "prod:1"\ncommand-config = "~/prod.properties"\n'
+        '[contexts.dev]\nbootstrap-server = "dev:1"\n'
+    )
+    return home
+
+
+def test_the_nearest_source_names_the_cluster_and_the_login(home: Home) -> None:
+    assert home.where() == ("prod:1", "prod")
+    assert home.where(context="dev") == ("dev:1", "nobody")
+    assert home.where("typed:1") == ("typed:1", "nobody")
+    assert home.where(None, home.file("a", f"bootstrap.servers=file:1\n{LOGIN}file")) == ("file:1", "file")
+    assert home.where(None, None, "bootstrap.servers=typed:1") == ("typed:1", "nobody")
+
+
+def test_a_variable_takes_neither_address_nor_login_from_the_current_context(home: Home) -> None:
+    home.variables(KCLI_BOOTSTRAP_SERVER="variable:1")
+    assert home.where() == ("variable:1", "nobody")
+    assert home.where(None, home.file("a", f"{LOGIN}file")) == ("variable:1", "file")
+    assert home.where(context="prod") == ("prod:1", "prod")
+
+
+def test_a_shell_may_have_a_context_of_its_own(home: Home) -> None:
+    home.variables(KCLI_CONTEXT="dev")
+    assert home.where() == ("dev:1", "nobody")
+    home.variables(KCLI_BOOTSTRAP_SERVER="variable:1")
+    with pytest.raises(Setup, match="KCLI_BOOTSTRAP_SERVER=variable:1 and KCLI_CONTEXT=dev each name a cluster"):
+        home.where()
+
+
+def test_a_place_is_where_calls_lead_to_or_not(home: Home) -> None:
+    assert [contexts.leads_to(place) for place in ("prod:1", "dev:1")] == [True, False]
+    home.variables(KCLI_CONTEXT="gone")
+    assert not contexts.leads_to("prod:1")
+
+
+def test_a_login_goes_to_no_cluster_that_has_another(home: Home) -> None:
+    other = home.file("other", f"{LOGIN}other")
+    with pytest.raises(Setup, match=r"has a login and no bootstrap.servers, and context 'prod' is of a cluster with"):
+        home.where(None, other)
+    assert home.where(None, other, context="prod") == ("prod:1", "other")
+
+
+def test_a_typed_login_replaces_all_of_a_contexts(home: Home) -> None:
+    home.file("prod.properties", f"{LOGIN}prod\nssl.keystore.location=/prod.pem\nclient.id=p\n")
+    connection = target.connection(None, home.file("other", f"{LOGIN}other"), (), "prod")
+    assert connection.settings == {"security.protocol": "SASL_SSL", "sasl.jaas.config": "other", "client.id": "p"}
+
+
+def test_a_contexts_stores_are_found_from_any_folder(home: Home) -> None:
+    store = home.file("trust.pem", "")
+    home.file("prod.properties", "ssl.truststore.location=trust.pem\nssl.keystore.location=elsewhere.pem\n")
+    connection = target.connection(None, None, (), "prod")
+    assert connection.settings == {"ssl.truststore.location": store, "ssl.keystore.location": "elsewhere.pem"}
+
+
+def test_settings_beside_a_context_keep_its_login(home: Home) -> None:
+    assert home.where(None, home.file("a", "max.poll.records=5")) == ("prod:1", "prod")
+
+
+def test_two_names_of_a_cluster_are_refused(home: Home) -> None:
+    for asked in (("typed:1", None), (None, home.file("a", "bootstrap.servers=typed:1"))):
+        with pytest.raises(Setup, match=r"--context prod and .* typed:1 each name a cluster"):
+            home.where(*asked, context="prod")
+
+
+def test_a_context_that_is_not_there_is_no_default(home: Home) -> None:
+    with pytest.raises(Setup, match="There is no context 'prd'") as caught:
+        home.where(context="prd")
+    assert caught.value.advice == "Did you mean prod?"
+    home.variables(KCLI_CONTEXT="tset")
+    with pytest.raises(Setup, match="There is no context 'tset', as KCLI_CONTEXT says"):
+        home.where()
+
+
+def test_an_address_of_a_variable_that_is_not_set_is_no_default(home: Home) -> None:
+    for asked in (("", None), (None, None, "bootstrap.servers="), (None, home.file("a", "bootstrap.servers = \n"))):
+        with pytest.raises(Setup, match="No resolvable bootstrap urls"):
+            home.where(*asked)
+
+
+def test_a_context_may_leave_its_address_to_its_file(home: Home) -> None:
+    home.file("prod.properties", f"bootstrap.servers=file:1\n{LOGIN}prod")
+    home.variables(KCLI_CONTEXT="only")
+    (home.folder / "kcli-kafka" / "config.toml").write_text(
+        f'[contexts.only]\ncommand-config = "{home.folder}/prod.properties"'
+    )
+    assert home.where() == ("file:1", "prod")
+
+
+def test_values_are_taken_without_the_blanks_around_them(home: Home) -> None:
+    connection = target.connection("a:1", home.file("a", "group.id=orders \n"), ["client.id= me\t"])
+    assert connection.settings == {"group.id": "orders", "client.id": "me"}
+
+
+def test_a_password_may_stand_in_a_variable(home: Home) -> None:
+    home.variables(PW="secret")
+    provider = (
+        "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+    )
+    home.variables(HOST="a")
+    file = home.file("a", f'{provider}\nbootstrap.servers=${{env:HOST}}:1\nsasl.jaas.config=x password="${{env:PW}}";')
+    assert home.where(None, file) == ("a:1", 'x password="secret";')
+    with pytest.raises(Setup, match=r"sasl.jaas.config: there is no value for \$\{env:NO\}"):
+        target.connection("a:1", file, ["sasl.jaas.config=${env:NO}"])
+
+
+def test_the_options_of_a_pasted_line_lead_to_the_same_cluster_from_anywhere(home: Home) -> None:
+    login = home.file("ann.properties", f"{LOGIN}ann")
+    assert target.options(None, None) == ("--context", "prod")
+    assert target.options(None, login, context="dev") == ("--context", "dev", "--command-config", login)
+    assert target.options("a:1", login, ["client.id=x", "ssl.key.password=y"]) == (
+        *("--bootstrap-server", "a:1", "--command-config", login, "--command-property", "ssl.key.password=y"),
+    )
+    assert target.options("a:1", None, controllers=True) == ("--bootstrap-controller", "a:1")
+    home.variables(KCLI_CONTEXT="dev")
+    assert target.options(None, None) == ("--context", "dev")
+    home.variables(KCLI_CONTEXT="", KCLI_BOOTSTRAP_SERVER="b:1")
+    assert target.options(None, None) == ("--bootstrap-server", "b:1")
+
+
+def test_a_file_that_names_the_cluster_is_found_from_any_folder(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
+    path = home.file("other.properties", "bootstrap.servers=c:1")
+    monkeypatch.chdir(home.folder)
+    assert target.options(None, "other.properties") == ("--command-config", path)
+
+
+def test_the_login_of_one_registry_does_not_reach_another(home: Home) -> None:
+    url, user = "schema.registry.url", "basic.auth.user.info"
+    file = home.file("prod.properties", f"{url}=https://a,https://b\n{user}=ann:secret\n")
+
+    def registry(bootstrap: str | None, config: str | None, *typed: str) -> tuple[str | None, str | None]:
+        settings = target.connection(bootstrap, config, typed).settings
+        return settings.get(url), settings.get(user)
+
+    assert registry(None, None) == ("https://a,https://b", "ann:secret")
+    assert registry(None, None, f"{url}=https://b/") == ("https://b/", "ann:secret")
+    assert registry(None, None, f"{url}=https://c") == ("https://c", None)
+    assert registry("other:1", file, f"{url}=https://c") == ("https://c", None)
+    assert registry("other:1", None) == (None, None)
+
+
+@pytest.mark.parametrize(
+    "pair",
+    ["schema.registry.url=https://ann:hunter2@a", "bearer.auth.token=hunter2", "bearer.auth.client.secret=hunter2"],
+)
+def test_printed_command_lines_have_no_secret_of_a_registry(pair: str) -> None:
+    assert "hunter2" not in properties.hide_secrets(pair)

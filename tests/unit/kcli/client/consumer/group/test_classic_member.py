@@ -1,0 +1,304 @@
+"""The state machine of a classic group member: its requests after each response."""
+
+import pytest
+
+from kcli.client.consumer.group.classic_member import ClassicMember, Phase
+from kcli.client.consumer.group.effects import (
+    CommitOffsets,
+    Effect,
+    ExplainDelay,
+    Fail,
+    FetchMetadata,
+    FetchOffsets,
+    FindCoordinator,
+    Heartbeat,
+    JoinGroup,
+    LeaveGroup,
+    Notify,
+    StartReading,
+    StopReading,
+    SyncGroup,
+)
+from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_assignment, encode_subscription
+from kcli.client.pipeline.api_versions import EARLIEST, LATEST
+from kcli.errors import Failure
+
+SETTINGS = GroupSettings("g", reset="earliest")
+T0, T1 = ("t", 0), ("t", 1)
+ME = MemberEpoch("me", 1)
+NODE = 7
+
+
+def joining(settings: GroupSettings = SETTINGS) -> ClassicMember:
+    """A member whose first JoinGroup is under way."""
+    member = ClassicMember(settings, ["t"])
+    assert member.on_time(0) == [FindCoordinator()]
+    assert member.on_coordinator(0, 0, NODE) == [JoinGroup("", ("t",))]
+    return member
+
+
+def stable(settings: GroupSettings = SETTINGS, *held: tuple[str, int]) -> ClassicMember:
+    """A member that reads its partitions from offset 10; the time is 0."""
+    member, keys = joining(settings), held or (T0,)
+    assert member.on_joined(0, JoinResult(0, ME, False, ())) == [SyncGroup(ME, {})]
+    assert member.on_synced(0, 0, encode_assignment(keys)) == [FetchOffsets(tuple(keys))]
+    assert member.on_committed_offsets(0, 0, dict.fromkeys(keys, 10)) == [StartReading(dict.fromkeys(keys, 10))]
+    return member
+
+
+def test_a_member_id_is_taken_and_the_group_joined_with_it() -> None:
+    member = joining()
+    assert member.on_joined(0, JoinResult(79, MemberEpoch("me", -1), False, ())) == [JoinGroup("me", ("t",))]
+
+
+def test_the_leader_assigns_when_it_knows_the_partitions() -> None:
+    member = joining()
+    members = (
+        ("me", None, encode_subscription(MemberSubscription(("t",)))),
+        ("you", None, encode_subscription(MemberSubscription(("t", "u")))),
+    )
+    assert member.on_joined(0, JoinResult(0, ME, True, members)) == [FetchMetadata(frozenset({"t", "u"}))]
+    assert member.on_time(100) == []
+    expected = {"me": encode_assignment([("t", 0)]), "you": encode_assignment([("t", 1), ("u", 0)])}
+    assert member.on_partition_counts(100, {"t": 2, "u": 1}) == [SyncGroup(ME, expected)]
+
+
+@pytest.mark.parametrize(("reset", "start"), [("earliest", EARLIEST), ("latest", LATEST)])
+def test_a_partition_without_an_offset_begins_as_the_setting_says(reset: str, start: int) -> None:
+    member = joining(SETTINGS._replace(reset=reset))
+    member.on_joined(0, JoinResult(0, ME, False, ()))
+    member.on_synced(0, 0, encode_assignment([T0, T1]))
+    assert member.on_committed_offsets(0, 0, {T0: 5, T1: -1}) == [StartReading({T0: 5, T1: start})]
+
+
+def test_no_offset_and_no_reset_is_a_failure() -> None:
+    member = joining(SETTINGS._replace(reset="none"))
+    member.on_joined(0, JoinResult(0, ME, False, ()))
+    member.on_synced(0, 0, encode_assignment([T0]))
+    (effect,) = member.on_committed_offsets(0, 0, {T0: -1})
+    assert isinstance(effect, Fail)
+    assert effect.failure.message == "The group has no offsets of t-0, and auto.offset.reset is none"
+    assert " ".join(effect.failure.command) == (
+        "consumer-groups --group g --reset-offsets --topic t:0 --to-earliest --execute"
+    )
+
+
+def test_nothing_assigned_is_no_reason_to_ask_for_offsets() -> None:
+    member = joining()
+    member.on_joined(0, JoinResult(0, ME, False, ()))
+    assert member.on_synced(0, 0, b"") == [StartReading({})]
+    assert member.phase is Phase.STABLE
+
+
+def test_it_beats_in_its_interval_and_commits_in_another() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    seen: list[tuple[float, Effect]] = []
+    for _ in range(5):
+        now = member.next_ms
+        for effect in member.on_time(now):
+            seen.append((now, effect))
+            if isinstance(effect, Heartbeat):
+                member.on_heartbeat(now, 0)
+            if isinstance(effect, CommitOffsets):
+                member.on_commit(now, dict.fromkeys(effect.offsets, 0), effect.offsets)
+    beats = [now for now, effect in seen if effect == Heartbeat(ME)]
+    assert beats == [3000, 6000, 9000]
+    assert [row for row in seen if row[1] != Heartbeat(ME)] == [(5000, CommitOffsets(ME, {T0: 12}))]
+
+
+def test_what_is_committed_is_not_committed_again() -> None:
+    member = stable()
+    member.mark_read({T0: 10})
+    assert member.uncommitted == {}
+
+
+def test_offsets_of_partitions_that_are_not_held_are_not_committed() -> None:
+    member = stable()
+    member.mark_read({T0: 12, T1: 3})
+    assert member.uncommitted == {T0: 12}
+
+
+def test_a_rebalance_commits_gives_up_and_joins_in_this_order() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    assert member.on_heartbeat(3000, 27) == [CommitOffsets(ME, {T0: 12}), Heartbeat(ME)]
+    assert member.on_commit(3001, {T0: 0}, {T0: 12}) == [StopReading(frozenset({T0})), JoinGroup("me", ("t",))]
+    assert member.assigned == frozenset()
+
+
+def test_a_rebalance_during_a_commit_waits_for_its_answer_and_commits_the_rest() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    assert CommitOffsets(ME, {T0: 12}) in member.on_time(5000)
+    member.mark_read({T0: 15})
+    assert member.on_heartbeat(5001, 27) == []
+    assert member.on_commit(5002, {T0: 0}, {T0: 12}) == [CommitOffsets(ME, {T0: 15})]
+
+
+def test_without_auto_commit_nothing_is_ever_committed() -> None:
+    member = stable(SETTINGS._replace(auto_commit=False))
+    member.mark_read({T0: 12})
+    assert member.on_heartbeat(3000, 27) == [StopReading(frozenset({T0})), JoinGroup("me", ("t",))]
+
+
+@pytest.mark.parametrize(("error", "name"), [(22, "me"), (25, "")])
+def test_one_that_was_expelled_gives_up_without_a_commit(error: int, name: str) -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    notice = Notify("The group g has removed this member; joining again")
+    turn = member.request_epoch
+    assert member.on_heartbeat(3000, error) == [notice, StopReading(frozenset({T0})), JoinGroup(name, ("t",))]
+    assert member.request_epoch > turn
+
+
+@pytest.mark.parametrize("error", [15, 16])
+def test_a_coordinator_that_moved_is_looked_for_and_the_partitions_are_kept(error: int) -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    assert member.on_heartbeat(6000, error) == []
+    assert member.on_time(6000) == []
+    assert member.next_ms == 6100
+    assert member.on_time(6100) == [FindCoordinator()]
+    assert member.on_coordinator(6101, 0, 8) == [CommitOffsets(ME, {T0: 12}), Heartbeat(ME)]
+    assert member.assigned == {T0}
+
+
+def test_a_commit_that_is_lost_on_the_way_to_a_rebalance_is_repeated() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    member.on_heartbeat(3000, 27)
+    assert member.on_no_response(3001) == []
+    assert member.on_time(3101) == [FindCoordinator()]
+    assert CommitOffsets(ME, {T0: 12}) in member.on_coordinator(3102, 0, NODE)
+
+
+def test_a_leader_that_assigns_goes_on_to_when_its_coordinator_is_lost() -> None:
+    member = joining()
+    member.on_joined(0, JoinResult(0, ME, True, (("me", None, encode_subscription(MemberSubscription(("t",)))),)))
+    member.on_no_response(1)
+    assert member.on_partition_counts(200, {"t": 1}) == [FindCoordinator()]
+    assert member.on_coordinator(201, 0, NODE) == [SyncGroup(ME, {"me": encode_assignment([T0])})]
+
+
+@pytest.mark.parametrize("error", [7, 14])
+def test_a_coordinator_that_is_not_ready_is_asked_again(error: int) -> None:
+    member = joining()
+    assert member.on_joined(0, JoinResult(error, MemberEpoch(), False, ())) == []
+    assert member.on_time(99) == []
+    assert member.on_time(100) == [JoinGroup("", ("t",))]
+
+
+@pytest.mark.parametrize("error", [23, 24, 26, 30, 81, 82])
+def test_what_no_repetition_mends_is_a_failure(error: int) -> None:
+    (effect,) = joining().on_joined(0, JoinResult(error, MemberEpoch(), False, ()))
+    assert isinstance(effect, Fail)
+    assert isinstance(effect.failure, Failure)
+
+
+def test_leaving_commits_first() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    assert member.leave(10) == [CommitOffsets(ME, {T0: 12})]
+    assert member.on_commit(11, {T0: 0}, {T0: 12}) == [LeaveGroup(ME)]
+    assert member.on_left(12, 0) == []
+    assert member.has_left
+    assert member.on_time(99_999) == []
+
+
+def test_leaving_goes_on_when_the_offsets_belong_to_another_member() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    member.leave(10)
+    told, left = member.on_commit(11, {T0: 25}, {T0: 12})
+    assert isinstance(told, Notify)
+    assert left == LeaveGroup(ME)
+
+
+def test_a_static_member_commits_and_does_not_leave() -> None:
+    member = stable(SETTINGS._replace(instance="i"))
+    member.mark_read({T0: 12})
+    assert member.leave(10) == [CommitOffsets(ME, {T0: 12})]
+    assert member.on_commit(11, {T0: 0}, {T0: 12}) == []
+    assert member.has_left
+
+
+def test_one_that_never_joined_has_nothing_to_leave() -> None:
+    member = joining()
+    assert member.leave(10) == []
+    assert member.has_left
+
+
+def test_a_deleted_topic_does_not_keep_a_commit_from_ending() -> None:
+    member = stable(SETTINGS, T0, T1)
+    member.mark_read({T0: 12, T1: 12})
+    member.on_heartbeat(3000, 27)
+    assert member.on_commit(3001, {T0: 0, T1: 3}, {T0: 12, T1: 12})[0] == StopReading(frozenset({T0, T1}))
+
+
+def test_topics_that_appear_are_joined_for() -> None:
+    member = stable()
+    assert member.on_metadata(100, ["t"], {"t": 1}) == []
+    assert member.on_metadata(100, ["t", "u"], {"t": 1, "u": 1}) == [
+        StopReading(frozenset({T0})),
+        JoinGroup("me", ("t", "u")),
+    ]
+
+
+def test_the_leader_assigns_anew_when_a_topic_grows() -> None:
+    member = joining()
+    member.on_joined(0, JoinResult(0, ME, True, (("me", None, encode_subscription(MemberSubscription(("t",)))),)))
+    member.on_partition_counts(0, {"t": 1})
+    member.on_synced(0, 0, encode_assignment([T0]))
+    member.on_committed_offsets(0, 0, {T0: 10})
+    assert member.on_metadata(100, ["t"], {"t": 1}) == []
+    assert member.on_metadata(100, ["t"], {"t": 2}) == [StopReading(frozenset({T0})), JoinGroup("me", ("t",))]
+
+
+def test_partitions_are_not_given_up_while_their_owner_is_in_the_middle_of_a_record() -> None:
+    member = stable()
+    member.mark_read({T0: 12}, being_read=frozenset({T0}))
+    assert member.on_heartbeat(3000, 27) == [CommitOffsets(ME, {T0: 12}), Heartbeat(ME)]
+    assert member.losing == {T0}
+    assert member.on_commit(3001, {T0: 0}, {T0: 12}) == []
+    member.mark_read({T0: 13})
+    assert member.on_time(member.next_ms) == [CommitOffsets(ME, {T0: 13})]
+
+
+def test_where_reading_begins_is_committed_though_nothing_has_come() -> None:
+    """The next member would start at the latest record, and miss those before it."""
+    member = joining(SETTINGS._replace(reset="latest"))
+    member.on_joined(0, JoinResult(0, ME, False, ()))
+    member.on_synced(0, 0, encode_assignment([T0]))
+    assert member.on_committed_offsets(0, 0, {T0: -1}) == [StartReading({T0: LATEST})]
+    member.mark_read({T0: 0})
+    assert member.leave(10) == [CommitOffsets(ME, {T0: 0})]
+
+
+def test_offsets_that_a_transaction_holds_are_waited_for_and_that_is_told_once() -> None:
+    """KIP-447: UNSTABLE_OFFSET_COMMIT."""
+    member, told = joining(), list[Effect]()
+    member.on_joined(0, JoinResult(0, ME, False, ()))
+    member.on_synced(0, 0, encode_assignment([T0]))
+    now = 0.0
+    while now < 10_000:
+        told += [
+            effect for effect in member.on_committed_offsets(now, 88, {T0: -1}) if isinstance(effect, ExplainDelay)
+        ]
+        now = member.next_ms
+        if Heartbeat(ME) in member.on_time(now):
+            member.on_heartbeat(now, 0)
+    assert told == [ExplainDelay(88, None)]
+    assert member.on_committed_offsets(now, 0, {T0: 5}) == [StartReading({T0: 5})]
+
+
+def test_a_group_without_a_coordinator_says_why_after_a_while() -> None:
+    member = ClassicMember(SETTINGS, ["t"])
+    told, now = list[Effect](), 0.0
+    while now < 10_000:
+        assert member.on_time(now) == [FindCoordinator()]
+        told += member.on_coordinator(now, 15, -1, "because")
+        now = member.next_ms
+    assert told == [ExplainDelay(15, "because")]

@@ -1,0 +1,95 @@
+"""A member with a cooperative assignor continues to read its partitions during a rebalance."""
+
+from kcli.client.consumer.group.classic_member import Phase
+from kcli.client.consumer.group.cooperative_member import LEAVE_MS, CooperativeMember
+from kcli.client.consumer.group.effects import (
+    CommitOffsets,
+    FetchOffsets,
+    FindCoordinator,
+    Heartbeat,
+    JoinGroup,
+    LeaveGroup,
+    Notify,
+    StartReading,
+    StopReading,
+    SyncGroup,
+)
+from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
+from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.member_metadata import COOPERATIVE, encode_assignment
+
+SETTINGS = GroupSettings("g", reset="earliest", assignors=(COOPERATIVE,))
+T0, T1, T2 = (("t", number) for number in range(3))
+
+
+def at(generation: int) -> MemberEpoch:
+    return MemberEpoch("me", generation)
+
+
+def joined(member: CooperativeMember, generation: int) -> None:
+    result = JoinResult(0, at(generation), False, (), COOPERATIVE)
+    assert member.on_joined(0, result) == [SyncGroup(at(generation), {}, COOPERATIVE)]
+
+
+def stable() -> CooperativeMember:
+    """A member of generation 1 that reads T0 and T1."""
+    member = CooperativeMember(SETTINGS, ["t"])
+    assert member.on_time(0) == [FindCoordinator()]
+    assert member.on_coordinator(0, 0, 7) == [JoinGroup("", ("t",))]
+    joined(member, 1)
+    assert member.on_synced(0, 0, encode_assignment([T0, T1])) == [FetchOffsets((T0, T1))]
+    assert member.on_committed_offsets(0, 0, {T0: 10, T1: 10}) == [StartReading({T0: 10, T1: 10})]
+    return member
+
+
+def test_it_joins_with_what_it_has_and_gives_up_only_what_it_loses() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    assert member.on_heartbeat(0, 27) == [CommitOffsets(at(1), {T0: 12})]
+    assert member.on_commit(0, {T0: 0}, {T0: 12}) == [JoinGroup("me", ("t",), frozenset({T0, T1}), 1)]
+    member.mark_read({T1: 15})  # it goes on reading
+    joined(member, 2)
+    assert member.on_synced(0, 0, encode_assignment([T0])) == [CommitOffsets(at(2), {T1: 15})]
+    again = member.on_commit(0, {T1: 0}, {T1: 15})
+    assert again == [StopReading(frozenset({T1})), JoinGroup("me", ("t",), frozenset({T0}), 2)]
+    joined(member, 3)
+    assert member.on_synced(0, 0, encode_assignment([T0])) == [StartReading({})]
+    assert (member.phase, member.assigned) == (Phase.STABLE, frozenset({T0}))
+
+
+def test_what_is_new_is_read_beside_the_rest() -> None:
+    member = stable()
+    assert member.on_heartbeat(0, 27) == [JoinGroup("me", ("t",), frozenset({T0, T1}), 1)]
+    joined(member, 2)
+    assert member.on_synced(0, 0, encode_assignment([T0, T1, T2])) == [FetchOffsets((T2,))]
+    assert member.on_committed_offsets(0, 0, {T2: 4}) == [StartReading({T2: 4})]
+    assert member.assigned == frozenset({T0, T1, T2})
+
+
+def test_one_that_is_expelled_has_lost_everything() -> None:
+    member = stable()
+    assert member.on_time(3000) == [Heartbeat(at(1))]
+    told, revoked, join = member.on_heartbeat(3000, 25)
+    assert isinstance(told, Notify)
+    assert (revoked, join) == (StopReading(frozenset({T0, T1})), JoinGroup("", ("t",), frozenset(), 1))
+
+
+def test_one_that_leaves_between_two_generations_commits_in_the_next_one() -> None:
+    """Between them the coordinator accepts no commit, and the last records would be read again."""
+    member = stable()
+    assert member.on_heartbeat(0, 27) == [JoinGroup("me", ("t",), frozenset({T0, T1}), 1)]
+    member.mark_read({T0: 12})
+    assert member.leave(10) == []
+    assert member.losing == {T0, T1}
+    joined(member, 2)
+    assert member.on_synced(20, 0, encode_assignment([T0])) == [CommitOffsets(at(2), {T0: 12})]
+    assert member.on_commit(20, {T0: 0}, {T0: 12}) == [LeaveGroup(at(2))]
+
+
+def test_it_does_not_wait_for_ever_for_that() -> None:
+    member = stable()
+    member.on_heartbeat(0, 27)
+    member.mark_read({T0: 12})
+    member.leave(10)
+    assert member.next_ms == 10 + LEAVE_MS
+    assert member.on_time(member.next_ms) == [CommitOffsets(at(1), {T0: 12})]

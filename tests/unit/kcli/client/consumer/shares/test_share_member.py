@@ -1,0 +1,92 @@
+"""The state machine of a share group's member: when it says that it is there, and what it makes of the answers."""
+
+from uuid import UUID
+
+from kcli.client.consumer.shares.share_member import (
+    EXPLAIN_MS,
+    LEAVE,
+    LINK_MS,
+    SOON_MS,
+    Fail,
+    FindCoordinator,
+    Notify,
+    ShareHeartbeat,
+    ShareMember,
+)
+from kcli.errors import Refused
+
+BEAT_MS, NODE = 5000, 7
+ONE = frozenset({(UUID(int=1), 0)})
+FENCED_EPOCH, NOT_COORDINATOR, LOADING, NOT_AUTHORIZED = 110, 16, 14, 30
+
+
+def joined() -> ShareMember:
+    member = ShareMember("g", 100)
+    assert member.on_time(0) == [FindCoordinator()]
+    assert member.on_coordinator(0, 0, NODE, None) == [ShareHeartbeat(0)]
+    assert member.on_heartbeat(0, 0, None, 1, BEAT_MS, ONE) == []
+    assert (member.target, member.next_ms) == (ONE, BEAT_MS)
+    return member
+
+
+def test_it_asks_again_soon_until_there_is_something_to_read() -> None:
+    """The first answer has no partitions: the cluster prepares them meanwhile."""
+    member = ShareMember("g", 100)
+    member.on_time(0)
+    member.on_coordinator(0, 0, NODE, None)
+    assert member.on_heartbeat(0, 0, None, 1, BEAT_MS, frozenset()) == []
+    assert member.next_ms == 2 * SOON_MS
+    assert member.on_time(2 * SOON_MS) == [ShareHeartbeat(1)]
+    member.on_heartbeat(100, 0, None, 1, BEAT_MS, None)
+    assert member.next_ms == 100 + 4 * SOON_MS
+    member.on_time(member.next_ms)
+    member.on_heartbeat(300, 0, None, 2, BEAT_MS, ONE)
+    assert member.next_ms == 300 + BEAT_MS
+
+
+def test_it_says_goodbye_and_waits_for_the_answer() -> None:
+    member = joined()
+    assert member.leave(10) == [ShareHeartbeat(LEAVE)]
+    assert not member.has_left
+    member.on_heartbeat(20, 0, None, LEAVE, 0, None)
+    assert member.has_left
+    stranger = ShareMember("g", 100)
+    assert stranger.leave(0) == []
+    assert stranger.has_left
+
+
+def test_it_joins_again_where_the_group_went_on_without_it() -> None:
+    member = joined()
+    assert member.on_time(BEAT_MS) == [ShareHeartbeat(1)]
+    (told,) = member.on_heartbeat(BEAT_MS, FENCED_EPOCH, None, 0, 0, None)
+    assert isinstance(told, Notify)
+    assert member.target == frozenset()
+    assert member.on_time(member.next_ms) == [ShareHeartbeat(0)]
+
+
+def test_a_coordinator_that_moved_or_is_silent_is_looked_for() -> None:
+    member = joined()
+    member.on_time(BEAT_MS)
+    assert member.on_heartbeat(BEAT_MS, NOT_COORDINATOR, None, 0, 0, None) == []
+    assert member.on_time(member.next_ms) == [FindCoordinator()]
+    member.on_coordinator(9000, 0, NODE, None)
+    member.on_no_response(9000)
+    assert member.on_time(member.next_ms) == [FindCoordinator()]
+    member.on_coordinator(10_000, 0, NODE, None)
+    assert member.on_not_connected(10_000) == []
+    assert member.on_time(10_000 + SOON_MS) == [ShareHeartbeat(1)]
+    member.on_not_connected(10_000 + LINK_MS)
+    assert member.on_time(member.next_ms) == [FindCoordinator()]
+
+
+def test_it_says_why_a_group_does_not_begin_and_gives_up_what_cannot_be() -> None:
+    member = ShareMember("g", 100)
+    member.on_time(0)
+    assert member.on_coordinator(0, LOADING, -1, None) == []
+    member.on_time(member.next_ms)
+    (told,) = member.on_coordinator(EXPLAIN_MS, LOADING, -1, None)
+    assert isinstance(told, Notify)
+    member.on_time(member.next_ms)
+    (end,) = member.on_coordinator(9000, NOT_AUTHORIZED, -1, None)
+    assert isinstance(end, Fail)
+    assert isinstance(end.failure, Refused)

@@ -1,0 +1,62 @@
+"""The requests of a share group member, and how it reads the responses."""
+
+from typing import Any
+from uuid import UUID
+
+from kcli.client.consumer.shares import share_requests
+from kcli.client.consumer.shares.acquired_records import ACCEPT, GAP, RENEW, Acknowledgement
+from kcli.client.consumer.shares.share_session import ShareAcknowledge, ShareFetch
+from kcli.client.consumer.shares.share_settings import ShareSettings
+from kcli_protocol.messages import share_acknowledge as acknowledging
+from kcli_protocol.messages import share_fetch as fetching
+from kcli_protocol.messages import share_group_heartbeat as beating
+
+SETTINGS = ShareSettings("g", records=7, max_wait_ms=3, min_bytes=2, max_bytes=99, strict=True, rack="r")
+A, B = UUID(int=1), UUID(int=2)
+MARKS = {(B, 1): (Acknowledgement(4, 6, ACCEPT), Acknowledgement(7, 7, GAP)), (A, 0): (Acknowledgement(0, 0, RENEW),)}
+
+
+def marked(module: Any, partition: Any) -> list[Any]:
+    """The partitions of MARKS in the words of a request."""
+    batch = module.AcknowledgementBatch
+    return [partition(0, [batch(0, 0, (RENEW,))]), partition(1, [batch(4, 6, (ACCEPT,)), batch(7, 7, (GAP,))])]
+
+
+def test_the_coordinator_says_what_to_read() -> None:
+    rows = (beating.TopicPartitions(A, (0, 2)),)
+    response = beating.ShareGroupHeartbeatResponse(assignment=beating.Assignment(rows))
+    assert share_requests.read_assignment(response) == {(A, 0), (A, 2)}
+    assert share_requests.read_assignment(beating.ShareGroupHeartbeatResponse()) is None
+
+
+def test_fetch() -> None:
+    one, two = marked(fetching, fetching.FetchPartition)
+    expected = fetching.ShareFetchRequest(
+        group_id="g",
+        member_id="me",
+        share_session_epoch=5,
+        max_wait_ms=3,
+        min_bytes=2,
+        max_bytes=99,
+        max_records=7,
+        batch_size=7,
+        share_acquire_mode=1,
+        topics=[fetching.FetchTopic(A, [one, fetching.FetchPartition(3, [])]), fetching.FetchTopic(B, [two])],
+        forgotten_topics_data=[fetching.ForgottenTopic(B, (9,))],
+    )
+    assert share_requests.fetch_request(SETTINGS, "me", ShareFetch(5, ((A, 3),), ((B, 9),), MARKS)) == expected
+
+
+def test_acknowledge() -> None:
+    one, two = marked(acknowledging, acknowledging.AcknowledgePartition)
+    expected = acknowledging.ShareAcknowledgeRequest(
+        group_id="g",
+        member_id="me",
+        share_session_epoch=6,
+        is_renew_ack=True,
+        topics=[acknowledging.AcknowledgeTopic(A, [one]), acknowledging.AcknowledgeTopic(B, [two])],
+    )
+    assert share_requests.acknowledge_request(SETTINGS, "me", ShareAcknowledge(6, MARKS, renewal=True)) == expected
+    rows = (acknowledging.PartitionData(0), acknowledging.PartitionData(1, 121, "late"))
+    response = acknowledging.ShareAcknowledgeResponse(responses=(acknowledging.ShareAcknowledgeTopicResponse(A, rows),))
+    assert share_requests.partition_errors(response) == {(A, 1): 121}

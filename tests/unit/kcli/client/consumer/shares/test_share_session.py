@@ -1,0 +1,142 @@
+"""A share session with a broker that loses sessions and responses, and delivers records again. Source: KIP-932."""
+
+import random
+from uuid import UUID
+
+import pytest
+
+from kcli.client.consumer.shares.acquired_records import ACCEPT, RENEW, Acknowledgement
+from kcli.client.consumer.shares.share_session import FINAL, ShareAcknowledge, ShareFetch, ShareSession
+
+PLACE = (UUID(int=1), 0)
+LOCK_MS = 30_000
+
+
+def opened(*wanted: tuple[UUID, int]) -> ShareSession:
+    session = ShareSession()
+    session.wanted = frozenset(wanted)
+    assert session.next_request(0, wants_records=True, renewal_is_supported=True) == ShareFetch(0, wanted, (), {})
+    assert session.on_response()
+    return session
+
+
+def test_what_is_said_goes_with_the_next_fetch_or_alone() -> None:
+    session = opened(PLACE)
+    session.records_of(PLACE).acquire(0, 5)
+    session.records_of(PLACE).acknowledge(0, 1, ACCEPT)
+    assert session.next_request(0, wants_records=True, renewal_is_supported=True) == ShareFetch(
+        1, (), (), {PLACE: (Acknowledgement(0, 1, ACCEPT),)}
+    )
+    session.records_of(PLACE).acknowledge(2, 2, ACCEPT)
+    assert session.next_request(0, wants_records=True, renewal_is_supported=True) is None  # one request at a time
+    session.on_response()
+    assert session.next_request(0, wants_records=False, renewal_is_supported=True) == ShareAcknowledge(
+        2, {PLACE: (Acknowledgement(2, 2, ACCEPT),)}
+    )
+
+
+def test_time_is_asked_for_before_half_of_it_is_over_and_only_where_that_is_understood() -> None:
+    session = opened(PLACE)
+    session.records_of(PLACE).acquire(0, 1)
+    session.acquired(0, LOCK_MS)
+    assert session.next_request(LOCK_MS / 2 - 1, wants_records=False, renewal_is_supported=True) is None
+    assert session.next_request(LOCK_MS / 2, wants_records=False, renewal_is_supported=False) is None
+    assert session.next_request(LOCK_MS / 2, wants_records=False, renewal_is_supported=True) == ShareAcknowledge(
+        1, {PLACE: (Acknowledgement(0, 1, RENEW),)}, renewal=True, automatic=True
+    )
+
+
+def test_a_renewal_that_was_asked_for_is_not_sent_with_a_fetch() -> None:
+    session = opened(PLACE)
+    session.records_of(PLACE).acquire(0, 1)
+    session.records_of(PLACE).acknowledge(1, 1, RENEW)
+    assert session.next_request(0, wants_records=True, renewal_is_supported=True) == ShareAcknowledge(
+        1, {PLACE: (Acknowledgement(1, 1, RENEW),)}, renewal=True
+    )
+
+
+def test_nothing_is_renewed_when_the_session_ends() -> None:
+    session = opened(PLACE)
+    session.records_of(PLACE).acquire(0, 1)
+    session.records_of(PLACE).acknowledge(0, 0, ACCEPT)
+    session.records_of(PLACE).acknowledge(1, 1, RENEW)
+    assert session.final_request() == ShareAcknowledge(FINAL, {PLACE: (Acknowledgement(0, 0, ACCEPT),)})
+
+
+def test_a_partition_that_is_no_longer_ours_is_forgotten() -> None:
+    other = (UUID(int=2), 3)
+    session = opened(PLACE)
+    session.wanted = frozenset({other})
+    assert session.next_request(0, wants_records=True, renewal_is_supported=True) == ShareFetch(
+        1, (other,), (PLACE,), {}
+    )
+
+
+def test_the_last_words_end_the_session() -> None:
+    session = opened(PLACE)
+    session.records_of(PLACE).acquire(0, 5)
+    session.records_of(PLACE).acknowledge(0, 0, ACCEPT)
+    assert session.final_request() == ShareAcknowledge(FINAL, {PLACE: (Acknowledgement(0, 0, ACCEPT),)})
+    assert session.final_request() is None
+    assert ShareSession().final_request() is None  # it has never begun
+
+
+class Broker:
+    """A broker that delivers the records of one partition until they are accepted; a session belongs to one
+    connection.
+    """
+
+    def __init__(self, records: int) -> None:
+        self.free, self.given, self.accepted = set(range(records)), set[int](), set[int]()
+        self.epoch = 0
+
+    def hang_up(self) -> None:
+        self.free |= self.given
+        self.given, self.epoch = set(), 0
+
+    def answer(self, asked: ShareFetch | ShareAcknowledge, most: int) -> list[int]:
+        assert asked.epoch in (self.epoch, FINAL)
+        assert asked.epoch or not asked.marks, "a new session has nothing to tell"
+        for first, last, kind in asked.marks.get(PLACE, ()):
+            rows = set(range(first, last + 1))
+            assert rows <= self.given, "it was told of what it has not handed out"
+            if kind == ACCEPT:
+                self.given -= rows
+                self.accepted |= rows
+        self.epoch += 1
+        if asked.epoch == FINAL:
+            self.hang_up()
+        found = sorted(self.free)[:most] if isinstance(asked, ShareFetch) else []
+        self.free -= set(found)
+        self.given |= set(found)
+        return found
+
+
+@pytest.mark.parametrize("seed", range(60))
+def test_every_record_is_read_and_none_is_accepted_that_was_not(seed: int) -> None:
+    rng = random.Random(seed)
+    broker, session, read = Broker(40), ShareSession(), set[int]()
+    session.wanted = frozenset({PLACE})
+    waiting: list[int] = []
+    now = 0.0
+    while len(broker.accepted) < 40:
+        now += rng.choice((0, 10, LOCK_MS / 3))
+        request = session.next_request(now, wants_records=not waiting, renewal_is_supported=True)
+        if request:
+            lost = rng.random()
+            found = broker.answer(request, rng.randint(1, 9)) if lost > 0.05 else []
+            if lost < 0.1:  # the connection ends before the request, or after it
+                broker.hang_up()
+                session.on_response(-1)
+                continue
+            session.on_response()
+            for offset in found:
+                session.records_of(PLACE).acquire(offset, offset)
+            session.acquired(now, LOCK_MS)
+            waiting += found
+        while waiting and rng.random() < 0.7:
+            offset = waiting.pop(0)
+            read.add(offset)
+            session.records_of(PLACE).acknowledge(offset, offset, ACCEPT)
+        assert broker.accepted <= read
+    assert read == set(range(40))

@@ -1,0 +1,112 @@
+"""Messages from before Kafka 0.11, compared with those that kafka-python writes."""
+
+import struct
+from zlib import crc32
+
+import pytest
+from kafka.record.legacy_records import LegacyRecordBatchBuilder
+
+from kcli.client.consumer import message_sets
+from kcli.client.pipeline import decoding
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat
+from kcli.client.pipeline.encoding import OpenBatch
+from kcli_protocol.records.batch import APPEND_TIME, Record
+from kcli_protocol.records.compression import compress
+
+NOW = 1_500_000_000_000
+GIVEN = [(b"k", b"v", 5), (None, b"x" * 90, 3), (b"", None, 5), (None, b"\xff", 9)]
+NONE, GZIP, SNAPPY, LZ4 = range(4)
+
+
+def messages(magic: int, codec: int, first: int = 0, *, gap: int = 0) -> bytes:
+    """Four records in a log from offset `first` on; gap: how many compaction removed before the last one."""
+    builder = LegacyRecordBatchBuilder(magic, codec if codec == GZIP else NONE, 1 << 20)  # it has no library for others
+    relative = magic == 1 and codec != NONE
+    offsets = [(0 if relative else first) + at + (gap if at == 3 else 0) for at in range(4)]
+    for offset, (key, value, later) in zip(offsets, GIVEN, strict=True):
+        builder.append(offset, NOW + later, key, value)
+    data = bytearray(builder.build())
+    if codec in (SNAPPY, LZ4):
+        data = outer(magic, codec, data)
+    if codec:  # a broker gives the outer message the offset of the last one within
+        struct.pack_into(">q", data, 0, first + 3 + gap)
+    return bytes(data)
+
+
+def outer(magic: int, codec: int, data: bytearray) -> bytearray:
+    """A message that holds these."""
+    packed = bytearray(compress(codec, data))
+    if codec == LZ4 and magic == 0:
+        packed[6] = 0x1A  # KIP-57: the checksum that clients of this format made of the frame's descriptor
+    builder = LegacyRecordBatchBuilder(magic, NONE, 1 << 20)
+    builder.append(0, NOW, None, bytes(packed))
+    data = bytearray(builder.build())
+    data[17] |= codec
+    return sealed(data, len(data))
+
+
+def sealed(data: bytearray, size: int) -> bytearray:
+    """With the right CRC in the first message."""
+    struct.pack_into(">I", data, 12, crc32(data[16:size]))
+    return data
+
+
+def expected(magic: int, first: int = 0, *, gap: int = 0) -> list[Record]:
+    return [
+        Record(first + at + (gap if at == 3 else 0), NOW + later if magic else -1, key, value, ())
+        for at, (key, value, later) in enumerate(GIVEN)
+    ]
+
+
+def read(data: bytes, start: int = 0) -> list[Record]:
+    found: list[Record] = []
+    for head, batch in decoding.split_batches(message_sets.batches_of(memoryview(data), "t-0")):
+        block = FetchedBatch("t", 0, head, batch, start)
+        block.verify()
+        found += block.records()
+    return found
+
+
+@pytest.mark.parametrize("gap", [0, 7])
+@pytest.mark.parametrize("codec", [NONE, GZIP, SNAPPY, LZ4])
+@pytest.mark.parametrize("magic", [0, 1])
+def test_messages_are_what_they_were(magic: int, codec: int, gap: int) -> None:
+    data = messages(magic, codec, 40, gap=gap) + messages(magic, codec, 60)
+    told = expected(magic, 40, gap=gap) + expected(magic, 60)
+    assert read(data) == told
+    assert read(data, 42) == told[2:]
+    assert read(data[:-1]) == (told[:-1] if codec == NONE else told[:4]), "a broker cut the last one off"
+
+
+def test_batches_may_stand_between_them() -> None:
+    """A topic's message.format.version may have gone up and down."""
+    made = OpenBatch(NOW)
+    made.add(b"new", None, (("h", b""),), NOW)
+    batch = struct.pack(">q", 4) + b"".join(made.close(0).pieces())[8:]
+    data = messages(1, GZIP) + batch + messages(0, NONE, 5)
+    new = Record(4, NOW, b"new", None, (("h", b""),))
+    assert read(data) == [*expected(1), new, *expected(0, 5)]
+
+
+@pytest.mark.parametrize("codec", [NONE, GZIP])
+def test_the_brokers_time_is_that_of_all_within(codec: int) -> None:
+    data = bytearray(messages(1, codec))
+    size = 12 + struct.unpack_from(">i", data, 8)[0]
+    data[17] |= APPEND_TIME
+    sealed(data, size)
+    ((head, _), *_rest) = decoding.split_batches(message_sets.batches_of(memoryview(data), "t-0"))
+    assert head.has_append_time
+    assert {record.timestamp for record in read(bytes(data))[: 4 if codec else 1]} == {head.max_timestamp}
+
+
+def test_a_flipped_bit_is_noticed() -> None:
+    data = bytearray(messages(1, NONE, 40))
+    data[30] ^= 1
+    with pytest.raises(Corrupt, match="The message at offset 40 of t-0 is corrupt"):
+        read(bytes(data))
+
+
+@pytest.mark.parametrize("data", [messages(0, NONE)[:27], messages(1, GZIP), messages(0, NONE)])
+def test_whoever_looks_for_the_end_is_told_of_them(data: bytes) -> None:
+    with pytest.raises(OldMessageFormat):
+        decoding.last_header(memoryview(data))

@@ -1,0 +1,86 @@
+"""A reader notices when a new leader has other records at the offsets that it has read (KIP-320)."""
+
+import random
+from uuid import UUID
+
+import pytest
+
+from kcli.client.consumer.truncation import EpochEnd, LogPosition, LogTruncated, is_truncated
+from tests.support.log_broker import LogCluster
+from tests.support.partition_log import PartitionLog
+from tests.unit.kcli.client.consumer.test_fetcher import T0, batch, filled, reader
+from tests.unit.kcli.records.test_ranges import opened
+
+NEW = [b"new-%d" % number for number in range(40)]
+
+
+def test_a_new_leader_with_all_records_changes_nothing() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
+        filled(cluster)
+        consumer.fetcher.assign({T0: 0})
+        consumer.until(T0, 50)
+        cluster.elect_unclean(T0, 50, [batch(NEW)])
+        assert (consumer.until(T0, 90), consumer.told) == (NEW, [])
+
+
+def test_reading_continues_at_the_first_lost_offset() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
+        filled(cluster)
+        consumer.fetcher.assign({T0: 0})
+        consumer.until(T0, 50)
+        cluster.elect_unclean(T0, 20, [batch(NEW)])
+        assert consumer.until(T0, 60) == NEW
+        assert consumer.told == [
+            "t-0 has lost its records from offset 20 on, as after an unclean leader election. "
+            "Reading of t-0 continues at offset 20."
+        ]
+
+
+def test_without_a_reset_policy_reading_fails() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster, {"auto.offset.reset": "none"}) as consumer:
+        filled(cluster)
+        consumer.fetcher.assign({T0: 0})
+        consumer.until(T0, 50)
+        cluster.elect_unclean(T0, 20, [batch(NEW)])
+        with pytest.raises(LogTruncated, match="t-0 has lost its records from offset 20 on"):
+            consumer.until(T0, 60)
+
+
+def test_a_topic_that_was_created_again_is_read_from_its_start() -> None:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
+        filled(cluster, batches=2)
+        consumer.fetcher.assign({T0: 0})
+        consumer.until(T0, 10)
+        with cluster.lock:
+            cluster.ids["t"], cluster.logs[T0] = UUID(int=99), PartitionLog()
+            cluster.logs[T0].append(batch(NEW))
+        assert consumer.until(T0, 40) == NEW
+
+
+def test_a_range_is_not_read_after_a_position_that_the_log_has_lost() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, opened(cluster) as source:
+        filled(cluster)
+        (whole,) = source.resolve([T0])
+        first_part = source.read([whole._replace(end=30)])
+        list(first_part)
+        cluster.elect_unclean(T0, 20, [batch(NEW)])
+        with pytest.raises(LogTruncated):
+            list(source.read([whole._replace(start=30)], after=first_part.log_positions()))
+
+
+@pytest.mark.parametrize("seed", range(50))
+def test_a_position_counts_as_lost_exactly_if_the_logs_differ_before_it(seed: int) -> None:
+    """Two replicas lead in turn, and sometimes follow each other."""
+    rng, logs = random.Random(seed), [PartitionLog(), PartitionLog()]
+    for epoch in range(8):
+        leader, follower = rng.sample(logs, 2)
+        leader.epoch = epoch
+        for _ in range(rng.randrange(4)):
+            leader.append(batch([b"%d" % epoch]))
+        if rng.random() < 0.3:
+            follower.batches, follower.end = list(leader.batches), leader.end
+    read, present = (log.values() for log in logs)
+    for offset, value in enumerate(read, 1):
+        position = LogPosition(offset, int(value), is_exact=True)
+        end = EpochEnd(0, *logs[1].end_of_epoch(position.epoch))
+        assert is_truncated(position, end) == (read[:offset] != present[:offset])

@@ -1,0 +1,341 @@
+"""One connection: frames of all sizes in pieces of all sizes, servers that are no brokers, TLS."""
+
+import select
+import shutil
+import socket
+import ssl
+import struct
+import subprocess
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import pytest
+
+from kcli.client.connection import Connection
+from kcli.client.pipeline.api_versions import FETCH, METADATA, THROTTLED_FROM, VERSIONS, api_name
+from kcli.client.pipeline.broker_connection import (
+    STAGING_BYTES,
+    BrokerConnection,
+    BrokerVersions,
+    Malformed,
+    monotonic_ms,
+    open_connection,
+)
+from kcli.client.pipeline.meter import CLIENT, Meter
+from kcli.client.pipeline.network import Network
+from kcli.errors import Failure, Refused, Unreachable
+from kcli_protocol import api, frames
+from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse, FinalizedFeatureKey
+from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
+from tests.support.log_broker import LogCluster
+from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
+from tests.unit.kcli.client.consumer.test_fetcher import T0
+from tests.unit.kcli.client.consumer.test_fetcher import Reader as Consumer
+from tests.unit.kcli.client.producer.test_producer import VALUES, Sender
+
+VERSION = 7  # its header has no tags
+
+
+@contextmanager
+def linked(
+    now_ms: Callable[[], float] = monotonic_ms, spoken: Mapping[int, tuple[int, int]] | None = None
+) -> Iterator[tuple[BrokerConnection, socket.socket]]:
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        yield BrokerConnection(ours, ("h", 1), "me", BrokerVersions(spoken or {FETCH: (4, 17)}, {}), now_ms), theirs
+
+
+def frame(correlation: int, body: bytes) -> bytes:
+    return struct.pack(">ii", len(body) + 4, correlation) + body
+
+
+def asked(link: BrokerConnection, count: int) -> list[bytes | None]:
+    """Send `count` requests; their answers will be put into the list."""
+    found: list[bytes | None] = []
+
+    def answered(answers) -> None:
+        found.extend(None if answer is None else bytes(answer) for answer in answers)
+
+    for _ in range(count):
+        link.request_encoded(FETCH, VERSION, [[b"body"]], 1000, answered)
+    link.flush()
+    return found
+
+
+@pytest.mark.parametrize("piece", [1, 3, 1000, 1 << 20])
+def test_answers_come_in_any_pieces(piece: int) -> None:
+    bodies = [b"", b"a", b"b" * 100, b"c" * STAGING_BYTES, b"", b"d" * (STAGING_BYTES // 2), b"e" * 200_000, b"f"]
+    stream = b"".join(frame(number, body) for number, body in enumerate(bodies, 1))
+    if piece < 1000:
+        stream, bodies = stream[: 12 + 9 + 108], bodies[:3]
+    with linked() as (link, broker):
+        found = asked(link, len(bodies))
+        broker.setblocking(False)
+        while stream:
+            with suppress(BlockingIOError):
+                stream = stream[broker.send(stream[:piece]) :]
+            link.receive()
+        assert found == bodies
+
+
+@pytest.mark.parametrize("piece", [7, 1000, 70_000])
+def test_many_small_answers_come_in_any_pieces(piece: int) -> None:
+    bodies = [bytes([number % 256]) * (number % 90) for number in range(3000)]
+    stream = b"".join(frame(number, body) for number, body in enumerate(bodies, 1))
+    with linked() as (link, broker):
+        found = asked(link, len(bodies))
+        for at in range(0, len(stream), piece):
+            broker.sendall(stream[at : at + piece])
+            link.receive()
+        assert found == bodies
+
+
+def test_what_somebody_still_looks_at_is_not_written_over() -> None:
+    """Large answers share memory, one after the other."""
+    kept: list[memoryview] = []
+    bodies = [bytes([number]) * 100_000 for number in range(6)]
+    with linked() as (link, broker):
+        for number, body in enumerate(bodies, 1):
+            link.request_encoded(FETCH, VERSION, [[]], 1000, kept.extend)
+            broker.sendall(frame(number, body))
+            while len(kept) < min(number, 3):
+                link.receive()
+            assert kept == bodies[max(number - 3, 0) : number]
+            if number >= 3:
+                kept.pop(0)
+
+
+def test_reads_and_writes_are_counted_if_somebody_asks() -> None:
+    with linked() as (link, broker):
+        link.meter = Meter(lambda: 0.0)
+        asked(link, 2)  # in one write
+        for number in (1, 2):
+            broker.sendall(frame(number, b""))
+            link.receive()
+        assert link.meter.rows[CLIENT, "operation"].times == 3
+
+
+def test_a_name_that_a_request_has_no_room_for_is_refused() -> None:
+    with linked(spoken={METADATA: (0, 13)}) as (link, _), pytest.raises(Refused, match="do not fit into a request"):
+        link.request(METADATA, MetadataRequest([MetadataRequestTopic(name=40_000 * "x")]), 1000, [].append)
+
+
+def test_requests_are_framed_and_numbered() -> None:
+    with linked() as (link, broker):
+        asked(link, 2)
+        head = struct.pack(">hh", FETCH, VERSION)
+        expected = b"".join(
+            struct.pack(">i", 16) + head + struct.pack(">ih", number, 2) + b"me" + b"body" for number in (1, 2)
+        )
+        assert broker.recv(1000) == expected
+        assert link.in_flight == 2
+
+
+def test_what_the_socket_does_not_take_waits() -> None:
+    with linked() as (link, broker):
+        body = bytes(range(256)) * 20_000
+        link.request_encoded(FETCH, VERSION, [[body[:1000], body[1000:]]], 1000, None)
+        link.flush()
+        assert link.has_unsent_data
+        got = b""
+        while link.has_unsent_data or select.select([broker], [], [], 0)[0]:
+            got += broker.recv(1 << 20)
+            link.flush()
+        assert got.endswith(body)
+        assert len(got) == len(body) + 16
+        assert link.in_flight == 0  # it expects no answer
+
+
+def test_nothing_is_sent_to_a_broker_that_reads_no_more() -> None:
+    """KIP-219. Meanwhile no time-out expires, neither of sent requests nor of waiting ones."""
+    now = [1000.0]
+    with linked(lambda: now[0]) as (link, broker):
+        asked(link, 2)
+        broker.recv(1000)
+        link.mute(300)
+        assert (link.muted_until_ms, link.next_deadline_ms) == (1300, 1300)
+        now[0] = 1100
+        link.mute(100)  # that is within the time that it keeps still anyway
+        link.request_encoded(FETCH, VERSION, [[b"body"]], 1150, lambda answer: None)
+        link.flush()
+        assert select.select([broker], [], [], 0)[0] == []
+        for number in (1, 2):
+            broker.sendall(frame(number, b""))
+        link.receive()
+        assert link.next_deadline_ms == 1350
+        link.muted_until_ms = 0.0
+        link.flush()
+        assert len(broker.recv(1000)) == 20
+
+
+@pytest.mark.parametrize(
+    ("key", "version"), [(key, version) for key in VERSIONS for version in {VERSIONS[key][0], THROTTLED_FROM[key]}]
+)
+def test_every_answer_tells_how_long_a_broker_reads_no_more(key: int, version: int) -> None:
+    """Older brokers delayed their response instead. The versions are those of `shouldClientThrottle` in Kafka's
+    clients."""
+    request, response = api.request_struct(key, version).make(), api.response_struct(key, version).make()
+    if hasattr(response, "throttle_time_ms"):
+        response.throttle_time_ms = 70
+    found = []
+    with linked(lambda: 0.0, {key: VERSIONS[key]}) as (link, broker):
+        link.request(key, request, 1000, found.append, newest=version)
+        body = api.encode_response(key, version, response)
+        broker.sendall(frames.response_frame(1, api.header_versions(key, version)[1], body))
+        link.receive()
+        assert link.muted_until_ms == (70 if version >= THROTTLED_FROM[key] else 0), api_name(key)
+    assert [type(answer) for answer in found] == [type(response)]
+
+
+def test_a_dropped_link_tells_everybody_who_waits() -> None:
+    with linked() as (link, _):
+        found = asked(link, 2)
+        link.drop()
+        assert found == [None, None]
+
+
+def test_the_end_of_the_connection_is_an_error() -> None:
+    with linked() as (link, broker):
+        asked(link, 1)
+        broker.close()
+        with pytest.raises(ConnectionError):
+            link.receive()
+
+
+@pytest.mark.parametrize("stream", [frame(99, b""), b"HTTP/1.1 400 Bad Request", struct.pack(">i", -1), bytes(4)])
+def test_strangers_are_told(stream: bytes) -> None:
+    with linked() as (link, broker):
+        asked(link, 1)
+        broker.sendall(stream)
+        with pytest.raises(Malformed):
+            link.receive()
+
+
+@pytest.mark.parametrize(
+    ("answer", "words"),
+    [
+        (SILENCE, "did not answer ApiVersions within 0.2 s"),
+        (HANG_UP, "closed the connection during ApiVersions"),
+        (b"HTTP/1.1 400 Bad Request", "does not speak Kafka's protocol"),
+        (b"SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n", "does not speak Kafka's protocol"),
+    ],
+)
+def test_who_does_not_answer_as_a_broker_is_told(answer: object, words: str) -> None:
+    with ScriptedBroker({"ApiVersions": answer}) as broker, pytest.raises(Failure, match=words) as failure:
+        open_connection(broker.address, {}, 0.2)
+    assert isinstance(failure.value, Unreachable) or isinstance(answer, bytes)
+
+
+def test_the_first_broker_that_answers_is_taken() -> None:
+    with LogCluster({}) as gone:
+        pass
+    with LogCluster({"t": 1}) as cluster:
+        both = (gone.nodes[0].address, cluster.nodes[0].address)
+        with Network(Connection(both, {})) as network:
+            network.start()
+            network.keep_metadata_of(None)
+            while "t" not in network.topology.topics:
+                network.poll(1000)
+
+
+# --- TLS
+
+
+@pytest.fixture(scope="module")
+def identity(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
+    """A key and a certificate for 127.0.0.1, trusted only by these tests."""
+    if not shutil.which("openssl"):
+        pytest.skip("no openssl on this machine to make a certificate with")
+    folder = tmp_path_factory.mktemp("tls")
+    key, certificate = folder / "key.pem", folder / "certificate.pem"
+    made = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=test"]
+    names = ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", str(key), "-out", str(certificate)]
+    subprocess.run([*made, *names], check=True, capture_output=True)
+    return key, certificate
+
+
+class TlsFront:
+    """Accepts TLS connections and forwards their data to a plain port."""
+
+    def __init__(self, behind: tuple[str, int], key: Path, certificate: Path) -> None:
+        self._behind = behind
+        self._context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+        self._context.load_cert_chain(certificate, key)
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self.address: tuple[str, int] = self._listener.getsockname()
+        self._threads = [threading.Thread(target=self._accept, daemon=True)]
+        self._threads[0].start()
+
+    def close(self) -> None:
+        self._listener.shutdown(socket.SHUT_RDWR)
+        for thread in self._threads:
+            thread.join()
+        self._listener.close()
+
+    def _accept(self) -> None:
+        while True:
+            try:
+                plain, _ = self._listener.accept()
+            except OSError:
+                return
+            self._threads.append(threading.Thread(target=self._pass_on, args=(plain,), daemon=True))
+            self._threads[-1].start()
+
+    def _pass_on(self, plain: socket.socket) -> None:
+        try:
+            with (
+                self._context.wrap_socket(plain, server_side=True) as front,
+                socket.create_connection(self._behind) as back,
+            ):
+                while True:
+                    ready = [front] if front.pending() else select.select([front, back], [], [])[0]
+                    for one, other in ((front, back), (back, front)):
+                        if one in ready:
+                            data = one.recv(50_000)
+                            if not data:
+                                return
+                            other.sendall(data)
+        except OSError:
+            return  # the client hung up
+
+
+def test_over_tls(identity: tuple[Path, Path]) -> None:
+    settings = {"security.protocol": "SSL", "ssl.truststore.location": str(identity[1]), "ssl.truststore.type": "PEM"}
+    with LogCluster({"t": 1}) as cluster:
+        front = TlsFront(cluster.nodes[0].address, *identity)
+        cluster.nodes[0].address, cluster.advertised = front.address, [front.address]
+        large = [b"x" * 300_000] * 3
+        try:
+            sender = Sender(cluster, settings)
+            with sender.network:
+                sender.producer.send_values("t", VALUES + large)
+                sender.producer.flush()
+            consumer = Consumer(cluster, settings)
+            with consumer.network:
+                consumer.fetcher.assign({T0: 0})
+                assert consumer.until(T0, 403) == VALUES + large
+        finally:
+            front.close()
+    assert (sender.delivered, sender.failed) == (403, [])
+
+
+def test_an_old_broker_is_asked_for_its_versions_once_more() -> None:
+    unknown = struct.pack(">iihi", 10, 0, 35, 0)
+    answers = iter([unknown, ApiVersionsResponse(api_keys=[ApiVersion(FETCH, 4, 11)])])
+    with ScriptedBroker({"ApiVersions": lambda request: next(answers)}) as broker:
+        link = open_connection(broker.address, {}, 5)
+        link.close()
+        assert [version for _, version, _ in broker.asked] == [3, 0]
+        assert (link.version(FETCH), link.features) == (11, {})
+
+
+def test_the_levels_of_features_are_learnt() -> None:
+    response = ApiVersionsResponse(
+        api_keys=[ApiVersion(FETCH, 4, 11)], finalized_features=[FinalizedFeatureKey("transaction.version", 2, 1)]
+    )
+    with ScriptedBroker({"ApiVersions": response}) as broker:
+        link = open_connection(broker.address, {}, 5)
+        link.close()
+        assert link.features == {"transaction.version": 2}

@@ -1,0 +1,180 @@
+"""Client settings: each known one has an effect or is refused; errors have Kafka's words."""
+
+from pathlib import Path
+
+import pytest
+
+import kcli
+import kcli_security
+from kcli.client.pipeline import known_settings
+from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
+from kcli.errors import Failure, Setup
+from kcli_protocol.records.batch import CODECS
+
+
+def test_a_setting_that_is_known_is_read_somewhere() -> None:
+    """Or `names` says why it need not be."""
+    folders = (Path(package.__file__).parent for package in (kcli, kcli_security))
+    sources = (path for folder in folders for path in folder.rglob("*.py") if path != Path(known_settings.__file__))
+    written = "".join(path.read_text() for path in sources)
+    unread = {name for name in known_settings.PRODUCERS | known_settings.CONSUMERS if f'"{name}"' not in written}
+    # The value of the first is checked; Confluent's scripts have a reader property with the name of the second.
+    assert unread == known_settings.NO_EFFECT - {"buffer.memory.allocation.strategy", "key.serializer"}
+
+
+def test_a_setting_of_another_client_is_told() -> None:
+    texts = dict.fromkeys(["ssl.truststore.location", "group.id", "linger.ms", "x"], "")
+    assert known_settings.consumer_only_settings(texts) == ["group.id"]
+    assert known_settings.producer_only_settings(texts) == ["linger.ms"]
+
+
+@pytest.mark.parametrize(
+    ("name", "meant", "decisive"),
+    [
+        ("securty.protocol", "security.protocol", True),
+        ("sasl.mechansim", "sasl.mechanism", True),
+        ("ssl.trustore.location", "ssl.truststore.location", True),
+        ("truststore.location", "ssl.truststore.location", True),
+        ("Security.Protocol", "security.protocol", True),
+        ("security_protocol", "security.protocol", True),
+        ("bootstrap.server", "bootstrap.servers", True),
+        ("ssl.of.tomorrow", None, True),
+        ("sasl.username", "sasl.jaas.config", True),  # librdkafka's
+        ("protocol", "security.protocol", True),
+        ("ssl", None, True),
+        ("clientid", "client.id", False),
+        ("foo", None, False),
+    ],
+)
+def test_a_name_that_nobody_knows_is_a_stranger(name: str, meant: str | None, decisive: bool) -> None:
+    assert known_settings.unknown_settings([name]) == [known_settings.UnknownSetting(name, meant, decisive)]
+
+
+def test_another_programs_address_is_no_danger_where_the_cluster_is_named() -> None:
+    """MirrorMaker and Spark have such names in files that they share with Kafka's tools."""
+    for name in ("source.bootstrap.servers", "kafka.bootstrap.servers", "metadata.broker.list"):
+        assert known_settings.unknown_settings([name]) == [
+            known_settings.UnknownSetting(name, "bootstrap.servers", True)
+        ]
+        assert known_settings.unknown_settings([name], addressed=True) == [
+            known_settings.UnknownSetting(name, "bootstrap.servers", False)
+        ]
+    assert known_settings.unknown_settings(["securty.protocol"], addressed=True)[0].affects_connection
+
+
+def test_one_wrong_letter_in_a_decisive_name_never_goes_by() -> None:
+    known = known_settings.PRODUCERS | known_settings.CONSUMERS
+    for name in sorted(each for each in known if each.startswith(("bootstrap.", "sasl.", "security.", "ssl."))):
+        at = len(name) // 2
+        for typed in (name[:at] + name[at + 1 :], name[:at] + "_" + name[at:], name[:at] + "x" + name[at + 1 :]):
+            assert known_settings.unknown_settings([typed]) == [known_settings.UnknownSetting(typed, name, True)]
+
+
+def test_a_file_of_something_else_is_refused_at_once() -> None:
+    with pytest.raises(Setup, match=r"100000 of them are unknown, e.g. word.0"):
+        known_settings.unknown_settings(f"word.{number}" for number in range(100_000))
+
+
+def test_files_that_serve_several_clients_have_no_strangers() -> None:
+    texts = (
+        "schema.registry.url basic.auth.user.info num.stream.threads producer.acks acks group.id sasl.login.class "
+        "config.providers.env.class sasl.oauthbearer.scope default.api.timeout.ms node.id"
+    )
+    assert known_settings.unknown_settings(texts.split(), lambda: {"node.id"}) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "same", "other"),
+    [
+        ("client.dns.lookup", "use_all_dns_ips", "resolve_canonical_bootstrap_servers_only"),
+        ("interceptor.classes", "", "x.Interceptor"),
+        ("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", "x.Reporter"),
+    ],
+)
+def test_what_this_client_cannot_do_is_refused_and_what_it_does_anyway_is_not(name: str, same: str, other: str) -> None:
+    for settings in (ProducerSettings, FetchSettings):
+        assert settings.of({name: same}) == settings()
+        with pytest.raises(Failure, match=f"{name}={other} is not supported: this client does not support "):
+            settings.of({name: other})
+
+
+def test_transactions_are_refused_where_nobody_begins_one() -> None:
+    with pytest.raises(Failure, match=r"transactional\.id=x is not supported"):
+        ProducerSettings.of({"transactional.id": "x"})
+    with pytest.raises(Failure, match=r"Cannot set a transactional\.id without also enabling idempotence\."):
+        ProducerSettings.of({"transactional.id": "x", "acks": "1"}, transactions=True)
+
+
+@pytest.mark.parametrize(
+    ("texts", "words"),
+    [
+        ({"acks": "7"}, "Invalid value 7 for configuration acks: String must be one of: all, -1, 0, 1"),
+        ({"linger.ms": "x"}, "Invalid value x for configuration linger.ms: Not a number of type LONG"),
+        ({"batch.size": "-1"}, "Invalid value -1 for configuration batch.size: Value must be at least 0"),
+        (
+            {"compression.type": "brotli"},
+            "Invalid value brotli for configuration compression.type: "
+            "String must be one of: none, gzip, snappy, lz4, zstd",
+        ),
+        (
+            {"compression.gzip.level": "0"},
+            "Invalid value 0 for configuration compression.gzip.level: Value must be between 1 and 9 or equal to -1",
+        ),
+        (
+            {"compression.type": "zstd", "compression.zstd.level": "99"},
+            "Invalid value 99 for configuration compression.zstd.level: Value must be no more than 22",
+        ),
+        (
+            {"enable.idempotence": "true", "acks": "1"},
+            "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.",
+        ),
+        (
+            {"delivery.timeout.ms": "10"},
+            "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms",
+        ),
+    ],
+)
+def test_wrong_settings_are_told_as_kafka_tells_them(texts: dict[str, str], words: str) -> None:
+    with pytest.raises(Failure) as failure:
+        ProducerSettings.of(texts)
+    assert failure.value.message == words
+
+
+def test_a_reset_by_duration_has_a_duration_in_the_past() -> None:
+    """KIP-1106"""
+    settings = FetchSettings.of({"auto.offset.reset": "by_duration:PT1H"})
+    assert (settings.reset, settings.reset_duration_ms) == ("by_duration", 3_600_000)
+    for text in ("by_duration", "by_duration:", "by_duration:1h", "by_duration:-PT1H"):
+        with pytest.raises(Failure, match=f"Invalid value {text} for configuration auto.offset.reset: "):
+            FetchSettings.of({"auto.offset.reset": text})
+
+
+def test_a_connection_may_take_longer_after_each_failure() -> None:
+    """KIP-601"""
+    settings = NetworkSettings.of({"socket.connection.setup.timeout.ms": "100"})
+    assert [settings.patience_ms(failures) for failures in (0, 1, 2, 8, 9, 99)] == [
+        100,
+        200,
+        400,
+        25_600,
+        30_000,
+        30_000,
+    ]
+    assert NetworkSettings(connect_ms=10, connect_max_ms=5).patience_ms(3) == 10
+
+
+def test_a_codec_has_its_own_level() -> None:
+    levels = {"compression.gzip.level": "-1", "compression.lz4.level": "17", "compression.zstd.level": "-5"}
+    found = {codec: ProducerSettings.of(levels | {"compression.type": codec}).level for codec in CODECS}
+    assert found == {"none": None, "gzip": -1, "snappy": None, "lz4": 17, "zstd": -5}
+
+
+@pytest.mark.parametrize("texts", [{"acks": "1"}, {"retries": "0"}, {"max.in.flight.requests.per.connection": "6"}])
+def test_settings_that_rule_idempotence_out_turn_it_off(texts: dict[str, str]) -> None:
+    assert not ProducerSettings.of(texts).idempotence
+    assert ProducerSettings.of({}).idempotence
+
+
+@pytest.mark.parametrize(("text", "back"), [("none", False), ("NONE", False), ("rebootstrap", True), (None, True)])
+def test_who_may_go_back_to_the_brokers_that_were_named(text: str | None, back: bool) -> None:
+    assert NetworkSettings.of({"metadata.recovery.strategy": text} if text else {}).rebootstrap is back

@@ -1,0 +1,212 @@
+"""Connections that are closed and opened during work lose nothing, and are only reported if that causes a problem."""
+
+import random
+import time
+from functools import partial
+
+import pytest
+
+from kcli.client.connection import Connection
+from kcli.client.pipeline.network import Network
+from kcli.errors import HungUp
+from tests.support.log_broker import DROP, LOSE, MOVE, LogCluster
+from tests.support.scripted import HANG_UP, ScriptedBroker
+from tests.support.waiting import until
+from tests.unit.kcli.client.consumer.test_fetcher import T0, filled, reader
+from tests.unit.kcli.client.producer.test_producer import QUICK, VALUES, Sender, sender
+
+LOGIN = {
+    "security.protocol": "SASL_PLAINTEXT",
+    "sasl.mechanism": "PLAIN",
+    "sasl.jaas.config": 'PlainLoginModule required username="ann" password="secret";',
+}
+
+
+def network(*clusters: LogCluster, told: list[str]) -> Network:
+    """The settings of a client that knows the first node of each cluster."""
+    addresses = tuple(cluster.nodes[0].address for cluster in clusters)
+    return Network(Connection(addresses, QUICK), rng=random.Random(1), notice=told.append)
+
+
+@pytest.mark.parametrize("acks", ["all", "1", "0"])
+def test_a_login_that_ends_loses_nothing_and_reorders_nothing(acks: str) -> None:
+    """KIP-368: after the end of the session a broker closes the connection at the next request."""
+    settings = LOGIN | {"acks": acks, "linger.ms": "0", "enable.idempotence": "false"}
+    with LogCluster({"t": 1}, session_ms=1000, slack_s=5) as cluster:
+        sender = Sender(cluster, settings)
+        with sender.network:
+            sent = 0
+            while cluster.nodes[0].connections < 5:
+                sender.producer.send("t", None, b"%d" % sent)
+                sent += 1
+                sender.producer.poll(1)
+            sender.producer.flush()
+            until(lambda: len(cluster.values()) >= sent, 10, "the records")
+            assert cluster.values() == [b"%d" % number for number in range(sent)]
+    assert (sender.delivered, sender.failed, sender.told) == (sent, [], [])
+
+
+def test_a_reader_reads_on_when_its_login_ends() -> None:
+    with LogCluster({"t": 1}, session_ms=1000, slack_s=5) as cluster, reader(cluster, LOGIN) as made:
+        values = filled(cluster)
+        made.fetcher.assign({T0: 0})
+        assert made.until(T0, 50) == values
+        while cluster.nodes[0].connections < 4:
+            made.fetcher.poll(100)
+        assert filled(cluster) == made.until(T0, 100)
+    assert made.told == []
+
+
+@pytest.mark.parametrize("acks", ["all", "0"])
+def test_what_was_closed_while_nobody_polled_is_seen_before_anything_goes_there(acks: str) -> None:
+    later = [0.0]
+    with LogCluster({"t": 1}) as cluster:
+        sender = Sender(cluster, {"acks": acks}, partial(Network, clock=lambda: time.monotonic() + later[0]))
+        with sender.network:
+            for value in VALUES[:3]:
+                sender.producer.send("t", None, value)
+                sender.producer.flush()
+                until(lambda value=value: value in cluster.values(), 10, "the record")  # type: ignore[misc]
+                cluster.nodes[0].hang_up()
+                later[0] += 10
+        assert cluster.values() == VALUES[:3]
+    assert (sender.delivered, sender.told) == (3, [])
+
+
+def test_a_broker_that_is_also_the_bootstrap_server_gets_one_new_connection_at_a_time() -> None:
+    with LogCluster({"t": 1}) as cluster:
+        broker = cluster.nodes[0]
+        with Network(Connection((broker.address,), QUICK | {"reconnect.backoff.ms": "0"})) as client:
+            client.start()
+            while not client.topology.nodes:
+                client.poll(100)
+            for _ in range(4):
+                broker.hang_up()
+                while client.connection_count:
+                    client.poll(100)
+                client.any_connection()  # tries the node and the bootstrap server in turn
+                while client.connection_to(0) is None:
+                    client.poll(100)
+            assert (broker.connections, client.connection_count) == (5, 1)
+
+
+def test_a_balancer_that_forgot_an_idle_connection_is_no_news() -> None:
+    """The connection only fails when something is sent."""
+    later = [0.0]
+    with LogCluster({"t": 1}, troubles=[None, DROP]) as cluster:
+        sender = Sender(cluster, {}, partial(Network, clock=lambda: time.monotonic() + later[0]))
+        with sender.network:
+            for value in VALUES[:2]:
+                sender.producer.send("t", None, value)
+                sender.producer.flush()
+                later[0] += 300
+        assert cluster.values() == VALUES[:2]
+    assert (sender.delivered, sender.told) == (2, [])
+
+
+def test_who_hangs_up_at_the_first_contact_is_tried_again() -> None:
+    """As a load balancer does while its brokers are offline."""
+    told: list[str] = []
+    with LogCluster({"t": 1}) as cluster, network(cluster, told=told) as made:
+        cluster.nodes[0].away = 3
+        made.start()
+        assert made.connection_count == 1
+    assert told == [
+        f"The broker at {cluster.bootstrap} closed the connection during ApiVersions; trying again\n"
+        "Check the port and security.protocol: ZooKeeper rejects Kafka clients, a TLS port those without TLS."
+    ]
+
+
+def test_a_port_that_hangs_up_at_the_first_request_may_need_a_login() -> None:
+    notices: list[str] = []
+    with ScriptedBroker({"Metadata": HANG_UP}) as broker:
+        connection = Connection((broker.address,), {"reconnect.backoff.ms": "1", "retry.backoff.ms": "1"})
+        with Network(connection, notice=notices.append) as consumer_network:
+            consumer_network.start()
+            consumer_network.keep_metadata_of(None)
+            while len(notices) < 3:
+                consumer_network.poll(10)
+    assert [notice.startswith("This port may need a login") for notice in notices[:3]] == [False, True, False]
+
+
+def test_who_hangs_up_is_passed_over_for_the_next_address() -> None:
+    told: list[str] = []
+    with LogCluster({"t": 1}) as one, LogCluster({"t": 1}) as other, network(one, other, told=told) as made:
+        one.nodes[0].away = 1000
+        made.start()
+        assert made.any_connection().address == other.nodes[0].address  # type: ignore[union-attr]
+    assert told == []
+
+
+def test_who_hangs_up_for_ever_is_told() -> None:
+    now = iter(range(1_000))
+    with LogCluster({"t": 1}) as cluster:
+        cluster.nodes[0].away = 1000
+        connection = Connection((cluster.nodes[0].address,), QUICK)
+        with Network(connection, clock=lambda: next(now)) as made, pytest.raises(HungUp, match="closed the connection"):
+            made.start()
+
+
+@pytest.mark.parametrize("nodes", [1, 2, 3])
+@pytest.mark.parametrize("place", [0, 1, 2])
+def test_when_all_brokers_are_gone_each_address_has_its_turn(nodes: int, place: int) -> None:
+    """KIP-899: whatever their numbers are."""
+    told: list[str] = []
+    with LogCluster({"new": 1}) as living:
+        with LogCluster({"old": 1}, nodes=nodes) as gone:
+            addresses = [gone.nodes[0].address] * 3
+            addresses[place] = living.nodes[0].address
+            network = Network(Connection(tuple(addresses), QUICK), rng=random.Random(1), notice=told.append)
+            network._add_connection(-1, network._open_connection(gone.nodes[0].address, 1000))
+            network.keep_metadata_of(None)
+            while "old" not in network.topology.topics:
+                network.poll(100)
+        with network:
+            while "new" not in network.topology.topics:
+                network.poll(100)
+
+
+def test_a_cluster_that_has_moved_is_asked_for_where_the_user_said() -> None:
+    """KIP-1102."""
+    told: list[str] = []
+    with LogCluster({"old": 1}) as before, LogCluster({"new": 1}) as after, network(before, after, told=told) as made:
+        made.start()
+        made.keep_metadata_of(None)
+        while "old" not in made.topology.topics:
+            made.poll(100)
+        before.moved = True
+        made.refresh_metadata()
+        while "new" not in made.topology.topics:
+            made.poll(100)
+        assert made.topology.nodes[0] == after.nodes[0].address
+    assert told == []
+
+
+def test_requests_keep_to_their_largest_size() -> None:
+    settings = {"max_request_size": "1000", "batch_size": "400", "linger_ms": "60000"}
+    with LogCluster({"t": 8}) as cluster, sender(cluster, **settings) as made:
+        for index, value in enumerate(VALUES):
+            made.producer.send("t", None, value, partition=index % 8)
+        made.producer.flush()
+        asked = [request for name, _, request in cluster.nodes[0].asked if name == "Produce"]
+        sizes = [
+            sum(len(row.records) for topic in request.topic_data for row in topic.partition_data) for request in asked
+        ]
+    assert 700 < max(sizes) <= 1000
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_logins_that_end_among_all_other_troubles_neither_lose_nor_double(seed: int) -> None:
+    rng = random.Random(seed)
+    troubles = [rng.choice([None, None, None, DROP, LOSE, MOVE, 6, 20]) for _ in range(40)]
+    with LogCluster({"t": 3}, nodes=2, troubles=troubles, session_ms=60, throttle_ms=rng.choice([0, 3])) as cluster:
+        sender = Sender(cluster, LOGIN | {"linger.ms": "0", "batch.size": "30"})
+        with sender.network:
+            for value in VALUES:
+                sender.producer.send("t", None, value)
+                sender.producer.poll(rng.choice([0, 0, 1]))
+            sender.producer.flush()
+        assert sorted(cluster.values(), key=VALUES.index) == VALUES  # type: ignore[arg-type]
+        for log in cluster.logs.values():
+            assert log.values() == sorted(log.values(), key=VALUES.index)  # type: ignore[arg-type]
+    assert (sender.delivered, sender.failed) == (len(VALUES), [])

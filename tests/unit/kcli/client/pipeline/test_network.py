@@ -1,0 +1,48 @@
+"""Connections to brokers: the errors of unreachable ones, and the length of polls."""
+
+import time
+
+from kcli.client.connection import Connection
+from kcli.client.pipeline.network import Network
+from kcli_protocol.messages import metadata
+from tests.support.scripted import ScriptedBroker
+
+BROKER = metadata.MetadataResponseBroker(7, "127.0.0.1", 1)
+
+
+def test_an_address_that_was_never_reached_is_laid_at_its_brokers_door() -> None:
+    with ScriptedBroker({}) as gone:
+        pass
+    brokers = (metadata.MetadataResponseBroker(7, *gone.address),)
+    told: list[str] = []
+    with ScriptedBroker({"Metadata": metadata.MetadataResponse(brokers=brokers)}) as first:
+        where = "{}:{}".format(*first.address)
+        with Network(Connection((first.address,), {}), notice=told.append) as network:
+            network.start()
+            network.keep_metadata_of([])
+            while not told:
+                network.connection_to(7)
+                network.poll(100)
+    assert told[0] == (
+        f"No broker answers at 127.0.0.1:{gone.address[1]} "
+        f"(the address of broker 7, as the broker at {where} reports it); trying again"
+    )
+    assert "advertised.listeners" in told[1]
+
+
+def test_old_metadata_wakes_nobody_while_a_quota_holds_the_question() -> None:
+    """KIP-219: a throttled client waits, and must not use the processor meanwhile."""
+    throttled = metadata.MetadataResponse(throttle_time_ms=1_000, brokers=(BROKER,))
+    with ScriptedBroker({"Metadata": throttled}) as broker:
+        settings = {"metadata.max.age.ms": "50"}
+        with Network(Connection((broker.address,), settings)) as network:
+            network.start()
+            network.keep_metadata_of([])
+            while not network.throttled:
+                network.poll(100)
+            ends = time.monotonic() + 0.3
+            polls = 0
+            while time.monotonic() < ends:
+                network.poll(1000 * (ends - time.monotonic()))
+                polls += 1
+    assert polls <= 5

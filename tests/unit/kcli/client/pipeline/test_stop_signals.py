@@ -1,0 +1,55 @@
+"""Signals that end a run are reported once, in order; closing the terminal is one of them."""
+
+import signal
+from contextlib import suppress
+
+import pytest
+
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
+
+
+@pytest.mark.parametrize(("number", "code"), [(signal.SIGHUP, 129), (signal.SIGINT, 130), (signal.SIGTERM, 143)])
+def test_a_signal_raises_with_the_exit_code_of_its_kind(number: int, code: int) -> None:
+    with stop_on_signals(), pytest.raises(Stopped) as stopped:
+        signal.raise_signal(number)
+    assert stopped.value.exit_code == code
+
+
+def test_a_hangup_that_was_ignored_at_the_start_stays_ignored() -> None:
+    """As nohup requires."""
+    before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
+    try:
+        with stop_on_signals():
+            signal.raise_signal(signal.SIGHUP)
+    finally:
+        signal.signal(signal.SIGHUP, before)
+
+
+def test_a_terminal_that_tells_of_its_end_twice_tears_nothing_up() -> None:
+    """The shell ignores the signal, and then the system does."""
+    tidied = False
+
+    def run() -> None:
+        nonlocal tidied
+        try:
+            signal.raise_signal(signal.SIGHUP)
+        finally:
+            signal.raise_signal(signal.SIGHUP)
+            tidied = True
+
+    with stop_on_signals(), pytest.raises(Stopped):
+        run()
+    assert tidied
+
+
+def test_a_hold_keeps_the_first_signal_until_it_is_asked_and_lets_another_one_through() -> None:
+    woken = []
+    with stop_on_signals(), suppress(Stopped), DeferredStop(lambda: woken.append(True)) as hold:
+        signal.raise_signal(signal.SIGHUP)
+        signal.raise_signal(signal.SIGHUP)
+        assert woken == [True]
+        with pytest.raises(Stopped):
+            hold.check()
+        with pytest.raises(Stopped) as another:
+            signal.raise_signal(signal.SIGTERM)
+        assert another.value.exit_code == 143

@@ -1,0 +1,457 @@
+"""The producer with failing brokers: every acknowledged record is in the log once, in order."""
+
+import random
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from itertools import chain, count
+from typing import Any
+
+import pytest
+
+from kcli.client.connection import Connection
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import Batch, MarkedRecords
+from kcli.client.pipeline.network import FOREVER_MS, Network
+from kcli.client.producer.partitioner import partition_for_key
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.sender import AMPLE_BYTES, FailedRecords
+from kcli.errors import Failure, Refused, Unreachable
+from tests.support.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
+from tests.support.nodes import HOST
+from tests.support.unhurried import Unhurried
+from tests.support.waiting import free_port, until
+
+QUICK = {"retry.backoff.ms": "1", "retry.backoff.max.ms": "5", "reconnect.backoff.ms": "1", "batch.size": "200"}
+VALUES = [b"%d" % number for number in range(400)]
+INVALID_RECORD, NOT_ENOUGH_REPLICAS = 87, 19
+# With these, a wait that nothing ends lasts longer than a test may.
+NO_TIMERS = {"connections.max.idle.ms": "-1", "metadata.max.age.ms": "3600000"}
+
+
+class Sender:
+    def __init__(
+        self, cluster: LogCluster, settings: dict[str, str], network: Callable[..., Network] = Network
+    ) -> None:
+        self.failed: list[FailedRecords] = []
+        self.delivered, self.marks = 0, list[MarkedRecords]()
+        self.told: list[str] = []
+        connection = Connection(tuple(node.address for node in cluster.nodes[:1]), QUICK | settings)
+        self.network = network(connection, rng=random.Random(1), notice=self.told.append)
+        try:
+            self.network.start()
+        except Failure:
+            self.network.close()
+            raise
+        self.producer = Producer(
+            self.network,
+            ProducerSettings.of(connection.settings),
+            failed=self.failed.append,
+            delivered=self._delivered,
+            timestamp_ms=lambda: 1000,
+            rng=random.Random(1),
+        )
+
+    def _delivered(self, topic: str, partition: int, batch: Batch) -> None:
+        self.delivered += batch.count
+        self.marks += batch.marks
+
+    @property
+    def reasons(self) -> list[str]:
+        return [why for failed in self.failed for _, _, why in failed.records]
+
+
+@contextmanager
+def sender(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Iterator[Sender]:
+    sender = Sender(cluster, {name.replace("_", "."): value for name, value in settings.items()}, network)
+    with sender.network:
+        yield sender
+
+
+def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Sender:
+    """Send VALUES to `t`, and wait for the answers."""
+    with sender(cluster, network, **settings) as made:
+        made.producer.send_values("t", VALUES)
+        made.producer.flush()
+        assert not made.producer.has_pending
+    return made
+
+
+def test_sending_no_values_does_not_ask_for_the_topic() -> None:
+    with LogCluster({"t": 1}) as cluster, sender(cluster, max_block_ms="50") as made:
+        made.producer.send_values("missing", [])
+        assert "missing" not in made.network.topology.topics
+
+
+@pytest.mark.parametrize("acks", ["all", "1", "0"])
+def test_values_arrive_in_order(acks: str) -> None:
+    with LogCluster({"t": 1}) as cluster:
+        producer = sent(cluster, acks=acks)
+        # Without acknowledgements nobody knows when they have arrived.
+        until(lambda: len(cluster.values()) >= len(VALUES), 10, "the records")
+        assert cluster.values() == VALUES
+    assert (producer.delivered, producer.failed, producer.told) == (400, [], [])
+
+
+@pytest.mark.parametrize(
+    "troubles",
+    [
+        [DROP],
+        [LOSE],
+        [None, LOSE],
+        [None, DROP, LOSE, None, LOSE],
+        [None, 6, 6, None, 3],
+        [None, 19, 20, 7],
+        [MOVE, None, MOVE, None, LOSE, MOVE],
+        [None, FORGET, None, FORGET],
+        [LOSE, MOVE, DROP, 5, 56],
+    ],
+    ids=str,
+)
+def test_trouble_neither_loses_nor_doubles_nor_reorders(troubles: list[Any]) -> None:
+    with LogCluster({"t": 1}, nodes=3, troubles=troubles) as cluster:
+        producer = sent(cluster)
+        assert cluster.values() == VALUES
+        assert not cluster.troubles
+    assert (producer.delivered, producer.failed) == (400, [])
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_seeded_trouble_neither_loses_nor_doubles(seed: int) -> None:
+    rng = random.Random(seed)
+    troubles = [rng.choice([None, None, DROP, LOSE, MOVE, 6, 19, 20, 7]) for _ in range(12)]
+    with LogCluster({"t": 3}, nodes=2, troubles=troubles) as cluster:
+        producer = sent(cluster)
+        assert sorted(cluster.values(), key=VALUES.index) == VALUES  # type: ignore[arg-type]
+        for log in cluster.logs.values():
+            assert log.values() == sorted(log.values(), key=VALUES.index)  # type: ignore[arg-type]
+    assert (producer.delivered, producer.failed) == (400, [])
+
+
+def test_a_broker_that_falls_silent_is_left_after_the_request_time_out() -> None:
+    with LogCluster({"t": 1}, troubles=[None, STALL]) as cluster:
+        producer = sent(cluster, request_timeout_ms="1500", max_in_flight_requests_per_connection="1")
+        assert cluster.values() == VALUES
+    assert (producer.delivered, producer.failed) == (400, [])
+    assert producer.told == [f"The broker at {cluster.bootstrap} does not answer; trying again"]
+
+
+@pytest.mark.parametrize("acks", ["all", "1", "0"])
+@pytest.mark.parametrize("partitions", [1, 3])
+def test_a_quota_costs_time_and_nothing_else(acks: str, partitions: int) -> None:
+    """The broker reads nothing for longer than the request time-out, and there are no retries."""
+    settings = {"request_timeout_ms": "50", "retries": "1", "max_in_flight_requests_per_connection": "1"}
+    with LogCluster({"t": partitions}, throttle_ms=60) as cluster:
+        producer = sent(cluster, Unhurried, acks=acks, batch_size="1000", **settings)
+        until(lambda: len(cluster.values()) >= len(VALUES), 10, "the records")
+        assert sorted(cluster.values(), key=VALUES.index) == VALUES  # type: ignore[arg-type]
+    assert (producer.delivered, producer.failed, producer.told) == (400, [], [])
+
+
+def test_a_quota_slows_down_who_sends_rather_than_let_records_grow_old() -> None:
+    """The buffer has room for all of them; there they would wait longer than their delivery time-out."""
+    settings = {"delivery_timeout_ms": "400", "request_timeout_ms": "100", "linger_ms": "0"}
+    with LogCluster({"t": 1}, throttle_ms=40) as cluster:
+        producer = sent(cluster, Unhurried, max_in_flight_requests_per_connection="1", **settings)
+        assert cluster.values() == VALUES
+    assert (producer.delivered, producer.failed) == (400, [])
+
+
+@pytest.mark.parametrize("size", ["0", "1", "70"])
+def test_where_no_record_fits_into_a_batch_each_has_one_of_its_own(size: str) -> None:
+    """As in Kafka, where batch.size=0 turns batching off."""
+    with LogCluster({"t": 2}) as cluster:
+        producer = sent(cluster, batch_size=size)
+        assert sorted(cluster.values()) == sorted(VALUES)
+    assert (producer.delivered, producer.failed) == (400, [])
+
+
+def test_a_leader_with_a_long_queue_gets_less_than_its_half() -> None:
+    with LogCluster({"t": 2}, nodes=2, troubles=[STALL]) as cluster, sender(cluster) as made:
+        for value in VALUES[:200]:
+            made.producer.send("t", None, value, partition=0)
+        for value in VALUES[200:]:
+            made.producer.send_values("t", [value])
+        until(lambda: not made.producer.poll(1) and made.delivered > 125, 10, "the records of the other leader")
+
+
+@pytest.mark.parametrize("acks", ["all", "1"])
+@pytest.mark.parametrize(("troubles", "tick_ms"), [([], 0.001), ([None, STALL], 1)])
+def test_who_hurries_leaves_little_behind_but_does_not_wait_for_long(
+    troubles: list[Any], tick_ms: float, acks: str
+) -> None:
+    """The producer does not wait for a silent broker while its buffer has room. Each reading of the clock takes
+    a tick.
+    """
+    values, ticks = [b"x" * 10_000] * 100, count()
+    with LogCluster({"t": 1}, troubles=troubles) as cluster:
+        sender = Sender(
+            cluster, {"batch.size": "10000", "acks": acks}, partial(Network, clock=lambda: next(ticks) * tick_ms / 1000)
+        )
+        with sender.network:
+            sender.producer.send_values("t", values)
+            sender.producer.reduce_backlog()
+            assert (sender.producer.held_bytes > AMPLE_BYTES) == bool(troubles)
+
+
+def test_a_lost_connection_is_told_once() -> None:
+    with LogCluster({"t": 1}, troubles=[None, DROP]) as cluster:
+        producer = sent(cluster)
+    assert producer.told == [f"Lost the connection to the broker at {cluster.bootstrap}; trying again"]
+
+
+def test_without_idempotence_a_lost_answer_doubles() -> None:
+    """Without idempotence a batch is written twice, so the broker of these tests would notice a fault."""
+    with LogCluster({"t": 1}, troubles=[LOSE]) as cluster:
+        sent(cluster, acks="1")
+        assert len(cluster.values()) > len(VALUES)
+
+
+@pytest.mark.parametrize("version", [3, 8, 9, 12, 13])
+def test_every_manner_of_produce_request(version: int) -> None:
+    versions = {"Produce": (3, version), "Metadata": (4, 13), "InitProducerId": (0, 4), "Fetch": (4, 11)}
+    with LogCluster({"t": 2}, versions=versions) as cluster:
+        sent(cluster)
+        assert len(cluster.values()) == len(VALUES)
+        assert {v for name, v, _ in cluster.nodes[0].asked if name == "Produce"} == {version}
+
+
+def test_without_topic_ids_topics_are_named() -> None:
+    """A broker may support the newest Produce, and only a Metadata version without topic ids."""
+    with LogCluster({"t": 1}, versions={"Produce": (3, 13), "Metadata": (4, 9), "InitProducerId": (0, 4)}) as cluster:
+        sent(cluster)
+        assert {v for name, v, _ in cluster.nodes[0].asked if name == "Produce"} == {12}
+
+
+def test_a_refused_batch_is_reported_and_the_rest_arrives() -> None:
+    with LogCluster({"t": 1}, troubles=[None, INVALID_RECORD]) as cluster:
+        producer = sent(cluster)
+        stored = cluster.values()
+    lost = [value for failed in producer.failed for _, value, _ in failed.records]
+    assert sorted([*stored, *lost], key=VALUES.index) == VALUES  # type: ignore[arg-type]
+    assert producer.delivered == len(stored)
+    assert set(producer.reasons) == {"This record has failed the validation on broker and hence will be rejected."}
+
+
+def test_retries_end() -> None:
+    with LogCluster({"t": 1}, troubles=[19] * 4) as cluster, sender(cluster, retries="3") as made:
+        made.producer.send("t", b"k", b"v")
+        made.producer.flush()
+    assert made.failed == [
+        FailedRecords(
+            "t", 0, [(b"k", b"v", "Messages are rejected since there are fewer in-sync replicas than required.")], 19
+        )
+    ]
+
+
+def test_batches_that_are_too_large_are_halved() -> None:
+    with LogCluster({"t": 1}, max_message_bytes=150) as cluster:
+        producer = sent(cluster, **{"batch_size": "1000"})
+        assert cluster.values() == VALUES
+    assert producer.failed == []
+
+
+def test_a_record_that_is_too_large_for_the_broker_fails_alone() -> None:
+    with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="1000") as made:
+        for value in (b"a", b"x" * 200, b"b"):
+            made.producer.send("t", None, value)
+        made.producer.flush()
+        assert sorted(cluster.values()) == [b"a", b"b"]  # type: ignore[type-var]
+    assert [value for _, value, _ in made.failed[0].records] == [b"x" * 200]
+
+
+@pytest.mark.parametrize("limit", ["max.request.size", "buffer.memory"])
+def test_a_record_that_no_request_or_buffer_has_room_for_is_not_even_sent(limit: str) -> None:
+    with LogCluster({"t": 1}) as cluster, sender(cluster, **{limit: "1000"}) as made:
+        made.producer.send_values("t", [b"a", b"x" * 1000, b"b"])
+        made.producer.flush()
+        assert cluster.values() == [b"a", b"b"]
+    assert made.reasons == [
+        "The message is 1086 bytes when serialized which is larger than 1000, which is the value of the "
+        f"{limit} configuration."
+    ]
+
+
+def test_keys_choose_their_partitions() -> None:
+    keys = [b"k%d" % number for number in range(30)]
+    with LogCluster({"t": 3}) as cluster, sender(cluster) as made:
+        for key in keys:
+            made.producer.send("t", key, key)
+        made.producer.flush()
+        for index in range(3):
+            assert cluster.logs["t", index].values() == [key for key in keys if partition_for_key(key, 3) == index]
+
+
+def test_values_without_keys_go_to_all_partitions() -> None:
+    with LogCluster({"t": 4}) as cluster:
+        sent(cluster)
+        assert all(log.end > 50 for log in cluster.logs.values())
+
+
+def test_each_batch_goes_elsewhere_than_the_one_before() -> None:
+    with LogCluster({"t": 2}) as cluster:
+        sent(cluster)
+        counts = [len(log.batches) for log in cluster.logs.values()]
+        assert max(counts) - min(counts) <= 1
+
+
+def test_records_go_round_whatever_their_keys() -> None:
+    settings = {"partitioner.class": "org.apache.kafka.clients.producer.RoundRobinPartitioner"}
+    with LogCluster({"t": 3}) as cluster:
+        sender = Sender(cluster, settings)
+        with sender.network:
+            sender.producer.send_values("t", VALUES[:7])
+            for value in VALUES[7:9]:
+                sender.producer.send("t", b"key", value)
+            sender.producer.flush()
+        assert [cluster.logs["t", index].values() for index in range(3)] == [VALUES[index:9:3] for index in range(3)]
+
+
+def test_a_partition_may_be_chosen() -> None:
+    with LogCluster({"t": 4}) as cluster, sender(cluster) as made:
+        made.producer.send("t", b"key", b"v", [("h", b"x")], partition=2)
+        made.producer.flush()
+        assert cluster.logs["t", 2].values() == [b"v"]
+
+
+@pytest.mark.parametrize(
+    ("topic", "told"),
+    [
+        ("orders", []),
+        ("ordrs", ["Topic ordrs did not exist and was created. Did you mean orders?"]),
+        ("new", ["Topic new did not exist and was created."]),
+    ],
+)
+def test_a_topic_may_be_created_by_the_first_record_and_that_is_told(topic: str, told: list[str]) -> None:
+    with LogCluster({"orders": 1}, auto_create=True) as cluster, sender(cluster) as made:
+        made.producer.send(topic, None, b"v")
+        made.producer.flush()
+        assert cluster.values(topic) == [b"v"]
+    assert made.told == told
+
+
+def test_an_unknown_topic_is_waited_for_and_then_told() -> None:
+    with LogCluster({}) as cluster, sender(cluster, max_block_ms="50") as made, pytest.raises(Failure) as failure:
+        made.producer.send("none", None, b"v")
+    assert failure.value.message == "Topic none not present in metadata after 50 ms."
+
+
+def test_an_invalid_topic_is_told_at_once() -> None:
+    with LogCluster({}) as cluster, sender(cluster) as made, pytest.raises(Refused) as refused:
+        made.producer.send("bad name", None, b"v")
+    assert refused.value.message == "Invalid topics: [bad name]"
+
+
+def test_what_is_never_answered_expires() -> None:
+    settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
+    with LogCluster({"t": 1}, troubles=[DROP] * 100_000) as cluster, sender(cluster, **settings) as made:
+        made.producer.send("t", None, b"v")
+        made.producer.flush()
+    assert len(made.reasons) == 1
+    assert made.reasons[0].startswith("Expiring 1 record(s) for t-0:")
+    assert made.reasons[0].endswith("ms has passed since batch creation")
+
+
+def test_what_waits_for_a_leader_that_is_gone_expires() -> None:
+    """Also the batch that is still open for records."""
+    settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
+    with LogCluster({"s": 1, "t": 1}, nodes=2) as cluster:
+        cluster.advertised[1] = HOST, free_port()
+        with sender(cluster, **settings) as made:
+            for value in VALUES:
+                made.producer.send("t", None, value)
+            made.producer.flush()
+            assert not made.producer.has_pending
+    assert (made.delivered, len(made.reasons)) == (0, len(VALUES))
+
+
+def test_nobody_waits_for_a_batch_that_expires_just_before_the_wait() -> None:
+    skipped_s = 0.0
+    with LogCluster({"t": 1}) as cluster:
+        settings = NO_TIMERS | {"linger.ms": "0", "retry.backoff.ms": "600000", "retry.backoff.max.ms": "600000"}
+        made = Sender(cluster, settings, partial(Network, clock=lambda: time.monotonic() + skipped_s))
+        with made.network:
+            made.producer.send("t", None, b"first")
+            made.producer.flush()
+            cluster.troubles.append(NOT_ENOUGH_REPLICAS)
+            made.producer.send("t", None, b"second")
+            while cluster.troubles or made.network.in_flight:
+                made.producer.poll(FOREVER_MS)
+            skipped_s = 121  # the batch waits for its next attempt, and delivery.timeout.ms has passed
+            made.producer.flush()
+    assert [reason.partition(":")[0] for reason in made.reasons] == ["Expiring 1 record(s) for t-0"]
+
+
+@pytest.mark.parametrize("linger_ms", range(25, 125, 10))
+def test_what_falls_due_just_before_a_wait_is_not_slept_through(linger_ms: int) -> None:
+    """The clock moves by 10 ms at every reading, sometimes between sending and waiting."""
+    jumps = count()
+    with LogCluster({"t": 1}) as cluster:
+        settings = NO_TIMERS | {"linger.ms": str(linger_ms)}
+        sender = Sender(cluster, settings, partial(Network, clock=lambda: next(jumps) / 100))
+        with sender.network:
+            sender.producer.send("t", None, b"v")
+            while sender.producer.has_pending:
+                sender.producer.poll(FOREVER_MS)
+        assert cluster.values() == [b"v"]
+
+
+def test_the_buffer_has_a_limit() -> None:
+    settings = {"buffer_memory": "1000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
+    with (
+        LogCluster({"t": 1}, troubles=[DROP] * 1000) as cluster,
+        sender(cluster, **settings) as made,
+        pytest.raises(Failure, match="Failed to allocate 200 bytes within the configured max blocking time 50 ms"),
+    ):
+        made.producer.send_values("t", VALUES)
+
+
+def test_a_small_buffer_is_enough() -> None:
+    with LogCluster({"t": 1}) as cluster:
+        producer = sent(cluster, buffer_memory="600")
+        assert cluster.values() == VALUES
+    assert producer.failed == []
+
+
+@pytest.mark.parametrize("codec", ["gzip", "snappy", "lz4", "zstd"])
+def test_compressed_batches_arrive(codec: str) -> None:
+    with LogCluster({"t": 1}) as cluster:
+        sent(cluster, compression_type=codec)
+        assert cluster.values() == VALUES
+        assert len(cluster.logs["t", 0].batches) > 5
+
+
+def test_nobody_listens() -> None:
+    with LogCluster({}) as cluster:
+        pass
+    with pytest.raises(Unreachable) as unreachable:
+        Sender(cluster, {})
+    assert unreachable.value.message == f"No broker answers at {cluster.bootstrap}"
+    assert "kcli cluster up" in (unreachable.value.advice or "")
+
+
+def test_marks_come_back_with_their_records() -> None:
+    """Also when a batch had to be split, and when records of one call went into several batches."""
+    with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="400") as made:
+        made.producer.send_values("t", VALUES[:100], mark="bulk")
+        made.producer.send("t", b"k", b"v", mark="one", index=5)
+        made.producer.flush()
+        assert cluster.values() == [*VALUES[:100], b"v"]
+    bulk = (range(first, first + count) for mark, first, count in made.marks if mark == "bulk")
+    assert sorted(chain(*bulk)) == list(range(100))
+    assert [row for row in made.marks if row.mark == "one"] == [("one", 5, 1)]
+
+
+@pytest.mark.parametrize(("rack", "partitions"), [("b", {1, 3}), ("elsewhere", {0, 1, 2, 3})])
+def test_records_without_a_key_prefer_leaders_in_the_clients_rack(rack: str, partitions: set[int]) -> None:
+    """KIP-1123."""
+    with LogCluster({"t": 4}, nodes=2) as cluster:
+        cluster.racks = {0: "a", 1: "b"}
+        sent(cluster, partitioner_rack_aware="true", client_rack=rack)
+    assert {index for (_, index), log in cluster.logs.items() if log.values()} == partitions
+
+
+def test_a_rack_aware_partitioner_needs_a_rack() -> None:
+    with pytest.raises(Failure, match=r"client\.rack must be provided if partitioner\.rack\.aware is enabled"):
+        ProducerSettings.of({"partitioner.rack.aware": "true"})

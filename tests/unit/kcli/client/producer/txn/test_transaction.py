@@ -1,0 +1,205 @@
+"""The state machine of a transactional producer: its requests after each response."""
+
+import pytest
+
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.producer.txn.transaction import (
+    AddPartitions,
+    EndTransaction,
+    FindCoordinator,
+    InitProducerId,
+    Phase,
+    ProducerEpoch,
+    Transaction,
+)
+from kcli.errors import Failure, Refused
+
+SETTINGS = ProducerSettings(transactional_id="x")
+T0, T1 = ("t", 0), ("t", 1)
+ME, NEXT = ProducerEpoch(7, 3), ProducerEpoch(7, 4)
+NODE, OTHER = 1, 2
+
+
+def ready(*, implicit: bool) -> Transaction:
+    transaction = Transaction(SETTINGS)
+    assert transaction.on_time(0) == [FindCoordinator("x")]
+    assert transaction.on_coordinator(0, 0, NODE) == [InitProducerId(ProducerEpoch())]
+    assert transaction.on_producer_id(0, 0, ME, implicit=implicit) == []
+    assert (transaction.phase, transaction.coordinator, transaction.producer) == (Phase.READY, NODE, ME)
+    return transaction
+
+
+def open_(*, implicit: bool) -> Transaction:
+    transaction = ready(implicit=implicit)
+    transaction.begin()
+    return transaction
+
+
+def written(*, implicit: bool) -> Transaction:
+    """A transaction with records in T0."""
+    one = open_(implicit=implicit)
+    if not one.may_write(T0):
+        assert one.on_time(0) == [AddPartitions(ME, (T0,))]
+        assert one.on_partitions_added(0, {T0: 0}) == []
+    assert one.may_write(T0)
+    return one
+
+
+def test_in_the_old_way_partitions_are_announced_before_they_are_written() -> None:
+    one = open_(implicit=False)
+    assert (one.may_write(T1), one.may_write(T0)) == (False, False)
+    assert one.on_time(0) == [AddPartitions(ME, (T0, T1))]
+    assert one.on_time(10) == []
+    assert not one.may_write(T0)
+    assert one.on_partitions_added(10, {T0: 0, T1: 0}) == []
+    assert (one.may_write(T1), one.may_write(T0)) == (True, True)
+    one.commit()
+    assert one.on_time(10) == [EndTransaction(ME, committed=True)]
+    assert one.on_transaction_ended(20, 0, ProducerEpoch()) == []
+    assert (one.phase, one.producer) == (Phase.READY, ME)
+    one.begin()
+    assert not one.may_write(T0), "each transaction announces anew"
+
+
+def test_in_the_new_way_the_end_gives_the_next_epoch() -> None:
+    one = open_(implicit=True)
+    assert one.may_write(T0)
+    assert one.is_settled
+    one.commit()
+    assert one.on_time(0) == [EndTransaction(ME, committed=True)]
+    assert not one.is_settled
+    one.on_transaction_ended(20, 0, NEXT)
+    assert (one.phase, one.producer) == (Phase.READY, NEXT)
+
+
+@pytest.mark.parametrize("implicit", [True, False])
+def test_a_transaction_without_anything_needs_no_end(implicit: bool) -> None:
+    one = open_(implicit=implicit)
+    one.commit()
+    assert (one.on_time(0), one.phase) == ([], Phase.READY)
+
+
+def test_a_coordinator_that_moves_is_looked_for_and_asked_again() -> None:
+    transaction = written(implicit=True)
+    transaction.commit()
+    turn = transaction.request_epoch
+    assert transaction.on_time(0) == [EndTransaction(ME, committed=True)]
+    assert transaction.on_transaction_ended(0, 16, ProducerEpoch()) == []
+    assert transaction.request_epoch > turn
+    assert transaction.next_ms == 100
+    assert transaction.on_time(100) == [FindCoordinator("x")]
+    assert transaction.on_coordinator(100, 15, -1) == []
+    assert transaction.on_time(200) == [FindCoordinator("x")]
+    assert transaction.on_coordinator(200, 0, OTHER) == [EndTransaction(ME, committed=True)]
+    assert transaction.on_no_response(200) == []
+    assert transaction.on_time(300) == [FindCoordinator("x")]
+
+
+def test_the_first_partition_waits_but_little_for_the_end_of_the_last_transaction() -> None:
+    one = open_(implicit=False)
+    one.may_write(T0)
+    assert one.on_time(0) == [AddPartitions(ME, (T0,))]
+    assert one.on_partitions_added(0, {T0: 51}) == []
+    assert one.next_ms == 20
+    assert one.on_time(20) == [AddPartitions(ME, (T0,))]
+
+
+@pytest.mark.parametrize("implicit", [True, False])
+def test_after_a_failure_only_an_abort_is_possible(implicit: bool) -> None:
+    transaction = written(implicit=implicit)
+    transaction.fail(Failure("lost"))
+    transaction.fail(Failure("another"))
+    assert not transaction.may_write(T0)
+    transaction.commit()
+    assert (transaction.phase, transaction.on_time(0), transaction.is_settled) == (Phase.OPEN, [], True)
+    assert transaction.failure
+    assert transaction.failure.message == "lost"
+    transaction.abort()
+    assert transaction.on_time(0) == [EndTransaction(ME, committed=False)]
+    if implicit:
+        assert transaction.on_transaction_ended(0, 0, NEXT) == []
+    else:  # numbers are missing in the partition: it needs another epoch
+        assert transaction.on_transaction_ended(0, 0, ProducerEpoch()) == [InitProducerId(ME)]
+        assert transaction.on_producer_id(0, 0, NEXT, implicit=False) == []
+    assert (transaction.phase, transaction.producer, transaction.is_settled) == (Phase.READY, NEXT, True)
+
+
+def test_an_abort_after_success_keeps_the_epoch_of_the_old_way() -> None:
+    transaction = written(implicit=False)
+    transaction.abort()
+    assert transaction.on_time(0) == [EndTransaction(ME, committed=False)]
+    assert transaction.on_transaction_ended(0, 0, ProducerEpoch()) == []
+    assert transaction.phase is Phase.READY
+
+
+@pytest.mark.parametrize("error", [47, 90])
+def test_a_fenced_producer_is_dead(error: int) -> None:
+    transaction = written(implicit=True)
+    transaction.commit()
+    transaction.on_time(0)
+    assert transaction.on_transaction_ended(0, error, ProducerEpoch()) == []
+    assert (transaction.phase, transaction.is_settled, transaction.on_time(1000)) == (Phase.DEAD, True, [])
+    assert isinstance(transaction.failure, Refused)
+    assert transaction.failure.code == 90
+    transaction.abort()
+    assert transaction.phase is Phase.DEAD
+
+
+def test_a_topic_that_is_denied_costs_the_transaction() -> None:
+    one = open_(implicit=False)
+    one.may_write(T0)
+    one.may_write(T1)
+    one.on_time(0)
+    assert one.on_partitions_added(0, {T0: 55, T1: 29}) == []
+    assert one.phase is Phase.OPEN
+    assert isinstance(one.failure, Refused)
+    assert one.failure.code == 29
+    one.abort()
+    assert (one.on_time(0), one.phase) == ([], Phase.READY)
+
+
+def test_an_abort_does_not_overtake_what_is_under_way() -> None:
+    one = open_(implicit=False)
+    one.may_write(T0)
+    assert one.on_time(0) == [AddPartitions(ME, (T0,))]
+    one.abort()
+    assert one.on_time(0) == []
+    assert one.on_partitions_added(5, {T0: 0}) == [EndTransaction(ME, committed=False)]
+
+
+def test_what_was_not_announced_after_all_needs_no_end() -> None:
+    one = open_(implicit=False)
+    one.may_write(T0)
+    one.on_time(0)
+    one.abort()
+    assert one.on_partitions_added(5, {T0: 51}) == []
+    assert one.phase is Phase.READY
+
+
+def test_what_may_have_been_announced_is_ended() -> None:
+    one = open_(implicit=False)
+    one.may_write(T0)
+    one.on_time(0)
+    one.abort()
+    one.on_no_response(5)
+    assert one.on_time(105) == [FindCoordinator("x")]
+    assert one.on_coordinator(105, 0, NODE) == [EndTransaction(ME, committed=False)]
+
+
+def test_a_producer_that_the_coordinator_has_forgotten_begins_anew() -> None:
+    transaction = written(implicit=True)
+    transaction.abort()
+    transaction.on_time(0)
+    assert transaction.on_transaction_ended(0, 49, ProducerEpoch()) == [InitProducerId(ME)]
+    assert transaction.on_producer_id(0, 0, ProducerEpoch(8, 0), implicit=True) == []
+    assert (transaction.phase, transaction.producer) == (Phase.READY, ProducerEpoch(8, 0))
+
+
+def test_a_time_out_that_is_too_long_is_told() -> None:
+    transaction = Transaction(SETTINGS)
+    transaction.on_time(0)
+    transaction.on_coordinator(0, 0, NODE)
+    assert transaction.on_producer_id(0, 50, ProducerEpoch(), implicit=True) == []
+    assert transaction.phase is Phase.DEAD
+    assert isinstance(transaction.failure, Refused)
+    assert transaction.failure.code == 50

@@ -1,0 +1,70 @@
+"""A client notices when an address of its metadata leads to another broker (KIP-1242)."""
+
+import pytest
+
+from kcli.client.transport import cluster_check
+from kcli.errors import Setup
+from tests.support.log_broker import LogCluster
+from tests.support.scripted import ScriptedBroker
+from tests.unit.kcli.client.admin.test_admin import admin
+from tests.unit.kcli.client.producer.test_producer import sender
+
+
+def named_brokers(broker: ScriptedBroker) -> list[tuple[str | None, int]]:
+    """The cluster and node of each request that names them."""
+    requests = [request for name, version, request in broker.asked if (name, version) == ("ApiVersions", 5)]
+    return [(request.cluster_id, request.node_id) for request in requests]
+
+
+def test_only_addresses_of_the_metadata_are_checked() -> None:
+    with LogCluster({"t": 2}, nodes=2, checks_clients=True) as cluster, sender(cluster) as made:
+        made.producer.send("t", None, b"a", partition=1)
+        made.producer.flush()
+    assert [named_brokers(node) for node in cluster.nodes] == [[], [("c", 1)]]
+    assert (made.delivered, made.told) == (1, [])
+
+
+def test_a_producer_returns_to_its_bootstrap_servers_and_writes_nothing_to_another_cluster() -> None:
+    with LogCluster({"t": 2}, nodes=2) as cluster, LogCluster({"t": 2}, checks_clients=True) as other:
+        cluster.advertised[1] = other.nodes[0].address
+        with sender(cluster) as made:
+            made.producer.send("t", None, b"a", partition=1)
+            while cluster.nodes[0].connections < 2:
+                made.producer.poll(100)
+            cluster.advertised[1] = cluster.nodes[1].address
+            made.producer.flush()
+    assert (cluster.values(), other.produce_requests) == ([b"a"], 0)
+    assert made.told == [
+        f"The broker at {other.bootstrap} is not broker 1 of the cluster c; trying again",
+        "If this lasts, correct advertised.listeners of broker 1, or what forwards that address.",
+    ]
+
+
+def test_an_admin_client_returns_to_its_bootstrap_servers() -> None:
+    with LogCluster({}, nodes=2, checks_clients=True) as cluster, admin(cluster.nodes[0]) as kafka:
+        cluster.advertised[0] = cluster.nodes[1].address
+        with pytest.raises(cluster_check.WrongBroker, match="is not broker 0 of the cluster c"):
+            kafka.api_versions(0)
+        cluster.advertised[0] = cluster.nodes[0].address
+        assert kafka.api_versions(0)
+        assert cluster.nodes[0].connections == 3  # twice as a bootstrap server, then as broker 0
+
+
+@pytest.mark.parametrize("settings", [{cluster_check.SETTING: "false"}, {"metadata.recovery.strategy": "none"}])
+def test_the_check_can_be_turned_off(settings: dict[str, str]) -> None:
+    with LogCluster({}, nodes=2, checks_clients=True) as cluster, admin(cluster.nodes[0], settings=settings) as kafka:
+        cluster.advertised[0] = cluster.nodes[1].address
+        assert kafka.api_versions(0)
+    assert named_brokers(cluster.nodes[1]) == []
+
+
+def test_an_older_broker_is_not_asked() -> None:
+    versions = {"ApiVersions": (0, 4), "Metadata": (0, 13)}
+    with LogCluster({}, nodes=2, versions=versions) as cluster, admin(cluster.nodes[0]) as kafka:
+        assert kafka.api_versions(1)
+    assert [version for _, version, _ in cluster.nodes[1].asked] == [0]
+
+
+def test_an_invalid_value_is_refused() -> None:
+    with pytest.raises(Setup, match="Expected value to be either true or false"):
+        cluster_check.is_enabled({cluster_check.SETTING: "no"})

@@ -1,0 +1,73 @@
+"""Every wait for a response ends, also if single bytes arrive."""
+
+import struct
+from collections.abc import Callable
+
+import pytest
+
+from kcli.client.admin import metrics_listener
+from kcli.client.admin.blocking_connection import BlockingConnection, Ports
+from kcli.client.pipeline.broker_connection import open_connection
+from kcli.client.transport import sockets
+from kcli.client.transport.deadlines import in_seconds
+from kcli.errors import Unreachable
+from kcli_protocol.messages.metadata import MetadataRequest
+from tests.support.dripping import dripping
+from tests.unit.kcli.client.transport.test_sockets import VERSIONS, WELCOME, plain
+
+TIMEOUT_S = 0.3
+SOME_FRAME = struct.pack(">ii", 400, 0)
+TLS = {"security.protocol": "SSL"}
+METADATA_ONLY = struct.pack(">hi3h", 0, 1, 3, 0, 13)
+
+
+def log_in(port: int) -> object:
+    return sockets.open_session(("127.0.0.1", port), plain(), TIMEOUT_S)
+
+
+def encrypt(port: int) -> object:
+    return sockets.open_session(("127.0.0.1", port), TLS, TIMEOUT_S)
+
+
+def produce_or_consume(port: int) -> object:
+    return open_connection(("127.0.0.1", port), {}, TIMEOUT_S)
+
+
+def administer(port: int) -> object:
+    wire = BlockingConnection(("127.0.0.1", port), {}, TIMEOUT_S, TIMEOUT_S, Ports())
+    try:
+        return wire.request([MetadataRequest(None)], TIMEOUT_S)
+    finally:
+        wire.close()
+
+
+def read_metrics(port: int) -> object:
+    return metrics_listener.samples("127.0.0.1", port, ("kafka",), TIMEOUT_S)
+
+
+@pytest.mark.parametrize(
+    ("connect", "begin", "answers", "complaint"),
+    [
+        (log_in, SOME_FRAME, [], "did not answer the SASL handshake in time"),
+        (log_in, SOME_FRAME, [VERSIONS, WELCOME], "did not answer the SASL handshake in time"),
+        (encrypt, bytes([22, 3, 3, 64, 0]), [], "did not answer the TLS handshake in time"),
+        (produce_or_consume, SOME_FRAME, [], "did not answer ApiVersions within 0.3 s"),
+        (administer, SOME_FRAME, [], "did not answer ApiVersions within 0.3 s"),
+        (administer, SOME_FRAME, [METADATA_ONLY], "did not answer Metadata within 0.3 s"),
+        (read_metrics, b"HTTP/1.1 200 OK\r\nX: ", [], "has not sent its metrics within 0.3 s"),
+        (read_metrics, b"HTTP/1.1 200 OK\r\n\r\n", [], "has not sent its metrics within 0.3 s"),
+    ],
+)
+def test_an_answer_that_drips_is_given_up_at_the_deadline(
+    connect: Callable[[int], object], begin: bytes, answers: list[bytes], complaint: str
+) -> None:
+    with dripping(begin, *answers) as port, pytest.raises(Unreachable) as given_up:
+        connect(port)
+    assert complaint in given_up.value.message
+
+
+@pytest.mark.parametrize(
+    ("seconds", "words"), [(29.6622, "30 s"), (10, "10 s"), (2.5, "2.5 s"), (0.3, "0.3 s"), (9.96, "10 s")]
+)
+def test_waits_are_told_in_round_numbers(seconds: float, words: str) -> None:
+    assert in_seconds(seconds) == words

@@ -1,0 +1,343 @@
+"""Connections with TLS, PLAIN and SCRAM, and refused settings."""
+
+import shutil
+import socket
+import ssl
+import struct
+import subprocess
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from kcli.client.admin.blocking_connection import BlockingConnection, Ports
+from kcli.client.pipeline.broker_connection import open_connection
+from kcli.client.transport import sockets
+from kcli.client.transport.deadlines import Deadline, receive
+from kcli.errors import HungUp, Setup, Unreachable
+
+
+def plain(password: str = "pencil") -> dict[str, str]:
+    jaas = f"x.PlainLoginModule required username='user' password='{password}';"
+    return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas}
+
+
+@pytest.mark.parametrize(
+    ("settings", "complaint"),
+    [
+        ({"security.protocol": "TLS"}, "security.protocol: TLS is not one of PLAINTEXT, SSL"),
+        ({"security.protocol": "SASL_PLAINTEXT"}, "sasl.mechanism is not set"),
+        ({"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "DIGEST-MD5"}, "DIGEST-MD5 is not supported"),
+        (
+            {
+                "security.protocol": "SASL_PLAINTEXT",
+                "sasl.mechanism": "OAUTHBEARER",
+                "sasl.login.callback.handler.class": "a.OAuthBearerLoginCallbackHandler",
+            },
+            "sasl.oauthbearer.token.endpoint.url is not set",
+        ),
+        ({"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN"}, "sasl.jaas.config has no username"),
+        ({"security.protocol": "SSL", "ssl.truststore.type": "BCFKS"}, "ssl.truststore.type=BCFKS is not supported"),
+        ({"security.protocol": "SSL", "ssl.keystore.key": "x"}, "ssl.keystore.key has nothing in PEM"),
+        ({"security.protocol": "SSL", "ssl.truststore.certificates": "x"}, "certificates has no certificate"),
+        ({"security.protocol": "SSL", "ssl.truststore.location": "/no"}, "Cannot use the TLS files /no: "),
+        (
+            {"security.protocol": "SSL", "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256"},
+            "ssl.cipher.suites has some of the cipher suites of TLS 1.3",
+        ),
+        ({"security.protocol": "SSL", "ssl.enabled.protocols": "TLSv1"}, "=TLSv1 leaves no TLS version"),
+        ({"send.buffer.bytes": "1k"}, "Invalid value 1k for configuration send.buffer.bytes: Not a number of type INT"),
+        ({"receive.buffer.bytes": "0"}, "Value must be above 0, or -1"),
+        ({"receive.buffer.bytes": "-2"}, "configuration receive.buffer.bytes: Value must be above 0, or -1"),
+        (plain() | {"sasl.login.class": "x.Login"}, "sasl.login.class is not supported"),
+    ],
+)
+def test_settings_that_do_not_hold_are_refused_before_connecting(settings: dict[str, str], complaint: str) -> None:
+    with pytest.raises(Setup) as refused:
+        connect(("localhost", 1), settings, 5)
+    assert complaint in refused.value.message
+
+
+@pytest.mark.parametrize(
+    "connect", [sockets.open_session, open_connection, lambda *given: BlockingConnection(*given, 5, Ports())]
+)
+def test_a_name_that_no_request_has_room_for_is_refused(connect: Callable[..., object]) -> None:
+    settings = plain() | {"client.id": 40_000 * "x"}
+    with broker(VERSIONS) as (port, _), pytest.raises(Setup, match=r"client\.id has 40000 characters"):
+        connect(("127.0.0.1", port), settings, 5)
+
+
+@pytest.mark.parametrize(("asked", "expected"), [("7000", 7000), ("-1", None)])
+def test_buffers_are_as_large_as_is_asked_for(asked: str, expected: int | None) -> None:
+    """Linux reports twice the requested size, and has a minimum."""
+    settings = {"send.buffer.bytes": asked, "receive.buffer.bytes": asked}
+    options = [socket.SO_SNDBUF, socket.SO_RCVBUF]
+    with broker() as (port, _), connect(("localhost", port), settings, 5) as opened:
+        sizes = [opened.getsockopt(socket.SOL_SOCKET, option) for option in options]
+    with broker() as (port, _), connect(("localhost", port), {}, 5) as opened:
+        usual = [opened.getsockopt(socket.SOL_SOCKET, option) for option in options]
+    assert sizes == (usual if expected is None else [2 * expected] * 2)
+
+
+def connect(address: tuple[str, int], settings: Mapping[str, str], timeout_s: float) -> socket.socket:
+    return sockets.open_session(address, settings, timeout_s).socket
+
+
+@contextmanager
+def broker(
+    *answers: bytes, key: Path | None = None, certificate: Path | None = None, clients: Path | None = None
+) -> Iterator[tuple[int, list[bytes]]]:
+    """A port that answers each received frame with the next of these frames; returns the received ones, too.
+
+    clients  whose certificates it asks clients for
+    """
+    got: list[bytes] = []
+    listener = socket.create_server(("127.0.0.1", 0))
+
+    def serve() -> None:
+        try:
+            connection, _ = listener.accept()
+            context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+            if key and certificate:
+                context.load_cert_chain(certificate, key)
+            if clients:
+                context.load_verify_locations(clients)
+                context.verify_mode = ssl.CERT_REQUIRED
+            with connection, context.wrap_socket(connection, server_side=True) if key else connection as spoken:
+                for answer in answers:
+                    (size,) = struct.unpack(">i", receive(spoken, 4, Deadline(60)))
+                    got.append(bytes(receive(spoken, size, Deadline(60))))
+                    spoken.sendall(struct.pack(">i", len(answer) + 4) + got[-1][4:8].ljust(4, b"\0") + answer)
+        except OSError:
+            return  # the client hung up, which is what some of these tests are about
+
+    thread = threading.Thread(target=serve)
+    thread.start()
+    try:
+        yield listener.getsockname()[1], got
+    finally:
+        listener.shutdown(socket.SHUT_RDWR)
+        thread.join()
+        listener.close()
+
+
+VERSIONS = struct.pack(">hi6h", 0, 2, 17, 0, 1, 36, 0, 2)
+WELCOME = struct.pack(">hih5s", 0, 1, 5, b"PLAIN")
+DONE = struct.pack(">hhiq", 0, -1, 0, 60_000)
+
+
+def test_plain_says_name_and_password() -> None:
+    with broker(VERSIONS, WELCOME, DONE) as (port, got):
+        connect(("localhost", port), plain() | {"client.id": "me"}, 5).close()
+    assert got == [
+        struct.pack(">hhih2s", 18, 0, 0, 2, b"me"),
+        struct.pack(">hhih2sh5s", 17, 1, 0, 2, b"me", 5, b"PLAIN"),
+        struct.pack(">hhih2si", 36, 1, 0, 2, b"me", 12) + b"\0user\0pencil",
+    ]
+
+
+def test_an_old_broker_is_asked_in_its_own_version() -> None:
+    """SaslAuthenticate has version 1 since Kafka 2.2; an older broker closes the connection."""
+    versions = struct.pack(">hi6h", 0, 2, 17, 0, 1, 36, 0, 0)
+    with broker(versions, WELCOME, DONE[:8]) as (port, got):
+        session = sockets.open_session(("localhost", port), plain(), 5)
+    session.socket.close()
+    assert session.lifetime_ms == 0
+    assert got[2][:4] == struct.pack(">hh", 36, 0)
+
+
+def test_a_session_says_when_it_ends() -> None:
+    """KIP-368"""
+    with broker(VERSIONS, WELCOME, DONE) as (port, _):
+        session = sockets.open_session(("localhost", port), plain(), 5)
+    session.socket.close()
+    assert session.lifetime_ms == 60_000
+
+
+def test_a_password_that_is_refused_is_told_as_the_broker_tells_it() -> None:
+    refusal = struct.pack(">hh5siq", 58, 5, b"wrong", 0, 0)
+    with (
+        broker(VERSIONS, WELCOME, refusal) as (port, _),
+        pytest.raises(Setup, match=r"Authentication at localhost:\d+ failed: wrong"),
+    ):
+        connect(("localhost", port), plain(), 5)
+
+
+def test_a_mechanism_that_is_refused_is_told_with_those_that_are_not() -> None:
+    refusal = struct.pack(">hih5sh4s", 33, 2, 5, b"SCRAM", 4, b"NULL")
+    with (
+        broker(VERSIONS, refusal) as (port, _),
+        pytest.raises(Setup, match="does not support PLAIN, only SCRAM, NULL"),
+    ):
+        connect(("localhost", port), plain(), 5)
+
+
+@pytest.mark.parametrize("answers", [(), (VERSIONS,), (VERSIONS, WELCOME)])
+def test_a_hang_up_during_a_handshake_passes(answers: tuple[bytes, ...]) -> None:
+    """As in Kafka's NetworkClient, only an explicit refusal is final."""
+    with broker(*answers) as (port, _), pytest.raises(HungUp, match="closed the connection during the SASL handshake"):
+        connect(("localhost", port), plain(), 5)
+
+
+def test_a_balancer_without_brokers_hangs_up_on_tls() -> None:
+    def hang_up() -> None:
+        connection, _ = listener.accept()
+        connection.recv(10_000)
+        connection.close()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        thread = threading.Thread(target=hang_up)
+        thread.start()
+        with pytest.raises(HungUp, match="closed the connection during the TLS handshake"):
+            connect(("localhost", listener.getsockname()[1]), {"security.protocol": "SSL"}, 5)
+        thread.join()
+
+
+def test_a_broker_that_is_silent_during_the_handshake_is_told() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        with pytest.raises(Unreachable, match="did not answer the SASL handshake in time"):
+            connect(("localhost", port), plain(), 0.05)
+        with pytest.raises(Unreachable, match="did not answer the TLS handshake in time"):
+            connect(("localhost", port), {"security.protocol": "SSL"}, 0.05)
+
+
+@pytest.fixture(scope="session")
+def identity(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
+    """A key and a certificate for localhost, trusted only by these tests."""
+    if not shutil.which("openssl"):
+        pytest.skip("no openssl on this machine to make a certificate with")
+    folder = tmp_path_factory.mktemp("tls")
+    key, certificate = folder / "key.pem", folder / "certificate.pem"
+    subprocess.run(
+        [
+            *(
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:P-256",
+                "-nodes",
+                "-days",
+                "2",
+            ),
+            *("-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"),
+            *("-keyout", str(key), "-out", str(certificate)),
+        ],
+        check=True,
+        capture_output=True,
+    )
+    return key, certificate
+
+
+def test_tls_carries_sasl(identity: tuple[Path, Path]) -> None:
+    key, certificate = identity
+    settings = plain() | {"security.protocol": "SASL_SSL", "ssl.truststore.location": str(certificate)}
+    with (
+        broker(VERSIONS, WELCOME, DONE, key=key, certificate=certificate) as (port, got),
+        connect(("localhost", port), settings, 5) as opened,
+    ):
+        assert isinstance(opened, ssl.SSLSocket)
+    assert len(got) == 3
+
+
+def test_a_certificate_may_be_in_the_settings(identity: tuple[Path, Path]) -> None:
+    key, certificate = identity
+    settings = plain() | {"security.protocol": "SASL_SSL", "ssl.truststore.certificates": certificate.read_text()}
+    with broker(VERSIONS, WELCOME, DONE, key=key, certificate=certificate) as (port, _):
+        connect(("localhost", port), settings, 5).close()
+
+
+@pytest.mark.parametrize(
+    ("host", "trust", "check", "fails"),
+    [
+        ("localhost", True, {}, False),
+        ("127.0.0.1", True, {}, True),
+        ("127.0.0.1", True, {"ssl.endpoint.identification.algorithm": ""}, False),
+        ("localhost", False, {}, True),
+        ("localhost", False, {"ssl.endpoint.identification.algorithm": ""}, True),
+    ],
+)
+def test_a_broker_must_prove_its_name_by_somebody_trusted(
+    host: str, trust: bool, check: Mapping[str, str], fails: bool, identity: tuple[Path, Path]
+) -> None:
+    key, certificate = identity
+    settings = {"security.protocol": "SSL", **check} | ({"ssl.truststore.location": str(certificate)} if trust else {})
+    with broker(b"", key=key, certificate=certificate) as (port, _):
+        if fails:
+            with pytest.raises(Setup, match=rf"TLS with {host}:\d+ failed: "):
+                connect((host, port), settings, 5)
+        else:
+            connect((host, port), settings, 5).close()
+
+
+@pytest.mark.parametrize(
+    ("asked", "version"),
+    [({}, "TLSv1.3"), ({"ssl.enabled.protocols": "TLSv1.2"}, "TLSv1.2"), ({"ssl.protocol": "TLSv1.2"}, "TLSv1.2")],
+)
+def test_tls_is_spoken_as_is_asked_for(asked: dict[str, str], version: str, identity: tuple[Path, Path]) -> None:
+    key, certificate = identity
+    settings = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)} | asked
+    with (
+        broker(key=key, certificate=certificate) as (port, _),
+        connect(("localhost", port), settings, 5) as opened,
+    ):
+        assert isinstance(opened, ssl.SSLSocket)
+        assert opened.version() == version
+
+
+def test_a_jaas_text_may_be_quoted_any_way() -> None:
+    for text in ('username="user" password="pen\\"cil"', "password='pen\"cil' username=user"):
+        settings = plain() | {"sasl.jaas.config": f"x required {text};"}
+        with broker(VERSIONS, WELCOME, DONE) as (port, got):
+            connect(("localhost", port), settings, 5).close()
+        assert got[2].endswith(b'\0user\0pen"cil')
+
+
+def test_a_client_shows_its_certificate(identity: tuple[Path, Path], tmp_path: Path) -> None:
+    key, certificate = identity
+    both = tmp_path / "both.pem"
+    both.write_text(key.read_text() + certificate.read_text())
+    trust = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)}
+    inline = {"ssl.keystore.key": key.read_text(), "ssl.keystore.certificate.chain": certificate.read_text()}
+    for ours in ({"ssl.keystore.location": str(both)}, inline):
+        with (
+            broker(b"hello", key=key, certificate=certificate, clients=certificate) as (port, _),
+            connect(("localhost", port), trust | ours, 5) as opened,
+        ):
+            opened.sendall(struct.pack(">i", 0))
+            assert receive(opened, 13, Deadline(5)).endswith(b"hello")
+
+
+def test_a_client_without_a_certificate_is_told_so(identity: tuple[Path, Path]) -> None:
+    """With TLS 1.3 the refusal comes after the handshake, when the connection seems to work."""
+    key, certificate = identity
+    settings = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)}
+    with (
+        broker(b"hello", key=key, certificate=certificate, clients=certificate) as (port, _),
+        connect(("localhost", port), settings, 5) as opened,
+        pytest.raises(ssl.SSLError) as refused,
+    ):
+        opened.recv(1)
+    failure = sockets.early_end(("localhost", port), refused.value, "ApiVersions")
+    assert isinstance(failure, Setup)
+    assert failure.message.endswith("rejects this client: certificate required")
+
+
+def test_an_address_of_a_name_that_swallows_packets_costs_a_moment(monkeypatch: pytest.MonkeyPatch) -> None:
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_server(("127.0.0.1", 0)) as free:
+        waiting = [socket.socket() for _ in range(3)]  # a queue that is full drops what comes
+        for one in waiting:
+            one.setblocking(False)
+            one.connect_ex(full.getsockname())
+        places = [(socket.AF_INET, socket.SOCK_STREAM, 6, "", each.getsockname()) for each in (full, free)]
+        monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: places)
+        monkeypatch.setattr(sockets, "ADDRESS_TIMEOUT_S", 0.05)
+        with connect(("brokers", 9092), {}, 100) as opened:
+            assert (opened.getpeername(), opened.gettimeout()) == (free.getsockname(), 100)
+        for one in waiting:
+            one.close()

@@ -1,0 +1,46 @@
+"""Client metrics: any bytes result in metrics or in a clear error."""
+
+from contextlib import suppress
+
+import pytest
+from hypothesis import given, seed, settings
+from hypothesis import strategies as st
+
+from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
+from kcli.commands.client_metrics import otlp_metrics
+from kcli.errors import Failure
+from kcli_protocol.records.batch import ZSTD
+from kcli_protocol.records.compression import compress
+from tests.support.world_telemetry import field, metric
+
+SOUND = field(1, field(2, metric("latency{node=1}=0.25") + metric("requests=5")))
+
+
+def push(data: bytes, codec: int = 0) -> ClientTelemetry:
+    return ClientTelemetry(0, "id", "shop", "java 4.3.1", "10.0.0.7:4711", False, codec, data)
+
+
+def test_metrics_have_names_tags_and_values() -> None:
+    expected = (ClientMetric("latency", (("node", "1"),), 0.25), ClientMetric("requests", (), 5))
+    assert otlp_metrics.metrics(push(SOUND)) == expected
+
+
+@seed(1)
+@settings(max_examples=300, deadline=None, database=None)
+@given(
+    st.integers(0, len(SOUND) - 1), st.binary(max_size=12), st.integers(0, 12), st.integers(0, 5) | st.integers(-9, 99)
+)
+def test_damaged_bytes_are_read_or_refused(at: int, written: bytes, left_out: int, codec: int) -> None:
+    data = SOUND[:at] + written + SOUND[at + left_out :]
+    with suppress(Failure):
+        assert all(isinstance(metric, ClientMetric) for metric in otlp_metrics.metrics(push(data, codec)))
+
+
+def test_a_number_without_an_end_is_refused_at_once() -> None:
+    with pytest.raises(Failure, match="a number does not end"):
+        otlp_metrics.metrics(push(b"\xff" * (8 << 20)))
+
+
+def test_a_small_push_that_unpacks_to_much_is_refused() -> None:
+    with pytest.raises(Failure, match="are larger than 16 MB"):
+        otlp_metrics.metrics(push(compress(ZSTD, bytes(17 << 20)), ZSTD))

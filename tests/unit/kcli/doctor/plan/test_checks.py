@@ -1,0 +1,257 @@
+"""Checks that golden texts cannot describe: connection problems, clocks, and comparisons of two snapshots."""
+
+from collections.abc import Mapping
+
+import pytest
+
+from kcli.client.model import Broker, Cluster, Partition, Quorum, QuorumReplica, Topic, TopicDescription
+from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.doctor import plan as doctor
+from kcli.doctor import render
+from kcli.doctor.model import (
+    CRITICAL,
+    NO_ANSWER,
+    NO_LOGIN,
+    NO_NAME,
+    TOO_SLOW,
+    WARNING,
+    BrokerProcess,
+    ClockReading,
+    ConnectionProblem,
+    DiskSpace,
+    EarlierSnapshots,
+    GroupProgress,
+    LocalMachine,
+    ResourceUse,
+    Snapshot,
+    UnreadPartition,
+)
+from kcli.doctor.plan.capacity import HOUR_MS, LogDirectoryKey, measure_disk_space
+from kcli.report import printable
+from kcli.text.shell_commands import line
+
+NOW, DAY = 1_700_000_000_000, 86_400_000
+ONE = Cluster("c", 1, (Broker(1, "kafka", 9092),))
+TWO = Cluster("c", 1, (Broker(1, "kafka1", 9092), Broker(2, "localhost", 9093)))
+HERE = {"localhost:29092": None}
+
+
+def findings(check: str, **parts) -> list[str]:
+    """What a check finds in a snapshot: severity and message of each finding, then its advice."""
+    findings = doctor.run_checks(Snapshot(NOW, **parts), [check])
+    texts = [(f"{finding.severity}: {finding.message}", finding) for finding in findings]
+    texts += [(finding.advice or "", finding) for finding in findings]
+    return [render.format_message(text, finding.facts) for text, finding in texts]
+
+
+def test_a_single_broker_should_advertise_the_address_that_works() -> None:
+    away = {1: ConnectionProblem(NO_NAME, "unknown host")}
+    assert findings("names", addresses=HERE, cluster=ONE, contact_problems=away) == [
+        "critical: Broker 1 tells clients to connect to kafka:9092, but this host name does not resolve here.",
+        "Set advertised.listeners=PLAINTEXT://localhost:29092 in its server.properties, and restart it. "
+        "Clients on other machines need an address that they can reach, too.",
+    ]
+    assert findings("listeners", addresses=HERE, cluster=ONE, contact_problems=away) == []
+
+
+def test_a_broker_must_not_advertise_localhost_to_other_machines() -> None:
+    away = {2: ConnectionProblem(NO_ANSWER, "refused")}
+    assert findings("listeners", addresses={"kafka1:9092": None}, cluster=TWO, contact_problems=away) == [
+        "critical: Broker 2 tells clients to connect to localhost:9093, but does not answer there.",
+        "This address is each client's own machine. Set advertised.listeners in the broker's server.properties "
+        "to the name of its host.",
+    ]
+
+
+def test_one_of_several_addresses_may_be_wrong() -> None:
+    addresses = {
+        "a:9092": None,
+        "b:9092": ConnectionProblem(NO_NAME, "unknown host"),
+        "c:9092": ConnectionProblem(NO_ANSWER, "refused"),
+    }
+    assert findings("names", addresses=addresses, cluster=TWO)[0].startswith("warning: You connect to b:9092")
+    assert findings("listeners", addresses=addresses, cluster=TWO)[0].startswith("warning: Nothing answers at c:9092")
+
+
+def test_addresses_of_two_clusters_are_reported() -> None:
+    addresses = {"a:9092": None, "b:9092": None}
+    assert findings("listeners", addresses=addresses, clusters={"a:9092": "x", "b:9092": "x"}) == []
+    clusters = {"a:9092": "x", "b:9092": "y"}
+    assert findings("listeners", addresses=addresses, clusters=clusters)[0].endswith("a:9092 of x, b:9092 of y")
+
+
+def test_if_no_broker_answers_every_check_reports_why() -> None:
+    trouble = ConnectionProblem(NO_ANSWER, "No broker answers at a:9092", "Start it.")
+    assert findings("disks", addresses={"a:9092": trouble}) == ["critical: No broker answers at a:9092.", "Start it."]
+
+
+def test_a_failed_login_is_reported_with_its_reason() -> None:
+    trouble = ConnectionProblem(NO_LOGIN, "Authentication at a:9092 failed: invalid {credentials}", "Change ${it}.")
+    assert findings("login", addresses={"a:9092": trouble}) == [
+        "critical: The login fails: Authentication at a:9092 failed: invalid {credentials}.",
+        "Change ${it}.",
+    ]
+
+
+@pytest.mark.parametrize(("days", "severity"), [(30, None), (10, WARNING), (0.5, CRITICAL), (-1, CRITICAL)])
+def test_certificates_that_expire_soon_are_reported(days: float, severity: str | None) -> None:
+    findings = doctor.run_checks(Snapshot(NOW, certificates={1: NOW + round(days * DAY)}), ["login"])
+    assert [one.severity for one in findings] == [severity] * bool(severity)
+
+
+@pytest.mark.parametrize(
+    ("ms", "sentence"),
+    [
+        (NOW + 100, None),
+        (NOW + 65_000, "warning: The clock of controller 1 is 1m 0s ahead of the clock of this machine."),
+        (NOW - 60_000, "warning: The clock of controller 1 is 1m 0s behind the clock of this machine."),
+    ],
+)
+def test_the_clock_of_the_controller_is_compared_with_the_local_clock(ms: int, sentence: str | None) -> None:
+    """It was read between two local readings; a time between these is not a difference."""
+    assert findings("clocks", controller_clock=ClockReading(1, ms, NOW, NOW + 5_000))[:1] == [sentence] * bool(sentence)
+
+
+def test_a_quorum_that_survives_no_further_failure_is_reported() -> None:
+    clock = ClockReading(1, NOW, NOW, NOW)
+    voters = tuple(QuorumReplica(each, "", 0, NOW, NOW - (60_000 if each == 3 else 0)) for each in (1, 2, 3))
+    (sentence, _) = findings("quorum", controller_clock=clock, quorum=Quorum(1, 1, 0, voters, (), ()))
+    assert (
+        sentence == "warning: Down or lagging behind: controller 3, of 3. If another one fails, "
+        "nothing in the cluster can be changed any more."
+    )
+    assert findings("quorum", controller_clock=clock, quorum=Quorum(1, 1, 0, voters[:1], (), ())) == []
+
+
+@pytest.mark.parametrize(("end", "late"), [(-1, True), (9, True), (10, False)])
+def test_a_controller_that_has_not_fetched_from_a_new_leader_may_be_down(end: int, late: bool) -> None:
+    voters = (QuorumReplica(1, "", 10, NOW, NOW), QuorumReplica(2, "", end, -1, -1), QuorumReplica(3, "", 10, NOW, NOW))
+    assert (
+        bool(
+            findings("quorum", controller_clock=ClockReading(1, NOW, NOW, NOW), quorum=Quorum(1, 1, 10, voters, (), ()))
+        )
+        == late
+    )
+    assert findings("quorum", quorum=Quorum(1, 1, 10, voters, (), ())) == []  # Kafka before 3.3 reports no times
+
+
+def test_a_missing_active_controller_is_critical() -> None:
+    assert findings("quorum", has_no_controller=True)[0].startswith("critical: There is no active controller")
+
+
+def disk(usable: int, logs: int = 0, path: str = "/data") -> LogDirectory:
+    return LogDirectory(path, 0, (StoredReplica("t", 0, logs, 0, False),), 1000, usable)
+
+
+def test_two_measurements_forecast_when_a_disk_is_full() -> None:
+    def at(seen_ms: int, *directories: LogDirectory, rooms: Mapping[LogDirectoryKey, DiskSpace] = {}) -> Snapshot:
+        return Snapshot(NOW, seen_ms, directories={1: directories}, earlier=EarlierSnapshots(disk_space=rooms))
+
+    before = measure_disk_space(at(0, disk(510, 100)))
+    assert doctor.run_checks(at(HOUR_MS, disk(510, 100), rooms=before), ["disks"]) == ()
+    assert doctor.run_checks(at(60_000, disk(400, 210), rooms=before), ["disks"]) == ()  # a minute is too short
+    (found,) = doctor.run_checks(at(HOUR_MS, disk(500, 101), rooms=before), ["disks"])
+    assert (found.severity, found.facts["left"], found.facts["logs_grown"]) == (WARNING, 50 * HOUR_MS, 1)
+    (found,) = doctor.run_checks(
+        at(HOUR_MS, disk(140, 800), rooms=measure_disk_space(at(0, disk(150, 790)))), ["disks"]
+    )
+    assert (found.severity, found.commands) == (CRITICAL, (("log-dirs",),))
+
+
+def test_a_disk_that_brokers_share_is_reported_once() -> None:
+    brokers = Cluster("c", 1, (Broker(1, "a", 1), Broker(2, "a", 2), Broker(3, "b", 3)))
+    findings = doctor.run_checks(
+        Snapshot(NOW, cluster=brokers, directories={one: (disk(40),) for one in (1, 2, 3)}), ["disks"]
+    )
+    assert [one.facts["brokers"] for one in findings] == [[1, 2], [3]]
+
+
+def test_two_snapshots_show_whether_a_group_makes_progress() -> None:
+    def at(seen_ms: int, offset: int, earlier: Snapshot | None = None) -> Snapshot:
+        behind = UnreadPartition("t", 0, offset, 0, 100, is_old=True, since_ms=NOW - 3_600_000)
+        return Snapshot(
+            NOW,
+            seen_ms,
+            groups=(GroupProgress("g", "Stable", 1, {("t", 0): offset}, (behind,)),),
+            earlier=EarlierSnapshots(earlier, earlier),
+        )
+
+    def is_stuck(snapshot: Snapshot) -> list[bool]:
+        return ["makes no progress" in check.message for check in doctor.run_checks(snapshot, ["groups"])]
+
+    assert is_stuck(at(10_000, 5, at(0, 5))) == [True]
+    assert is_stuck(at(10_000, 6, at(0, 5))) == [False]
+    assert is_stuck(at(1_000, 5, at(0, 5))) == [False]  # it may not have committed yet
+
+
+def test_a_group_that_is_stuck_in_a_rebalance_is_reported() -> None:
+    """A member that processes records and does not poll delays the rebalance by up to max.poll.interval.ms."""
+
+    def at(seen_ms: int, state: str, offset: int, last: Snapshot | None = None) -> Snapshot:
+        reader = GroupProgress("g", state, 2, {("t", 0): offset}, (UnreadPartition("t", 0, offset, 0, 400),))
+        return Snapshot(NOW, seen_ms, groups=(reader,), earlier=EarlierSnapshots(last))
+
+    before = at(0, "PreparingRebalance", 5)
+    assert findings("groups", groups=before.groups, seen_ms=16_000, earlier=EarlierSnapshots(before)) == [
+        "warning: Group 'g' has been rebalancing for 16 s, and reads nothing until that ends; its lag is 395 records.",
+        "It waits up to max.poll.interval.ms for a member that processes records and does not poll. Its members:",
+    ]
+    new = GroupProgress("new", "Assigning", 2)
+    last = Snapshot(NOW, groups=(new,))
+    sentence = findings("groups", groups=(new,), seen_ms=16_000, earlier=EarlierSnapshots(last))[0]
+    assert sentence == "warning: Group 'new' has been rebalancing for 16 s, and reads nothing until that ends."
+    for later in (at(16_000, "Stable", 5, before), at(16_000, "PreparingRebalance", 6, before)):
+        assert doctor.run_checks(later, ["groups"]) == ()
+
+
+def test_unread_records_past_their_retention_are_reported() -> None:
+    late = GroupProgress(
+        "g", "Stable", 1, {("t", 0): 5}, (UnreadPartition("t", 0, 5, 0, 9, is_old=True, since_ms=NOW - 2 * DAY),)
+    )
+    kept = {"t": {"cleanup.policy": "delete", "retention.ms": str(DAY)}}
+    assert findings("retention", groups=(late,), topic_settings=kept)[0] == (
+        "critical: Records of 't' that group 'g' has not read are past their retention, and may be deleted any time."
+    )
+
+
+def test_partitions_of_a_slow_broker_are_not_offline() -> None:
+    slow = {2: ConnectionProblem(TOO_SLOW, "did not answer within 3 s")}
+    topic = TopicDescription(Topic("t", "", (Partition(0, 2, (2, 1), (2, 1)),)), (), 1, {})
+    assert [
+        check.severity for check in doctor.run_checks(Snapshot(NOW, cluster=TWO, contact_problems=slow), ["listeners"])
+    ] == [WARNING]
+    assert findings("offline", cluster=TWO, contact_problems=slow, topics=(topic,)) == []
+    gone = {2: ConnectionProblem(NO_ANSWER, "refused")}
+    assert findings("offline", cluster=TWO, contact_problems=gone, topics=(topic,))[0].startswith(
+        "critical: The leader, broker 2, cannot be reached"
+    )
+
+
+def test_a_timestamp_is_compared_with_the_local_time_of_its_response() -> None:
+    later = NOW + 20_000
+    assert findings("clocks", broker_clocks=(ClockReading(1, later - 100, NOW, later),)) == []
+    assert findings("clocks", broker_clocks=(ClockReading(1, later + 60_000, NOW, later),))[0].startswith(
+        "warning: Timestamps that were written on broker 1 are up to 1m 0s ahead"
+    )
+
+
+def test_a_process_near_its_file_limit_is_reported() -> None:
+    server = BrokerProcess(1, 77, ResourceUse(90, 100), ResourceUse(10, 100))
+    assert findings("machine", machine=LocalMachine((server,), 1000, 500)) == [
+        "warning: Broker 1 (process 77) has 90 open files and connections; at 100 it fails.",
+        "Raise the limit: LimitNOFILE=100000 in systemd, or ulimit -n.",
+    ]
+    assert (
+        findings("machine", machine=LocalMachine((server._replace(open_files=ResourceUse(10, 100)),), 1000, 500)) == []
+    )
+    assert (
+        "40 bytes of 1.0 kB"
+        in findings("machine", machine=LocalMachine((server._replace(open_files=None),), 1000, 40))[0]
+    )
+
+
+def test_names_are_escaped_in_text_and_quoted_in_commands() -> None:
+    name = "a'b\x1b[2J; rm \u202e"
+    assert printable(name) == r"a'b\x1b[2J; rm \u202e"
+    assert line(["--group", name]) == r"kcli --group $'a\'b\x1b[2J; rm \xe2\x80\xae'"
+    assert line(["--group", "x; rm"]) == "kcli --group 'x; rm'"

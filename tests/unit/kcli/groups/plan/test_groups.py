@@ -1,0 +1,65 @@
+"""Filters for groups and partitions, and the positions of groups."""
+
+import pytest
+
+from kcli.client.model import Broker, Partition, Topic
+from kcli.client.model.groups import CommittedOffset, Group, GroupMember, PartitionProgress
+from kcli.errors import Usage
+from kcli.groups.plan import groups
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [("stable", {"Stable"}), (" STABLE , empty ", {"Stable", "Empty"}), ("dead,", {"Dead"})],
+)
+def test_the_case_of_states_does_not_matter(text: str, expected: set[str]) -> None:
+    assert groups.parse_states(text) == expected
+
+
+@pytest.mark.parametrize("text", ["bogus", " ", "stable,,empty", "stable bogus"])
+def test_an_unknown_state_is_refused(text: str) -> None:
+    with pytest.raises(Usage, match="Invalid state list"):
+        groups.parse_states(text)
+
+
+def test_an_empty_list_of_states_filters_nothing() -> None:
+    """As in Kafka's tool, because Java splits "," into an empty list."""
+    assert groups.parse_states(",") == set(groups.STATES)
+
+
+def test_scopes_are_topics_or_some_of_their_partitions() -> None:
+    assert groups.parse_scopes(["t", "u:2,0,2"]) == (("t", None), ("u", (2, 0)))
+    rows = tuple(Partition(index, 1, (1,), (1,)) for index in range(2))
+    scopes = groups.parse_scopes(["t", "u:5", "t:1"])
+    assert groups.partitions_in(scopes, [Topic("t", "", rows)]) == (("t", 0), ("t", 1), ("u", 5))
+
+
+@pytest.mark.parametrize(
+    ("text", "complaint"),
+    [
+        ("t:x", "Invalid partition 'x' specified in topic arg 't:x''"),
+        ("t:1,", "Invalid partition '' specified in topic arg 't:1,''"),
+        ("t:", "Invalid topic arg 't:', expected topic name and partitions"),
+        ("t:1:2", "Invalid topic arg 't:1:2', expected topic name and partitions"),
+    ],
+)
+def test_partitions_of_a_scope_are_numbers(text: str, complaint: str) -> None:
+    with pytest.raises(Usage) as refused:
+        groups.parse_scopes([text])
+    assert refused.value.message == complaint
+
+
+def test_members_are_sorted_by_partitions_and_unassigned_partitions_come_last() -> None:
+    few = GroupMember("a", None, "c", "h", (("t", 2),))
+    many = GroupMember("b", None, "c", "h", (("t", 0), ("t", 1)))
+    idle = GroupMember("c", None, "c", "h", ())
+    group = Group("g", "Classic", "Stable", "range", (few, idle, many), Broker(1, "h", 1))
+    committed = {("t", 1): CommittedOffset(4), ("u", 0): CommittedOffset(9)}
+    rows = groups.partition_progress(group, committed, {("t", 0): 5, ("t", 1): 6})
+    assert rows == (
+        PartitionProgress("t", 0, None, 5, many),
+        PartitionProgress("t", 1, CommittedOffset(4), 6, many),
+        PartitionProgress("t", 2, None, None, few),
+        PartitionProgress("u", 0, CommittedOffset(9), None, None),
+    )
+    assert [row.lag for row in rows] == [None, 2, None, None]

@@ -1,0 +1,113 @@
+"""Files with offsets: formats that spreadsheets write are accepted, and errors are reported with line and value."""
+
+from contextlib import suppress
+
+import pytest
+from hypothesis import given, seed, settings
+from hypothesis import strategies as st
+
+from kcli.errors import Failure
+from kcli.groups.plan import offset_files, resets
+
+ONE = ("t", 0)
+
+names = st.text(st.characters(codec="utf-8", exclude_categories=["Cc", "Cs", "Zl", "Zp"]), min_size=1).filter(
+    lambda text: text.strip() == text and not text.startswith("\ufeff")
+)
+topics = st.from_regex(r"[A-Za-z0-9._-]{1,30}", fullmatch=True)
+rows = st.dictionaries(st.tuples(topics, st.integers(0, 2**31 - 1)), st.integers(0, 2**63 - 1), min_size=1, max_size=5)
+
+
+@given(st.dictionaries(names, rows, min_size=1, max_size=3))
+def test_a_plan_that_was_exported_can_be_imported(plans: dict[str, offset_files.Plan]) -> None:
+    exported = {group: resets.offset_resets(offsets, {}) for group, offsets in plans.items()}
+    text = offset_files.format_csv(exported, with_group=True)
+    assert offset_files.parse_csv(text, "f", list(plans)) == plans
+    group = next(iter(plans))
+    single = offset_files.format_csv({group: exported[group]}, with_group=False)
+    assert offset_files.parse_csv(single, "f", [group]) == {group: plans[group]}
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("t,0", "f, line 1: it has 2 column"),
+        ("t,0,1\nt,1", "f, line 2: it has 2 column"),
+        ("t,0,1\n\ng,t,1,2", "f, line 3: it has 4 column"),
+        ("t,x,1", r"f, line 1, column 2 \(partition\): 'x' is not a number"),
+        ("g,t,0,-1", r"f, line 1, column 4 \(offset\): '-1' is not a number"),
+        ("t,2147483648,1", r"column 2 \(partition\)"),
+        ("t,0,9223372036854775808", r"column 3 \(offset\)"),
+        ("t,0," + 5_000 * "9", r"column 3 \(offset\): '9{100}\.\.\.' is not a number"),
+        (",0,1", r"f, line 1, column 1 \(topic\): '' is not the name of a topic"),
+        ("t,0,1\nt,0,2", "f, line 2: t-0 is in the file twice"),
+        ('"t,0,1', "f, line 1: "),
+    ],
+)
+def test_an_error_in_a_file_is_reported_with_its_line(text: str, message: str) -> None:
+    with pytest.raises(Failure, match=message):
+        offset_files.parse_csv(text, "f", ["g"])
+
+
+@seed(1)
+@settings(max_examples=300, deadline=None, database=None)
+@given(st.binary(max_size=60) | st.text(",;\t\r\n\"'0123456789at-\ufeff \0", max_size=60).map(str.encode))
+def test_any_bytes_are_parsed_or_refused_with_a_message(data: bytes) -> None:
+    with suppress(Failure):
+        plans = offset_files.parse_csv(offset_files.decode_text(data, "f"), "f", ["a"])
+        assert all(0 <= offset < 1 << 63 for plan in plans.values() for offset in plan.values())
+
+
+def test_rows_of_other_groups_are_ignored() -> None:
+    text = "g,t,0,1\r\nh,t,0,2\r\n"
+    assert offset_files.parse_csv(text, "f", ["g", "k"]) == {"g": {ONE: 1}}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "t;0;5\r\nt;1;6\r\n",
+        "t\t0\t5\rt\t1\t6",
+        "topic,partition,offset\nt,0,5\nt,1,6",
+        "\n,,\n t , 0 , 5 \n\nt,1,6\n,,\n",
+        "g;t;0;5\ng;t;1;6",
+        "sep=;\nt;0;5;\nt;1;6;\n",
+        "GROUP,TOPIC,PARTITION,NEW-OFFSET\ng,t,0,5\ng,t,1,6",
+    ],
+)
+def test_common_formats_and_encodings_are_accepted(text: str) -> None:
+    for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
+        read = offset_files.decode_text(text.encode(encoding), "f")
+        assert offset_files.parse_csv(read, "f", ["g"]) == {"g": {("t", 0): 5, ("t", 1): 6}}
+
+
+@pytest.mark.parametrize("text", ["", "\n", "\ufeff", ",,\n", " "])
+def test_an_empty_file_is_refused(text: str) -> None:
+    with pytest.raises(Failure, match="f is empty"):
+        offset_files.parse_csv(offset_files.decode_text(text.encode(), "f"), "f", ["g"])
+
+
+def test_an_unsupported_encoding_is_refused_with_the_line() -> None:
+    with pytest.raises(Failure, match="f, line 2: it is not UTF-8 text"):
+        offset_files.decode_text("g,t,0,1\nBüro,t,0,1".encode("latin-1"), "f")
+
+
+@pytest.mark.parametrize(("text", "offset"), [("5.0", 5), ("5,00", 5), ("0E+00", 0), ("0.00E+00", 0)])
+def test_a_whole_number_from_a_spreadsheet_is_accepted(text: str, offset: int) -> None:
+    assert offset_files.parse_csv(f"t;0.0;{text}", "f", ["g"]) == {"g": {ONE: offset}}
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        ("t;0;1.23457E+11", "A spreadsheet has rounded it."),
+        ("t;0;1E+03", "A spreadsheet has rounded it."),
+        ("t;0;1.000", "It has separators of thousands."),
+        ('t,0,"1,200"', "It has separators of thousands."),
+        ("Offsets of billing,,\nt,0,1", "If this line is a title, delete it."),
+    ],
+)
+def test_what_a_spreadsheet_has_made_uncertain_is_refused_with_its_cause(text: str, advice: str) -> None:
+    with pytest.raises(Failure) as raised:
+        offset_files.parse_csv(text, "f", ["g"])
+    assert raised.value.advice.startswith(advice)

@@ -1,0 +1,59 @@
+"""Coordinator records are printed as by Apache Kafka 4.3.1, field by field, in every version."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from kcli.errors import Failure
+from kcli.logs.internal_records import coordinator_records
+from kcli.logs.internal_records.coordinator_records import CoordinatorRecord
+
+SCHEMAS = {"group": "GROUPS", "transaction": "TRANSACTIONS", "share": "SHARE_STATE"}
+# What Kafka's own classes wrote and its converters printed: key, value, and the JSON of both.
+RECORDS = Path(__file__).with_name("kafka") / "coordinator_records.txt"
+
+
+def rows() -> list[tuple[str, list[str]]]:
+    found, schema = [], ""
+    for line in RECORDS.read_text().splitlines():
+        if line.startswith("#"):
+            schema = SCHEMAS[line.split()[1]]
+        else:
+            found.append((schema, line.split()))
+    return found
+
+
+@pytest.mark.parametrize(("schema", "row"), rows(), ids=lambda each: each[0] if isinstance(each, list) else "")
+def test_a_record_is_told_as_kafka_tells_it(schema: str, row: list[str]) -> None:
+    key, value, key_json, value_json = row
+    record = coordinator_records.read_coordinator_record(schema, bytes.fromhex(key), bytes.fromhex(value))
+    assert record is not None
+    assert (record.number, record.version) == (int(key[:4], 16), int(value[:4], 16))
+    for told, json_text in ((record.key, key_json), (record.value, value_json)):
+        assert json.dumps(told, separators=(",", ":"), ensure_ascii=False) == json_text
+
+
+def test_what_is_no_such_record() -> None:
+    key = b"\0\2\0\1g"
+    assert coordinator_records.read_coordinator_record("GROUPS", b"\0\x63", None) is None
+    assert coordinator_records.read_coordinator_record("GROUPS", key, None) == CoordinatorRecord(
+        2, {"group": "g"}, -1, None
+    )
+    for broken in ((b"\0", None), (key, b""), (key, b"\0\x63"), (key[:-1], None), (key, b"\0\3\0")):
+        with pytest.raises(Failure):
+            coordinator_records.read_coordinator_record("GROUPS", *broken)
+
+
+def test_a_transaction_that_has_no_partitions_yet() -> None:
+    value = bytes.fromhex("0000" + "00" * 15 + "ffffffff" + "00" * 16)
+    record = coordinator_records.read_coordinator_record("TRANSACTIONS", b"\0\0\0\1t", value)
+    assert record is not None
+    assert record.value is not None
+    assert record.value["transactionPartitions"] is None
+
+
+@pytest.mark.parametrize(("number", "name"), [(1, "Ongoing"), (5, "CompleteAbort"), (9, "9"), (-1, "-1")])
+def test_the_status_of_a_transaction_is_printed_by_its_name(number: int, name: str) -> None:
+    record = CoordinatorRecord(0, {"transactionalId": "t"}, 1, {"producerId": 7, "transactionStatus": number})
+    assert record.with_status_name().value == {"producerId": 7, "transactionStatus": name}

@@ -1,0 +1,260 @@
+"""Plans of moves: they are valid, copy as little as possible, respect racks, and need no second plan."""
+
+from collections.abc import Callable
+from itertools import combinations, product
+
+import pytest
+from hypothesis import example, given, settings
+from hypothesis import strategies as st
+
+from kcli.client.model import Broker, TopicPartition
+from kcli.commands.reassign_partitions.plan.balancing import balance, balance_leaders
+from kcli.errors import Failure
+from kcli.reassignments.model import PlacementRule, ReplicaLayout, Replicas
+from kcli.reassignments.plan.replica_placement import BrokerLoads, apply_rules, drain, set_replication_factor
+
+RACKS = ("a", "b", "c", None)
+
+
+@st.composite
+def layouts(draw: st.DrawFn, brokers: int = 6, partitions: int = 8, racks: bool = True) -> ReplicaLayout:
+    ids = range(1, draw(st.integers(2, brokers)) + 1)
+    rack = st.sampled_from(RACKS if racks else (None,))
+    rows: dict[TopicPartition, Replicas] = {}
+    sizes = {}
+    for index in range(draw(st.integers(1, partitions))):
+        key = (draw(st.sampled_from(["orders", "audit"])), index)
+        rows[key] = tuple(draw(st.lists(st.sampled_from(ids), min_size=1, max_size=min(4, len(ids)), unique=True)))
+        sizes[key] = draw(st.integers(0, 100))
+    return ReplicaLayout({number: Broker(number, f"h{number}", 9092, draw(rack)) for number in ids}, rows, sizes)
+
+
+def text(rows: str, brokers: str = "1 2 3 4", sizes: str = "") -> ReplicaLayout:
+    """`0:12 1:23`: partition 0 on brokers 1 and 2, and so on; brokers as `1 2a`, in racks; sizes as `0:100`."""
+    parts = [row.split(":") for row in rows.split()]
+    known = {int(word[0]): Broker(int(word[0]), "h", 9092, word[1:] or None) for word in brokers.split()}
+    weights = {("t", int(row.split(":")[0])): int(row.split(":")[1]) for row in sizes.split()}
+    return ReplicaLayout(known, {("t", int(index)): tuple(map(int, row)) for index, row in parts}, weights)
+
+
+def moves_text(moves: dict[TopicPartition, Replicas]) -> str:
+    return " ".join(f"{key[1]}:{''.join(map(str, moves[key]))}" for key in sorted(moves))
+
+
+def copies(layout: ReplicaLayout, moves: dict[TopicPartition, Replicas]) -> int:
+    return sum(len({*row} - {*layout.partitions[key]}) for key, row in moves.items())
+
+
+def racks_of(layout: ReplicaLayout, replicas: Replicas) -> int:
+    loads = BrokerLoads(layout)
+    return len({loads.rack(broker) for broker in replicas})
+
+
+def check_moves(layout: ReplicaLayout, moves: dict[TopicPartition, Replicas]) -> None:
+    for key, row in moves.items():
+        assert len({*row}) == len(row), "a duplicate broker"
+        assert {*row} <= layout.brokers.keys() | {*layout.partitions[key]}, "an unknown broker"
+        assert row != layout.partitions[key], "a move without a change"
+
+
+@given(layouts(), st.integers(1, 6))
+def test_a_drained_broker_is_empty_and_nothing_else_moves(layout: ReplicaLayout, leaving: int) -> None:
+    rest = len(layout.brokers) - (leaving in layout.brokers)
+    if leaving not in layout.brokers or any(len(row) > rest for row in layout.partitions.values() if leaving in row):
+        return
+    moves = drain(layout, [leaving])
+    after = layout.after(moves)
+    check_moves(layout, moves)
+    assert not any(leaving in row for row in after.partitions.values())
+    assert moves.keys() == {key for key, row in layout.partitions.items() if leaving in row}
+    assert all(len(row) == len(layout.partitions[key]) for key, row in moves.items())
+    assert copies(layout, moves) == len(moves), "one new replica for each removed one"
+    assert drain(after, [leaving]) == {}
+
+
+@given(layouts(), st.integers(1, 4))
+def test_a_new_replication_factor_copies_as_little_as_possible(layout: ReplicaLayout, factor: int) -> None:
+    if factor > len(layout.brokers):
+        return
+    moves = set_replication_factor(layout, ".*", factor)
+    check_moves(layout, moves)
+    after = layout.after(moves)
+    assert all(len(row) == factor for row in after.partitions.values())
+    assert copies(layout, moves) == sum(max(0, factor - len(row)) for row in layout.partitions.values())
+    assert all(
+        row[0] == layout.partitions[key][0]
+        for key, row in moves.items()
+        if len(row) >= 2 and len(row) > len(layout.partitions[key])
+    )
+    assert set_replication_factor(after, ".*", factor) == {}
+
+
+@given(layouts())
+def test_a_new_replica_goes_to_a_rack_of_its_own_if_there_is_one(layout: ReplicaLayout) -> None:
+    factor = min(3, len(layout.brokers))
+    moves = set_replication_factor(layout, ".*", factor)
+    racks = len({BrokerLoads(layout).rack(broker) for broker in layout.brokers})
+    for key, row in moves.items():
+        before = layout.partitions[key]
+        if len(before) <= factor:
+            assert racks_of(layout, row) == min(racks, racks_of(layout, before) + factor - len(before))
+        else:
+            assert racks_of(layout, row) == min(racks_of(layout, before), factor)
+
+
+def best_balance(layout: ReplicaLayout) -> int:
+    """The smallest number of copies for an even balance, found by trying all combinations."""
+    keys = sorted(layout.partitions)
+    low, more = divmod(sum(map(len, layout.partitions.values())), len(layout.brokers))
+    even = sorted([low] * (len(layout.brokers) - more) + [low + 1] * more)
+    fewest = None
+    for rows in product(*(combinations(layout.brokers, len(layout.partitions[key])) for key in keys)):
+        counts = dict.fromkeys(layout.brokers, 0)
+        for row in rows:
+            for broker in row:
+                counts[broker] += 1
+        if sorted(counts.values()) == even:
+            needed = sum(len({*row} - {*layout.partitions[key]}) for key, row in zip(keys, rows, strict=True))
+            fewest = needed if fewest is None else min(fewest, needed)
+    assert fewest is not None
+    return fewest
+
+
+@settings(max_examples=60)
+@given(layouts(brokers=4, partitions=4, racks=False))
+def test_balance_needs_as_few_copies_as_any_plan(layout: ReplicaLayout) -> None:
+    moves = balance(layout)
+    check_moves(layout, moves)
+    counts = BrokerLoads(layout.after(moves)).replicas.values()
+    assert max(counts) - min(counts) <= 1
+    assert copies(layout, moves) == best_balance(layout)
+    assert all(len(row) == len(layout.partitions[key]) for key, row in moves.items())
+
+
+@given(layouts())
+@example(text("0:12 1:12 2:12 3:12 4:23 5:123", "1a 2b 3b"))
+def test_balance_respects_racks_and_a_second_run_moves_nothing(layout: ReplicaLayout) -> None:
+    moves = balance(layout)
+    check_moves(layout, moves)
+    for key, row in moves.items():
+        assert racks_of(layout, row) >= racks_of(layout, layout.partitions[key])
+    before, after = (BrokerLoads(one).replicas.values() for one in (layout, layout.after(moves)))
+    assert max(after) - min(after) <= max(1, max(before) - min(before))
+    assert balance(layout.after(moves)) == {}
+
+
+def best_leaders(layout: ReplicaLayout) -> list[int]:
+    """The most even numbers of leaders, largest first, found by trying all combinations."""
+    found = None
+    for row in product(*layout.partitions.values()):
+        counts = sorted((row.count(broker) for broker in layout.brokers), reverse=True)
+        found = counts if found is None else min(found, counts)
+    assert found is not None
+    return found
+
+
+@settings(max_examples=60)
+@given(layouts(brokers=4, partitions=5))
+def test_leaders_are_as_even_as_replicas_allow(layout: ReplicaLayout) -> None:
+    moves = balance_leaders(layout)
+    check_moves(layout, moves)
+    assert copies(layout, moves) == 0
+    assert sorted(BrokerLoads(layout.after(moves)).leaders.values(), reverse=True) == best_leaders(layout)
+    assert balance_leaders(layout.after(moves)) == {}
+
+
+@pytest.mark.parametrize(
+    ("rows", "brokers", "leaving", "moves"),
+    [
+        ("0:12 1:23", "1 2 3 4", (1,), "0:24"),  # the one in sync takes over, the new one follows
+        ("0:21 1:23", "1 2 3", (1,), "0:23"),
+        ("0:123", "1a 2b 3c 4a 5b", (1,), "0:243"),  # the new one is in the rack that is left
+        ("0:1 1:1 2:1", "1 2 3", (1,), "0:2 1:3 2:2"),
+    ],
+)
+def test_several_brokers_can_be_drained(rows: str, brokers: str, leaving: tuple[int, ...], moves: str) -> None:
+    assert moves_text(drain(text(rows, brokers), leaving)) == moves
+
+
+def test_replicas_that_are_out_of_sync_are_removed_first() -> None:
+    layout = text("0:123")._replace(isr={("t", 0): (1, 3)})
+    assert moves_text(set_replication_factor(layout, "t", 2)) == "0:13"
+
+
+def test_large_partitions_are_spread_first() -> None:
+    layout = text("0:1 1:1 2:1 3:1", "1 2 3", "0:1 1:100 2:1 3:100")
+    after = layout.after(drain(layout, [1]))
+    assert BrokerLoads(after).bytes == {1: 0, 2: 101, 3: 101}
+
+
+def test_partitions_are_placed_by_rules() -> None:
+    layout = text("0:12 1:34 2:12", "1a 2a 3b 4b")
+    rules = [PlacementRule("t", racks=("b",), leaders=(4,)), PlacementRule(".*", brokers=(1,))]
+    assert moves_text(apply_rules(layout, rules)) == "0:43 1:43 2:43"
+    assert apply_rules(layout.after(apply_rules(layout, rules)), rules) == {}
+    assert moves_text(apply_rules(layout, [PlacementRule("t", factor=1)])) == "0:1 1:3 2:1"
+    assert apply_rules(layout, [PlacementRule("other", brokers=(1,))]) == {}
+
+
+@pytest.mark.parametrize(
+    ("plan", "words"),
+    [
+        (lambda layout: drain(layout, [1, 2, 3]), "t-0 cannot have 2 replica(s): 1 broker(s) may hold it"),
+        (lambda layout: drain(layout, [9]), "Unknown broker id 9"),
+        (
+            lambda layout: set_replication_factor(layout, "t", 5),
+            "t-0 cannot have 5 replica(s): 4 broker(s) may hold it",
+        ),
+        (
+            lambda layout: set_replication_factor(layout, "t", 0),
+            "t-0 cannot have 0 replica(s): 4 broker(s) may hold it",
+        ),
+        (lambda layout: set_replication_factor(layout, "none", 2), "No topic matches 'none'"),
+        (
+            lambda layout: set_replication_factor(layout, "(", 2),
+            "'(' is not a regular expression: missing ), unterminated subpattern",
+        ),
+        (lambda layout: apply_rules(layout, [PlacementRule("t", brokers=(7,))]), "Unknown broker id 7"),
+        (
+            lambda layout: apply_rules(layout, [PlacementRule("t", racks=("z",))]),
+            "t-0 cannot have 2 replica(s): 0 broker(s) may hold",
+        ),
+    ],
+)
+def test_impossible_plans_are_refused(plan: Callable[[ReplicaLayout], object], words: str) -> None:
+    with pytest.raises(Failure) as refused:
+        plan(text("0:12 1:23"))
+    assert refused.value.message.startswith(words)
+
+
+def test_an_impossible_drain_is_refused_with_advice() -> None:
+    layout = text("0:123 1:312 2:12", "1 2 3")
+    layout = layout._replace(partitions={**layout.partitions, ("a.b", 5): (1, 2, 3)})
+    with pytest.raises(Failure) as refused:
+        drain(layout, [2])
+    assert refused.value.lines == (
+        "a.b-5 cannot have 3 replica(s): 2 broker(s) may hold it",
+        "Add a broker, or reduce the replication factor first:",
+    )
+    assert refused.value.command == ("reassign", "set-rf", "--topic", r"a\.b|t", "2", "--execute")
+    after = layout.after(set_replication_factor(layout, r"a\.b|t", 2))
+    assert 2 not in {broker for row in after.after(drain(after, [2])).partitions.values() for broker in row}
+
+
+def test_an_impossible_drain_names_only_some_of_many_topics() -> None:
+    layout = text("", "1 2")._replace(partitions={(f"t{at:02}", 0): (1, 2) for at in range(12)})
+    with pytest.raises(Failure) as refused:
+        drain(layout, [2])
+    assert refused.value.advice == "Add a broker, or reduce the replication factor first (and so for 2 more topics):"
+    assert refused.value.command[3].endswith("|t08|t09")
+
+
+def test_a_topic_name_matches_only_this_topic() -> None:
+    layout = text("", "1 2")._replace(partitions={("a.b", 0): (1, 2), ("a-b", 0): (1, 2)})
+    assert set_replication_factor(layout, "a.b", 1).keys() == {("a.b", 0)}
+    assert apply_rules(layout, [PlacementRule("a.b", factor=1)]).keys() == {("a.b", 0)}
+    assert (
+        set_replication_factor(layout, "a[.]b|a-b", 1).keys()
+        == set_replication_factor(layout, "a.b.?", 1).keys()
+        == {*layout.partitions}
+    )

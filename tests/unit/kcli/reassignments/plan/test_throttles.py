@@ -1,0 +1,87 @@
+"""Throttles of reassignments: rates, lists of throttled replicas, and leftover settings."""
+
+import pytest
+
+from kcli.client.model import ConfigResource, Reassignment, Setting
+from kcli.client.model.moves import LeftoverThrottles, TargetReplicas
+from kcli.errors import Refused
+from kcli.reassignments.plan import throttles
+from kcli.reassignments.plan.throttles import FOLLOWERS, LEADERS, ReplicationRoute
+from kcli.text.quantities import parse_rate
+
+
+@pytest.mark.parametrize(
+    ("text", "bytes_per_s"),
+    [("10000000", 10_000_000), ("-1", -1), ("+7", 7), ("0", 0), ("50MB", 50_000_000), ("50 MB/s", 50_000_000),
+     ("1GiB/s", 1 << 30), ("1.5MiB", 1_572_864), ("10kB", 10_000), ("10KB", 10_000), ("8KiB", 8192), ("5B/s", 5),
+     ("2TB", 2_000_000_000_000), (str((1 << 63) - 1), (1 << 63) - 1)],
+)  # fmt: skip
+def test_a_rate_is_parsed(text: str, bytes_per_s: int) -> None:
+    assert parse_rate(text) == bytes_per_s
+
+
+@pytest.mark.parametrize(
+    "text", ["", "fast", "5M", "5Mi", "5mb", "1.5", "1.5B", "5iB", "5 MB / h", "1e6", "\u0665", str(1 << 63)]
+)
+def test_a_wrong_rate_is_refused(text: str) -> None:
+    with pytest.raises(ValueError):  # noqa: PT011 - the caller adds the message
+        parse_rate(text)
+
+
+# From Kafka's own test: the current moves, the planned ones, and the current replicas.
+MOVES = [
+    Reassignment("foo", 0, (1, 2, 3, 4, 5), (4, 5), (1, 2, 3)),
+    Reassignment("foo", 1, (4, 5, 6, 7, 8), (7, 8), (4, 5)),
+    Reassignment("foo", 2, (1, 2, 3, 4), (3, 4), (1, 2)),
+]
+TARGETS = [TargetReplicas("foo", 0, (1, 2, 5)), TargetReplicas("foo", 10, (3, 9)), TargetReplicas("bar", 0, (2, 1))]
+REPLICAS = {("foo", 0): (1, 2, 3, 4, 5), ("foo", 10): (1, 3), ("bar", 0): (2, 3, 4)}
+
+
+def test_throttles_apply_to_current_and_planned_moves() -> None:
+    assert throttles.replication_routes(MOVES, TARGETS, REPLICAS) == {
+        ("foo", 0): ReplicationRoute(frozenset({1, 2, 3}), frozenset({5})),
+        ("foo", 1): ReplicationRoute(frozenset({4, 5, 6}), frozenset({7, 8})),
+        ("foo", 2): ReplicationRoute(frozenset({1, 2}), frozenset({3, 4})),
+        ("foo", 10): ReplicationRoute(frozenset({1, 3}), frozenset({9})),
+        ("bar", 0): ReplicationRoute(frozenset({2, 3, 4}), frozenset({1})),
+    }
+
+
+def test_throttled_replicas_of_topics_are_sorted_as_text() -> None:
+    changes_by_topic = throttles.topic_throttles(throttles.replication_routes(MOVES, TARGETS, REPLICAS))
+    assert {
+        topic.name: {change.name: change.value for change in changes} for topic, changes in changes_by_topic.items()
+    } == {
+        "bar": {LEADERS: "0:2,0:3,0:4", FOLLOWERS: "0:1"},
+        "foo": {
+            LEADERS: "0:1,0:2,0:3,10:1,10:3,1:4,1:5,1:6,2:1,2:2",
+            FOLLOWERS: "0:5,10:9,1:7,1:8,2:3,2:4",
+        },
+    }
+
+
+def test_each_broker_that_takes_part_gets_both_rates() -> None:
+    changes_by_broker = throttles.broker_throttles(throttles.replication_routes([], TARGETS[2:], REPLICAS), 9)
+    assert [
+        (broker, [(c.name, c.value, c.operation) for c in changes]) for broker, changes in changes_by_broker.items()
+    ] == [
+        (
+            ConfigResource("broker", str(broker)),
+            [("leader.replication.throttled.rate", "9", "set"), ("follower.replication.throttled.rate", "9", "set")],
+        )
+        for broker in (1, 2, 3, 4)
+    ]
+
+
+def test_only_explicit_settings_are_leftover_throttles() -> None:
+    rate = "leader.replication.throttled.rate"
+    settings: dict[ConfigResource, tuple[Setting, ...] | Refused] = {
+        ConfigResource("broker", "1"): (Setting(rate, "5", "DYNAMIC_BROKER_CONFIG"),),
+        ConfigResource("broker", "2"): (Setting(rate, "9223372036854775807", "DEFAULT_CONFIG"),),
+        ConfigResource("broker", "3"): Refused(29),
+        ConfigResource("topic", "a"): (Setting(LEADERS, "0:1", "DYNAMIC_TOPIC_CONFIG"),),
+        ConfigResource("topic", "b"): (Setting(FOLLOWERS, "", "DYNAMIC_TOPIC_CONFIG"),),
+        ConfigResource("topic", "c"): (Setting("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG"),),
+    }
+    assert throttles.find_leftover(settings) == LeftoverThrottles((1,), ("a",))

@@ -1,0 +1,179 @@
+"""Parsing lines as records, as Kafka's LineMessageReader does, and the option --offset."""
+
+import pytest
+
+from kcli.command_line.console_properties import PROPERTIES
+from kcli.errors import Failure, Setup
+from kcli.records.plan.console import ParsedRecord, RecordParser, StartOffset, parse_start_offset, property_warnings
+
+HEADERS = {"parse.headers": "true"}
+KEY = {"parse.key": "true"}
+BOTH = HEADERS | KEY
+
+
+def parsed(text: str | bytes, properties: dict[str, str]) -> list[ParsedRecord]:
+    raw = text if isinstance(text, bytes) else text.encode()
+    lines = RecordParser(properties)
+    return [lines.parse(line, number) for number, line in enumerate(raw.split(b"\n"), 1)]
+
+
+def record(key: str | None, value: str | None, *headers: tuple[str, str | None]) -> ParsedRecord:
+    raw = tuple((name, None if content is None else content.encode()) for name, content in headers)
+    return ParsedRecord(None if key is None else key.encode(), None if value is None else value.encode(), raw)
+
+
+@pytest.mark.parametrize(
+    ("properties", "text", "records"),
+    [
+        ({}, "value", [record(None, "value")]),
+        ({}, "", [record(None, "")]),
+        (KEY, "key0\tvalue0\nkey1\tvalue1", [record("key0", "value0"), record("key1", "value1")]),
+        (KEY, "key\t", [record("key", "")]),
+        (KEY | {"key.separator": ":"}, "k:v:3", [record("k", "v:3")]),
+        (BOTH, "h0:v0,h1:v1\tk\tv", [record("k", "v", ("h0", "v0"), ("h1", "v1"))]),
+        (HEADERS, "h0:v0\tv\tw", [record(None, "v\tw", ("h0", "v0"))]),
+        (BOTH, ":\t\t", [record("", "", ("", ""))]),
+        (
+            BOTH | {"key.separator": "\t\t", "headers.delimiter": "---", "headers.key.separator": "::::"},
+            "h0::::,h1::::v1---k\t\tv",
+            [record("k", "v", ("h0", ""), ("h1", "v1"))],
+        ),
+        (
+            BOTH
+            | {
+                "key.separator": "#",
+                "headers.delimiter": "!",
+                "headers.separator": "&",
+                "headers.key.separator": ":",
+            },
+            "h0:v0&h1:v1!k#v\nh0:v0!#",
+            [record("k", "v", ("h0", "v0"), ("h1", "v1")), record("", "", ("h0", "v0"))],
+        ),
+        (HEADERS, "a:b,,\tv", [record(None, "v", ("a", "b"))]),  # Java drops empty pieces at the end
+        (
+            HEADERS | {"headers.separator": "[;,]"},
+            "a:1;b:2,c:3\tv",
+            [record(None, "v", ("a", "1"), ("b", "2"), ("c", "3"))],
+        ),
+        (KEY | {"parse.key": " TRUE "}, "k\tv", [record("k", "v")]),
+        (KEY | {"parse.key": "yes"}, "k\tv", [record(None, "k\tv")]),
+    ],
+)
+def test_lines(properties: dict[str, str], text: str, records: list[ParsedRecord]) -> None:
+    assert parsed(text, properties) == records
+
+
+@pytest.mark.parametrize(
+    ("properties", "text", "words"),
+    [
+        (KEY, "key0\tvalue0\nkey1", "No key separator found on line number 2: 'key1'"),
+        (HEADERS, "novalue", "No headers delimiter found on line number 1: 'novalue'"),
+        (HEADERS, "key-val\tvalue", "No header key separator found in pair 'key-val' on line number 1"),
+        (HEADERS, "\tvalue", "No header key separator found in pair '' on line number 1"),
+        (HEADERS, "a:b,,c:d\tvalue", "No header key separator found in pair '' on line number 1"),
+        (
+            HEADERS | {"null.marker": "NULL"},
+            "NULL:x\tv",
+            "Header keys should not be equal to the null marker 'NULL' as they can't be null",
+        ),
+        (KEY, b"\xff", "No key separator found on line number 1: '\\xff'"),
+        (HEADERS, b"\xff:1\tv", "The header key '\\xff' on line number 1 is not UTF-8 text"),
+    ],
+)
+def test_lines_that_cannot_be_read(properties: dict[str, str], text: str | bytes, words: str) -> None:
+    with pytest.raises(Failure) as failure:
+        parsed(text, properties)
+    assert failure.value.message == words
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        # Without a headers delimiter, the tab in front of the value is taken for it.
+        ("h0:v0\tkey\tvalue", record("key", "value", ("h0", "v0"))),
+        ("h0:key\tvalue", record(None, "value", ("h0", "key"))),
+        ("value", record(None, "value")),
+        ("key-val\tk\tv", record("k", "v", ("key-val", None))),
+    ],
+)
+def test_errors_may_be_ignored(text: str, expected: ParsedRecord) -> None:
+    assert parsed(text, BOTH | {"ignore.error": "true"}) == [expected]
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("NULL\tNULL\tNULL", record(None, None)),
+        ("h:NULL\tk\tv", record("k", "v", ("h", None))),
+        ("h:x\tNULL\tNULLs", record(None, "NULLs", ("h", "x"))),
+    ],
+)
+def test_a_null_marker_becomes_null(text: str, expected: ParsedRecord) -> None:
+    assert parsed(text, BOTH | {"null.marker": "NULL"}) == [expected]
+
+
+def test_a_value_without_a_key_may_be_null() -> None:
+    assert parsed("NULL", {"null.marker": "NULL"}) == [record(None, None)]
+
+
+@pytest.mark.parametrize(
+    ("properties", "words"),
+    [
+        ({"headers.delimiter": ","}, "headers.delimiter and headers.separator may not be equal"),
+        ({"headers.delimiter": ":"}, "headers.delimiter and headers.key.separator may not be equal"),
+        ({"headers.separator": ":"}, "headers.separator and headers.key.separator may not be equal"),
+        ({"null.marker": "\t"}, "null.marker and key.separator may not be equal"),
+        ({"null.marker": ","}, "null.marker and headers.separator may not be equal"),
+        ({"null.marker": "|", "headers.delimiter": "|"}, "null.marker and headers.delimiter may not be equal"),
+        ({"null.marker": ":"}, "null.marker and headers.key.separator may not be equal"),
+        ({"key.separator": ""}, "key.separator may not be empty"),
+        ({"line.ending": "cr"}, "Invalid value cr for line.ending: it is lf or crlf"),
+    ],
+)
+def test_contradictory_properties_are_refused(properties: dict[str, str], words: str) -> None:
+    with pytest.raises(Setup) as setup:
+        RecordParser(properties)
+    assert setup.value.message == words
+
+
+def test_bytes_stay_bytes() -> None:
+    every = bytes(byte for byte in range(256) if byte not in b"\t\n")
+    assert parsed(every + b"\t" + every, KEY) == [ParsedRecord(every, every, ())]
+
+
+@pytest.mark.parametrize(
+    ("properties", "plain"),
+    [({}, True), ({"key.separator": ":"}, True), (KEY, False), (HEADERS, False), ({"null.marker": "x"}, False)],
+)
+def test_lines_that_contain_only_values_are_read_fast(properties: dict[str, str], plain: bool) -> None:
+    assert RecordParser(properties).plain is plain
+
+
+def test_mistyped_properties_are_found() -> None:
+    warnings = property_warnings("reader", {"parse.keys": "true", "parse.key": "true", "topic": "t"}, PROPERTIES)
+    assert warnings == ["The reader does not know the property 'parse.keys'. Did you mean parse.key?"]
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("earliest", StartOffset(word="earliest")),
+        ("LatEst", StartOffset(word="latest")),
+        ("0", StartOffset(offset=0)),
+        ("123", StartOffset(offset=123)),
+        ("-5", StartOffset(last=5)),
+        ("@2026-01-31T12:00", StartOffset(when="2026-01-31T12:00")),
+    ],
+)
+def test_offsets(text: str, expected: StartOffset) -> None:
+    assert parse_start_offset(text) == expected
+
+
+@pytest.mark.parametrize("text", ["abc", "", "1.5", "--1", "@", "9223372036854775808", "+1", "1 2", "²"])
+def test_wrong_offsets_are_refused(text: str) -> None:
+    with pytest.raises(Setup) as setup:
+        parse_start_offset(text)
+    assert setup.value.message == (
+        f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative "
+        "long."
+    )

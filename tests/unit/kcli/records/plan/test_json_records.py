@@ -1,0 +1,116 @@
+"""Records as lines of JSON: what console-consumer prints, console-producer reads."""
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from kcli.errors import Failure
+from kcli.records.plan.console import ParsedRecord
+from kcli.records.plan.json_records import JsonRecordParser
+from kcli.records.render.console import Json
+from kcli_protocol.records.batch import Record
+
+FIELD = st.none() | st.binary(max_size=20) | st.text(max_size=20).map(str.encode)
+HEADER_NAME = st.binary(max_size=5).map(lambda raw: raw.decode("utf-8", "surrogateescape"))
+RECORDS = st.builds(
+    Record,
+    offset=st.integers(0, 2**62),
+    timestamp=st.integers(-1, 2**62),
+    key=FIELD,
+    value=FIELD,
+    headers=st.lists(st.tuples(HEADER_NAME, FIELD), max_size=3).map(tuple),
+)
+
+
+def parse(line: str) -> ParsedRecord | None:
+    return JsonRecordParser().parse(line.encode(), 7)
+
+
+@given(RECORDS, st.integers(0, 1000))
+@settings(max_examples=200, derandomize=True, database=None, deadline=None)
+def test_printed_records_are_read_back_exactly(record: Record, partition: int) -> None:
+    line = Json().records("orders", partition, append_time=False, records=[record])
+    assert JsonRecordParser().parse(line, 1) == ParsedRecord(
+        record.key, record.value, record.headers, partition, record.timestamp
+    )
+
+
+def test_lines_written_by_hand_need_only_a_value() -> None:
+    assert parse('{"value": "a"}') == ParsedRecord(None, b"a", ())
+    assert parse('{"key": "a", "value": {"id": 1, "name": "é"}}') == ParsedRecord(
+        b"a", '{"id":1,"name":"é"}'.encode(), ()
+    )
+    assert parse('{"value": [123456789012345678901234567890, 1.5, true]}') == ParsedRecord(
+        None, b"[123456789012345678901234567890,1.5,true]", ()
+    )
+    assert parse('{"value": null, "headers": {"source": "web", "try": 1}}') == ParsedRecord(
+        None, None, (("source", b"web"), ("try", b"1"))
+    )
+    assert parse("  ") is None
+
+
+def test_whole_numbers_may_be_written_as_other_programs_write_them() -> None:
+    expected = ParsedRecord(None, b"a", (), 3, 1769860800000)
+    assert parse('{"value": "a", "partition": 3.0, "timestamp": "1769860800000"}') == expected
+    assert parse('{"value": "a", "partition": "3", "timestamp": 1.7698608e12}') == expected
+
+
+def test_the_first_timestamp_in_seconds_gets_a_warning() -> None:
+    parser = JsonRecordParser()
+    first, second = (parser.parse(b'{"value": "a", "timestamp": 1769860800}', number) for number in (1, 2))
+    (warning,) = first.warnings
+    assert warning.startswith("Warning: in line 1, the timestamp 1769860800 means 1970-01-21T11:37:40.800Z")
+    assert (first.timestamp_ms, second.warnings) == (1769860800, ())
+
+
+def test_the_partition_can_be_chosen_anew() -> None:
+    assert JsonRecordParser(keeps_partitions=False).parse(b'{"value":"a","partition":3}', 1) == ParsedRecord(
+        None, b"a", ()
+    )
+
+
+@pytest.mark.parametrize(
+    ("line", "problem"),
+    [
+        ("x", "is not JSON: unexpected character"),
+        ("1", "is not a JSON object"),
+        ("[", "is not a JSON object, but begins an array"),
+        ('{"value":"a","partition":0.5}', "has a partition that is not a number from 0 to 2147483647"),
+        ("{}", 'has no value: write "value": null for a record without one'),
+        ('{"value":"a","vlaue":1}', "has the unknown field 'vlaue'"),
+        ('{"value":"a","value_base64":"AA=="}', "has both value and value_base64"),
+        ('{"value_base64":"A"}', "has a value_base64 that is not base64"),
+        ('{"value_base64":7}', "has a value_base64 that is not base64"),
+        ('{"value":"a","partition":-1}', "has a partition that is not a number from 0 to 2147483647"),
+        ('{"value":"a","timestamp":"now"}', "has a timestamp that is not a number from 0 to 9223372036854775807"),
+        ('{"value":"a","headers":"h"}', "has headers that are neither an object nor a list of objects"),
+        ('{"value":"a","headers":[{"value":"h"}]}', "has a header without a key"),
+    ],
+)
+def test_an_invalid_line_is_named_by_its_number(line: str, problem: str) -> None:
+    with pytest.raises(Failure) as refused:
+        parse(line)
+    assert refused.value.message.startswith(f"Line 7 {problem}")
+
+
+@pytest.mark.parametrize(
+    ("line", "as_bytes", "to_encode"),
+    [
+        (b'{"offset":1,"value_base64":"AAE=","value_decoded":{"id":2},"value_schema":{}}', b"\0\1", b'{"id":2}'),
+        (b'{"offset":1,"value":"{\\"id\\":2}"}', b'{"id":2}', b'{"id":2}'),
+        (b'{"value":"text"}', b"text", b'"text"'),
+        (b'{"value":12345678901234567890.10}', b"12345678901234567890.10", b"12345678901234567890.10"),
+    ],
+)
+def test_a_value_is_its_bytes_unless_it_will_be_encoded(line: bytes, as_bytes: bytes, to_encode: bytes) -> None:
+    assert JsonRecordParser().parse(line, 1).value == as_bytes
+    assert JsonRecordParser(encoded=["value"]).parse(line, 1).value == to_encode
+
+
+@pytest.mark.parametrize(
+    ("line", "problem"),
+    [('{"value_decoded":{}}', "only value_decoded, which needs --schema"), ('{"a":1,"b":2}', "neither a key nor")],
+)
+def test_a_line_without_bytes_is_refused(line: str, problem: str) -> None:
+    with pytest.raises(Failure, match=problem):
+        parse(line)

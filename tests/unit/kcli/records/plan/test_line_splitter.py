@@ -1,0 +1,76 @@
+"""Splitting input into lines, if it arrives in pieces of any size."""
+
+import io
+import random
+
+import pytest
+
+from kcli.errors import Failure, Setup
+from kcli.records.plan.line_splitter import CRLF, LF, LineSplitter
+
+
+def split(text: bytes, ending: str | None = None, size: int = 1 << 20) -> list[bytes]:
+    splitter = LineSplitter(ending)
+    pieces = [text[at : at + size] for at in range(0, len(text), size)]
+    return [line for piece in pieces for line in splitter.feed(piece)] + splitter.end()
+
+
+@pytest.mark.parametrize("size", [1, 2, 3, 7, 100])
+@pytest.mark.parametrize("seed", range(20))
+def test_lines_end_as_java_reads_them(seed: int, size: int) -> None:
+    """BufferedReader.readLine has the rule of Python's universal newlines."""
+    rng = random.Random(seed)
+    text = bytes(rng.choices(b"ab\r\n\xff", k=rng.randint(0, 60)))
+    expected = io.TextIOWrapper(io.BytesIO(text), "latin-1", newline=None).read().encode("latin-1").split(b"\n")
+    assert split(text, size=size) == (expected if expected[-1] else expected[:-1])
+
+
+@pytest.mark.parametrize("size", [1, 2, 100])
+@pytest.mark.parametrize(
+    ("ending", "text", "expected"),
+    [
+        (LF, b"a\r\nb\rc\nd\r", [b"a\r", b"b\rc", b"d\r"]),
+        (CRLF, b"a\r\nb\rc\nd\r\r\ne", [b"a", b"b\rc", b"d\r", b"e"]),
+        (LF, b"\xef\xbb\xbfa\n", [b"\xef\xbb\xbfa"]),
+        (CRLF, b"\xef\xbb\xbfa\r\n", [b"a"]),
+        (None, b"\xef\xbb\xbfa\n", [b"a"]),
+        (None, b"\xef\xbb", [b"\xef\xbb"]),
+        (None, b"\xef\n\xbb\xbf", [b"\xef", b"\xbb\xbf"]),
+        (
+            None,
+            "\ufeffgrün\r\n消息\r\n\U0001f600".encode("utf-16-le"),
+            ["grün".encode(), "消息".encode(), "😀".encode()],
+        ),
+        (None, "\ufeffgrün\n".encode("utf-16-be"), ["grün".encode()]),
+    ],
+)
+def test_byte_order_marks_and_chosen_line_ends(
+    ending: str | None, text: bytes, expected: list[bytes], size: int
+) -> None:
+    assert split(text, ending, size) == expected
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        (b"\xef\xbb\xbfa\n", "The byte order mark at the start of the input is removed."),
+        ("\ufeffa\n".encode("utf-16-le"), "The input is UTF-16 text; it is converted to UTF-8."),
+        (b"a\rb\n", "A carriage return alone also ends a line, as in Kafka's tool."),
+        (b"a\r\nb\r\n", ""),
+    ],
+)
+def test_unusual_encodings_and_line_ends_are_reported(text: bytes, words: str) -> None:
+    splitter = LineSplitter(None)
+    splitter.feed(text)
+    assert (splitter.notice or "").startswith(words)
+    assert bool(splitter.notice) == bool(words)
+
+
+def test_input_that_only_begins_as_text_is_reported() -> None:
+    with pytest.raises(Failure, match="byte order mark for UTF-16, but is not"):
+        split(b"\xff\xfe\x00\xd8\x00\x00\n")
+
+
+def test_an_unknown_line_end_is_refused() -> None:
+    with pytest.raises(Setup, match="Invalid value cr for line"):
+        LineSplitter("cr")

@@ -1,0 +1,77 @@
+"""Selecting records by key, header and text: kcli console-consumer --key, --key-regex, --header, --grep."""
+
+import re
+
+import pytest
+
+from kcli.errors import Setup
+from kcli.records.plan.record_filter import RecordFilter, record_filter
+from kcli_protocol.records.batch import Record
+from kcli_protocol.records.body import record as encoded
+
+
+def selected_keys(chosen: RecordFilter) -> list[bytes | None]:
+    return [key for key in (None, b"", b"ab", b"abc") if chosen.selects(Record(0, 0, key, b"value", ()))]
+
+
+def selected_values(chosen: RecordFilter, *values: str) -> list[str]:
+    return [value for value in values if chosen.selects(Record(0, 0, b"key", value.encode(), ()))]
+
+
+@pytest.mark.parametrize(
+    ("chosen", "keys"),
+    [
+        (record_filter(), [None, b"", b"ab", b"abc"]),
+        (record_filter("ab"), [b"ab"]),
+        (record_filter(""), [b""]),
+        (record_filter(None, "a."), [b"ab"]),
+        (record_filter(None, ".*"), [b"", b"ab", b"abc"]),
+    ],
+)
+def test_records_are_selected_by_key(chosen: RecordFilter, keys: list[bytes | None]) -> None:
+    assert selected_keys(chosen) == keys
+
+
+def test_every_text_has_to_be_in_the_record() -> None:
+    assert selected_values(record_filter(texts=["a", "b"]), "ab", "a", "b", "x.b.a") == ["ab", "x.b.a"]
+    assert selected_values(record_filter(texts=["key"]), "a") == ["a"]
+    assert selected_values(record_filter(texts=["."]), "a.b", "ab") == ["a.b"]
+
+
+def test_upper_and_lower_case_are_equal_on_request_also_outside_ascii() -> None:
+    values = "Grüße", "GRÜSSE", "grüße", "x"
+    assert selected_values(record_filter(texts=["GRÜ"], ignore_case=True), *values) == ["Grüße", "GRÜSSE", "grüße"]
+    assert selected_values(record_filter(texts=["GRÜ"]), *values) == ["GRÜSSE"]
+
+
+def test_headers_are_compared_with_name_and_value() -> None:
+    chosen = record_filter(headers=["source=web", "try=a=b"])
+    assert chosen.selects(Record(0, 0, None, None, (("try", b"a=b"), ("source", b"web"))))
+    assert not chosen.selects(Record(0, 0, None, None, (("source", b"web"), ("source", b"app"))))
+    assert record_filter(texts=["sour"]).selects(Record(0, 0, None, None, (("source", None),)))
+
+
+def test_a_batch_is_searched_before_its_records_are_decoded() -> None:
+    batch = b"".join(encoded(at, 0, None, value, ()) for at, value in enumerate([b"one", b"two", b"one two"]))
+    assert record_filter().positions(batch) is None
+    assert list(record_filter(texts=["three"]).positions(batch) or ()) == []
+    assert [batch[at : at + 3] for at in record_filter(texts=["two", "one"]).positions(batch) or ()] == [b"two"] * 2
+
+
+def test_wrong_expressions_and_headers_are_refused() -> None:
+    with pytest.raises(Setup, match=re.escape("--key-regex: '[' is not a regular expression")):
+        record_filter(None, "[")
+    with pytest.raises(Setup, match="--header web: no name and value"):
+        record_filter(headers=["web"])
+
+
+@pytest.mark.parametrize("text", ['"id": 7, "by": "a b"', '"id":7,"by":"a b"', '{ "id" : 7,'])
+def test_a_piece_of_json_is_found_with_and_without_blanks(text: str) -> None:
+    values = ['{"id":7,"by":"a b"}', '{\n  "id": 7,\n  "by": "a b"\n}']
+    assert selected_values(record_filter(texts=[text]), *values, '{"id":8,"by":"a b"}') == values
+    assert selected_values(record_filter(texts=[text.upper()], ignore_case=True), *values) == values
+
+
+def test_blanks_in_other_texts_count() -> None:
+    assert selected_values(record_filter(texts=["a: b"]), "a:b", "a: b") == ["a: b"]
+    assert selected_values(record_filter(texts=['"by": "a, b"']), '{"by":"a,b"}') == []

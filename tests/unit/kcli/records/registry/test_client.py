@@ -1,0 +1,151 @@
+"""Requests to a registry: the login, other instances, and responses that are not those of a registry."""
+
+import base64
+import json
+import socket
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from threading import Thread
+
+import pytest
+
+from kcli.errors import Setup
+from kcli.records.registry import RegistryRefused, RegistryUnreachable, Schema
+from kcli.records.registry.client import RegistryClient
+from kcli.records.registry.login import RegistryLogin
+from kcli.records.registry.references import referenced_schemas
+
+URL = "schema.registry.url"
+STRING = (200, {"schema": '"string"'})
+
+
+@contextmanager
+def answering(*responses):
+    """A server that gives these responses in turn: status, body, and further headers. Yields its URL and requests."""
+    requests, remaining = [], list(responses)
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            requests.append((self.path, self.headers.get("Authorization")))
+            status, body, *headers = remaining.pop(0)
+            self.send_response(status)
+            for header in headers:
+                self.send_header(*header)
+            self.end_headers()
+            self.wfile.write(body if isinstance(body, bytes) else json.dumps(body).encode())
+
+        def log_message(self, *words):
+            pass
+
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        thread = Thread(target=server.serve_forever, args=(0.01,))
+        thread.start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}", requests
+        finally:
+            server.shutdown()
+            thread.join()
+
+
+def basic(user_info):
+    return f"Basic {base64.b64encode(user_info.encode()).decode()}"
+
+
+@pytest.mark.parametrize(
+    ("settings", "authorization"),
+    [
+        ({"sasl.jaas.config": 'M required username="broker" password="p";'}, None),
+        ({URL: "https://ann:p%40ss@registry"}, basic("ann:p@ss")),
+        ({"basic.auth.user.info": "ann:a"}, basic("ann:a")),
+        ({"basic.auth.credentials.source": "USER_INFO", "schema.registry.basic.auth.user.info": "b:b"}, basic("b:b")),
+        (
+            {
+                "basic.auth.credentials.source": "SASL_INHERIT",
+                "sasl.jaas.config": 'M required username="c" password="d";',
+            },
+            basic("c:d"),
+        ),
+        ({"bearer.auth.credentials.source": "STATIC_TOKEN", "bearer.auth.token": "t"}, "Bearer t"),
+    ],
+)
+def test_the_login_is_that_of_confluents_settings(settings, authorization):
+    login = RegistryLogin({URL: "https://registry/"} | settings)
+    assert (login.urls, login.headers().get("Authorization")) == (("https://registry",), authorization)
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({URL: "registry:8081"}, "Invalid url in schema.registry.url: registry:8081"),
+        ({URL: "ftp://ann:secret@registry"}, "Invalid url in schema.registry.url: ftp://registry"),
+        ({"basic.auth.credentials.source": "USER_INFO"}, "The login at the schema registry needs basic.auth.user.info"),
+        ({"bearer.auth.credentials.source": "CUSTOM"}, "bearer.auth.credentials.source=CUSTOM is not supported"),
+        ({"schema.registry.proxy.host": "proxy"}, "schema.registry.proxy.host needs a port"),
+    ],
+)
+def test_invalid_settings_are_refused(settings, message):
+    with pytest.raises(Setup) as error:
+        RegistryLogin({URL: "http://registry"} | settings)
+    assert error.value.message == message
+
+
+def test_a_redirect_does_not_get_the_login():
+    with answering(STRING) as (other, redirected), answering((307, b"", ("Location", f"{other}/x"))) as (url, requests):
+        assert RegistryClient({URL: url, "basic.auth.user.info": "a:b"}).schema_by_id(1) == Schema("AVRO", '"string"')
+    assert (requests, redirected) == ([("/schemas/ids/1", basic("a:b"))], [("/x", None)])
+
+
+def test_the_next_instance_is_asked_if_one_is_down():
+    with socket.socket() as silent, answering((404, {"error_code": 40401, "message": "No subject"})) as (url, requests):
+        silent.bind(("127.0.0.1", 0))
+        client = RegistryClient({URL: f"http://127.0.0.1:{silent.getsockname()[1]}, {url}"})
+        with pytest.raises(RegistryRefused, match="No subject") as error:
+            client.version("shop/order.proto", 2, deleted=True)
+    assert (error.value.code, client.url) == (40401, url)
+    assert requests == [("/subjects/shop%2Forder.proto/versions/2?deleted=true", None)]
+
+
+@pytest.mark.parametrize("status", [408, 429, 500, 502, 503, 504])
+def test_the_next_instance_is_asked_if_one_fails(status):
+    with answering((status, b"")) as (failing, _), answering(STRING, STRING) as (url, _):
+        client = RegistryClient({URL: f"{failing},{url}"})
+        assert [client.schema_by_id(1).text, client.schema_by_id(2).text] == ['"string"'] * 2
+
+
+def test_requests_go_through_the_proxy_of_the_settings():
+    with answering() as (url, direct), answering(STRING) as (proxy, requests):
+        settings = {"schema.registry.proxy.host": "127.0.0.1", "schema.registry.proxy.port": proxy.rpartition(":")[2]}
+        assert RegistryClient({URL: url} | settings).schema_by_id(1).text == '"string"'
+    assert (requests, direct) == ([(f"{url}/schemas/ids/1", None)], [])
+
+
+@pytest.mark.parametrize("names_subject", [True, False])
+def test_an_id_and_its_references_are_looked_up_in_the_context_of_the_subject(names_subject):
+    payment = {"schema": '"Address"', "references": [{"name": "Address", "subject": "address", "version": 1}]}
+    place = {"subject": ":.eu:pay-value", "version": 1}
+    address = {"subject": ":.eu:address", "version": 1, "id": 1, "schema": '"string"'}
+    responses = [(200, payment | place)] if names_subject else [(200, payment), (200, [place])]
+    with answering(*responses, (200, address)) as (url, requests):
+        client = RegistryClient({URL: url})
+        assert referenced_schemas(client, client.schema_by_id(2, "pay-value"))["Address"].context == ".eu"
+    assert requests[0][0] == "/schemas/ids/2?subject=pay-value"
+    assert requests[-1][0] == "/subjects/%3A.eu%3Aaddress/versions/1?deleted=true"
+
+
+def test_a_schema_keeps_its_data_contract():
+    fields = {"schema": '"string"', "metadata": {"properties": {"owner": "ann"}}, "ruleSet": {"domainRules": []}}
+    schema = Schema.from_json(fields | {"guid": "a-guid"})
+    assert (schema.to_json(), schema.guid) == (fields, "a-guid")
+
+
+@pytest.mark.parametrize("response", [(200, b"<html>"), (200, {"other": 1}), (404, b"Not found")])
+def test_another_server_is_recognised(response):
+    with answering(response) as (url, _), pytest.raises(RegistryUnreachable, match="not answer like a schema registry"):
+        RegistryClient({URL: url}).schema_by_id(1)
+
+
+def test_a_silent_registry_has_a_deadline():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        client = RegistryClient({URL: f"http://127.0.0.1:{silent.getsockname()[1]}", "http.read.timeout.ms": "20"})
+        with pytest.raises(RegistryUnreachable, match=r"no complete response within 0\.02 s"):
+            client.subjects()

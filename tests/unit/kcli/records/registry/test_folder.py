@@ -1,0 +1,53 @@
+"""A folder in place of a schema registry."""
+
+from pathlib import Path
+
+import pytest
+
+from kcli.client.connection import Connection
+from kcli.errors import Setup
+from kcli.records.registry import AVRO, PROTOBUF, Reference, RegistryRefused, Schema, SchemaVersion, discovery
+from kcli.records.registry.folder import SchemaFolder
+
+FIRST = SchemaVersion("orders-value", 2, 7, Schema(AVRO, '"string"', metadata='{"tags": {}}', guid="a-guid"), "a-guid")
+LATEST = SchemaVersion("orders-value", 10, 9, Schema(PROTOBUF, "message A {}", (Reference("b.proto", "b", 1),)))
+
+
+def connection(url: str) -> Connection:
+    return Connection((("localhost", 1),), {"schema.registry.url": url})
+
+
+def test_a_file_url_leads_to_what_was_saved(tmp_path: Path) -> None:
+    folder = SchemaFolder(str(tmp_path / "my schemas"))
+    folder.add(LATEST)
+    folder.add(FIRST)
+    folder.add_schema(11, Schema(AVRO, '"long"'))
+    folder.save()
+
+    for url in (f"file://{folder.path}", Path(folder.path).as_uri()):
+        source = discovery.schema_source(connection(url))
+        assert (source.version("orders-value"), source.version("orders-value", "2")) == (LATEST, FIRST)
+        assert source.schema_by_id(7) == source.schema_by_guid("a-guid") == FIRST.schema
+        assert source.schema_by_id(11).text == '"long"'
+    with pytest.raises(RegistryRefused, match="has no schema 8") as refusal:
+        source.schema_by_id(8)
+    assert refusal.value.status == 404
+
+
+def test_the_subject_decides_in_which_context_an_id_counts(tmp_path: Path) -> None:
+    payment = SchemaVersion(":.eu:pay-value", 1, 7, Schema(AVRO, '"long"', context=".eu"))
+    folder = SchemaFolder(str(tmp_path))
+    folder.add(FIRST)
+    folder.add(payment)
+    folder.save()
+
+    source = SchemaFolder(str(tmp_path))
+    assert [source.schema_by_id(7, subject) for subject in ("pay-value", ":.eu:other")] == [payment.schema] * 2
+    assert [source.schema_by_id(7, subject) for subject in ("orders-value", "other", "")] == [FIRST.schema] * 3
+
+
+def test_a_folder_without_schemas_is_refused_and_none_can_be_changed(tmp_path: Path) -> None:
+    with pytest.raises(Setup, match=r"is no folder with a schemas\.json"):
+        discovery.schema_source(connection(tmp_path.as_uri()))
+    with pytest.raises(Setup, match="is a folder: it only serves to decode and encode records"):
+        discovery.require_registry(connection(tmp_path.as_uri()))

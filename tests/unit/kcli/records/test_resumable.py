@@ -1,0 +1,136 @@
+"""A second process finds out what the first one has written, and continues without a duplicate."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from uuid import UUID
+
+import pytest
+
+from kcli.client.consumer.truncation import LogTruncated
+from kcli.client.pipeline.encoding import encode_values
+from kcli.errors import Failure, Setup
+from kcli.records.ranges.identity import Replaced
+from kcli.records.resumable.run_journal import RunJournal
+from kcli.records.resumable.target_writer import TargetWriter, WriteStart, producer_settings
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records.batch import GZIP
+from tests.support.log_broker import LOSE, LogCluster
+from tests.unit.kcli.client.consumer.test_fetcher import QUICK, T0, batch
+from tests.unit.kcli.records.test_ranges import opened
+
+VALUES = [b"%d" % number for number in range(8)]
+BATCHES = [encode_values(VALUES[index : index + 2], [1, 1], 1000, 0, None) for index in range(0, 8, 2)]
+
+
+@contextmanager
+def process(cluster: LogCluster) -> Iterator[TargetWriter]:
+    with opened(cluster) as source:
+        yield TargetWriter(source, producer_settings(QUICK))
+
+
+def interrupted_write(cluster: LogCluster) -> dict[tuple[str, int], WriteStart]:
+    """Write three of the four batches."""
+    with process(cluster) as writer:
+        starts = writer.starts([T0])
+        writer.write_until_refused({T0: BATCHES[:3]})
+    return starts
+
+
+def test_records_of_other_producers_are_not_counted() -> None:
+    with LogCluster({"t": 1}, troubles=[None, LOSE]) as cluster, process(cluster) as writer:
+        starts = interrupted_write(cluster)
+        cluster.logs[T0].append(batch(VALUES[6:]))
+        arrived = writer.read_back(starts)[T0]
+        assert (arrived.count, arrived.has_others, arrived.is_known) == (6, True, True)
+
+
+def test_batches_that_are_in_the_log_but_not_visible_yet_are_not_appended_again() -> None:
+    with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
+        starts = interrupted_write(cluster)
+        cluster.ends[T0] = 2  # the high watermark waits for a follower
+        arrived = writer.read_back(starts)[T0]
+        assert arrived.count == 2
+        writer.continue_write(T0, arrived)
+        writer.write_until_refused({T0: BATCHES[1:]})
+        assert cluster.values() == VALUES
+
+
+@pytest.mark.parametrize(("log_start", "count", "is_known"), [(4, 6, True), (6, 0, False)])
+def test_the_count_is_known_while_the_last_batch_is_there(log_start: int, count: int, is_known: bool) -> None:
+    with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
+        starts = interrupted_write(cluster)
+        cluster.log_start[T0] = log_start
+        arrived = writer.read_back(starts)[T0]
+        assert (arrived.count, arrived.is_known) == (count, is_known)
+
+
+def test_nothing_is_written_to_another_topic_of_the_same_name() -> None:
+    with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
+        writer.starts([T0])
+        cluster.ids["t"] = UUID(int=99)
+        with pytest.raises(Replaced, match="Topic t was deleted and created again"):
+            writer.write_until_refused({T0: BATCHES})
+        assert cluster.values() == []
+
+
+def test_another_cluster_at_the_same_address_is_noticed() -> None:
+    with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
+        writer.starts([T0])
+        cluster.cluster_id = "other"
+        with pytest.raises(Replaced, match="its id is other, and was c"):
+            writer.starts([T0])
+
+
+@pytest.mark.parametrize("later_batches", [0, 5])
+def test_lost_writes_are_noticed_also_if_the_log_has_grown_again(later_batches: int) -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, process(cluster) as writer:
+        writer.starts([T0])
+        writer.write_until_refused({T0: BATCHES})
+        cluster.elect_unclean(T0, 8)
+        writer.starts([T0])
+        cluster.elect_unclean(T0, 4, [batch(VALUES)] * later_batches)
+        with pytest.raises(LogTruncated, match="t-0 has lost its records from offset 4 on"):
+            writer.starts([T0])
+
+
+def test_a_refused_record_ends_only_its_partition_and_the_next_write_continues_the_numbers() -> None:
+    mixed = encode_values([b"2", bytes(500), b"3"], [1, 500, 1], 1000, 0, None)
+    other = ("t", 1)
+    with LogCluster({"t": 2}, max_message_bytes=200) as cluster, process(cluster) as writer:
+        starts = writer.starts([T0, other])
+        refusals = writer.write_until_refused({T0: [BATCHES[0], mixed, *BATCHES[2:]], other: BATCHES})
+        assert {key: (refused.delivered, refused.code, *refused.reasons) for key, refused in refusals.items()} == {
+            T0: (3, ErrorCode.MESSAGE_TOO_LARGE, 3)
+        }
+        writer.write_until_refused({T0: [encode_values([b"3"], [1], 1000, 0, None), *BATCHES[2:]]})
+        assert cluster.values() == VALUES * 2
+        assert writer.read_back(starts)[T0].count == 8
+
+
+def test_a_refused_batch_that_cannot_be_divided_is_refused_as_a_whole() -> None:
+    undecodable = BATCHES[1]._replace(codec=GZIP)
+    with (
+        LogCluster({"t": 1}, troubles=[None, *[ErrorCode.CORRUPT_MESSAGE.value] * 3]) as cluster,
+        process(cluster) as writer,
+    ):
+        writer.starts([T0])
+        refused = writer.write_until_refused({T0: [BATCHES[0], undecodable]})[T0]
+        assert (refused.delivered, list(refused.reasons)) == (2, [2, 3])
+        assert refused.reasons[2].startswith("A record batch cannot be decompressed (gzip)")
+
+
+def test_settings_without_idempotence_are_refused() -> None:
+    with pytest.raises(Setup, match="turn idempotence off"):
+        producer_settings({"acks": "1"})
+
+
+def test_two_runs_with_one_subject_exclude_each_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    with (
+        RunJournal("copy", {"topic": "a"}).locked(),
+        RunJournal("copy", {"topic": "b"}).locked(),
+        pytest.raises(Failure, match="Another kcli copy is writing the same records"),
+        RunJournal("copy", {"topic": "a"}).locked(),
+    ):
+        pytest.fail("both runs have the lock")

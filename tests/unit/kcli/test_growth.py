@@ -1,0 +1,113 @@
+"""The work for a plan grows linearly with the number of topics."""
+
+import json
+import random
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from types import FrameType
+from typing import Any
+
+import pytest
+
+from kcli.client.model import Broker, Partition, Topic
+from kcli.client.model.moves import ANY, TargetReplicas
+from kcli.commands.leader_election import plan as elections
+from kcli.commands.reassign_partitions.plan import assignment, balancing
+from kcli.commands.reassign_partitions.plan_files import read_plan
+from kcli.errors import Failure
+from kcli.reassignments.model import PlacementRule, ReplicaLayout
+from kcli.reassignments.plan import replica_placement, throttles
+from kcli.reassignments.plan.documents import refuse_duplicates
+from kcli.reassignments.plan.partition_status import current_targets
+from kcli.reassignments.plan.preview import preview
+
+BROKERS = range(1, 9)
+
+
+def cluster(topics: int) -> ReplicaLayout:
+    """Topics with four partitions each, and no replica on the last broker."""
+    draw = random.Random(topics)
+    rows = {(f"t{at}", part): tuple(draw.sample(BROKERS[:-1], 3)) for at in range(topics) for part in range(4)}
+    return ReplicaLayout(
+        {number: Broker(number, "h", 1, "abcd"[number % 4]) for number in BROKERS}, rows, dict.fromkeys(rows, 7)
+    )
+
+
+def described(layout: ReplicaLayout) -> list[Topic]:
+    rows: dict[str, list[Partition]] = {}
+    for (name, index), replicas in layout.partitions.items():
+        rows.setdefault(name, []).append(Partition(index, replicas[1], replicas, replicas))
+    return [Topic(name, "", tuple(partitions)) for name, partitions in rows.items()]
+
+
+def steps(work: Callable[[], object]) -> int:
+    """The number of Python instructions that the work takes."""
+    count = 0
+
+    def trace(frame: FrameType, event: str, _: Any) -> Any:
+        nonlocal count
+        frame.f_trace_lines, frame.f_trace_opcodes = False, True
+        count += event == "opcode"
+        return trace
+
+    before = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        work()
+    finally:
+        sys.settrace(before)
+    return count
+
+
+def previewed(layout: ReplicaLayout) -> object:
+    return preview(layout, {key: row[:2] for key, row in layout.partitions.items()}, min_isr={"t1": 2})
+
+
+def executed(layout: ReplicaLayout) -> object:
+    targets = [TargetReplicas(*key, row[::-1], (ANY,) * 3) for key, row in layout.partitions.items()]
+    routes = throttles.replication_routes((), targets, layout.partitions)
+    return throttles.topic_throttles(routes), current_targets(targets, layout.partitions, {})
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        lambda layout: replica_placement.drain(layout, [3]),
+        lambda layout: replica_placement.set_replication_factor(layout, ".*", 2),
+        lambda layout: replica_placement.apply_rules(layout, [PlacementRule("t.*", (1, 2, 3, 8))]),
+        balancing.balance,
+        previewed,
+        executed,
+        lambda layout: assignment.propose(described(layout), [*layout.brokers.values()], random.Random(1).randrange),
+        lambda layout: elections.preview("PREFERRED", described(layout), tuple(layout.partitions), BROKERS),
+    ],
+    ids=["drain", "set-rf", "place", "balance", "preview", "execute", "generate", "elect"],
+)
+def test_twice_the_topics_are_about_twice_the_work(work: Callable[[ReplicaLayout], object]) -> None:
+    few, many = (cluster(topics) for topics in (100, 200))
+    assert steps(lambda: work(many)) < 2.1 * steps(lambda: work(few))
+
+
+def test_duplicate_names_are_found_in_a_long_list() -> None:
+    many = [f"t{at}" for at in range(300_000)]
+    with pytest.raises(Failure, match=r"Topics contains duplicate entries: \[t0, t7\]"):
+        refuse_duplicates("Topics", [*many, "t7", "t0"])
+    rows = [{"topic": name, "partition": 0} for name in [*many, "t7"]]
+    with pytest.raises(Failure, match=r"duplicate partitions: \[t7-0\]"):
+        elections.partitions_of({"partitions": rows})
+
+
+def test_only_the_wrong_rows_of_a_plan_are_checked_against_the_schema(tmp_path: Path) -> None:
+    rows: list[object] = [{"topic": "t", "partition": index, "replicas": [1, 2, 3]} for index in range(1000)]
+    path = tmp_path / "plan.json"
+    path.write_text(
+        json.dumps({"version": 1, "partitions": [*rows, {"topic": "t", "partition": 0, "replicas": ["x"]}]})
+    )
+
+    def read() -> None:
+        with pytest.raises(Failure, match=r"partitions\[1000\].replicas\[0\]: 'x' is not of type 'integer'"):
+            read_plan(str(path))
+
+    read()  # imports jsonschema
+    assert steps(read) < 1000 * len(rows), "jsonschema takes 4000 steps for a row"

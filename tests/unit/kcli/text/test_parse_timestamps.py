@@ -1,0 +1,114 @@
+"""Timestamps that users type, and how kcli prints timestamps."""
+
+from datetime import UTC, datetime, timedelta, timezone
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from kcli.text.format_timestamps import format_utc
+from kcli.text.parse_timestamps import doubtful_number, doubtful_text, parse_timestamp
+from kcli.text.typed_timestamp import TypedTimestamp
+
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+MS = 1_700_000_000_000  # 2023-11-14T22:13:20
+NOW = MS + 10
+
+
+@given(st.integers(-(10**12), 10**13), st.integers(-18 * 60, 18 * 60))
+def test_iso_timestamps_are_parsed(ms: int, zone_minutes: int) -> None:
+    time = (EPOCH + timedelta(milliseconds=ms)).astimezone(timezone(timedelta(minutes=zone_minutes)))
+    assert parse_timestamp(time.isoformat(timespec="milliseconds"), NOW) == TypedTimestamp(ms)
+
+
+@pytest.mark.parametrize("zone", ["Z", "+00:00", "+00", "-0000"])
+def test_a_time_zone_is_recognized(zone: str) -> None:
+    assert parse_timestamp(f"2023-11-14T22:13:20.000{zone}", NOW) == TypedTimestamp(MS)
+
+
+@pytest.mark.parametrize(
+    ("text", "ms"),
+    [
+        ("2023-11-14T22:13:20.000", MS),
+        ("2023-11-14 22:13:20", MS),
+        ("20231114T221320", MS),
+        ("2023-11-14T22:13", MS - 20_000),
+        ("2023-11-14", MS - 80_000_000),
+        ("2023-11-14T22:13:20,123456", MS + 123),
+        ("2023-11-14T22:13:20.7", MS + 7),
+    ],
+)
+def test_without_a_time_zone_the_time_is_utc(text: str, ms: int) -> None:
+    assert parse_timestamp(text, NOW) == TypedTimestamp(ms, has_zone=False)
+
+
+def test_a_number_is_milliseconds() -> None:
+    assert parse_timestamp(str(MS), NOW) == TypedTimestamp(MS)
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["", "noon", "2023-02-29", "2023-13-01", "2023-01-01T24:00", "2023-01-01T00:60", "2023-0101", "-5", "T12:00", "١٢"],
+)
+def test_other_text_is_not_a_timestamp(text: str) -> None:
+    assert parse_timestamp(text, NOW) is None
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"), [("-5m", 300), ("-90s", 90), ("-36h", 129_600), ("-1d12h", 129_600), ("-1h30m5s", 5_405)]
+)
+def test_a_timestamp_may_be_relative_to_now(text: str, seconds: int) -> None:
+    assert parse_timestamp(text, NOW) == TypedTimestamp(NOW - 1000 * seconds)
+
+
+@pytest.mark.parametrize("text", ["-", "5m", "-5", "-m", "-5m1h", "-5 m", "+5m", "-1.5h"])
+def test_a_wrong_relative_time_is_not_a_timestamp(text: str) -> None:
+    assert parse_timestamp(text, NOW) is None
+
+
+@given(st.integers(-62_135_596_800_000, 253_402_300_799_999))
+def test_timestamps_are_printed_in_iso_format(ms: int) -> None:
+    expected = (EPOCH + timedelta(milliseconds=ms)).replace(tzinfo=None).isoformat(timespec="milliseconds")
+    assert format_utc(ms) == f"{expected}Z"
+
+
+@pytest.mark.parametrize(
+    ("ms", "text"),
+    [
+        (-1, "1969-12-31T23:59:59.999Z"),
+        (-62_135_596_800_001, "0000-12-31T23:59:59.999Z"),
+        (-62_167_219_200_001, "-001-12-31T23:59:59.999Z"),
+        (253_402_300_800_000, "10000-01-01T00:00:00.000Z"),
+        (2**63 - 1, "292278994-08-17T07:12:55.807Z"),
+        (-(2**63), "-292275055-05-16T16:47:04.192Z"),
+    ],
+)
+def test_timestamps_of_records_may_be_in_any_year(ms: int, text: str) -> None:
+    """A record has any 64-bit number as its timestamp; Python's dates end with the year 9999."""
+    assert format_utc(ms) == text
+    assert format_utc(ms, "seconds") == f"{text[:-5]}Z"
+
+
+@given(st.integers(1, 365 * 86_400_000 - 1))
+def test_every_number_that_means_1970_is_in_doubt(number: int) -> None:
+    doubt = doubtful_text(str(number), "--to-offset")
+    assert doubt.message.startswith(f"{number} means 1970-")
+    assert doubt.advice.endswith(f" For an offset, use --to-offset {number}.")
+
+
+@given(st.integers(-(2**63), 0) | st.integers(10**12, 10**13))
+def test_special_values_and_times_of_our_days_are_not_in_doubt(number: int) -> None:
+    assert doubtful_number(number) is None
+
+
+@given(st.integers(946_684_800, 4_102_444_799))
+def test_the_advice_for_seconds_and_dates_is_the_time_that_was_meant(seconds: int) -> None:
+    time = datetime.fromtimestamp(seconds, UTC)
+    assert doubtful_number(seconds).advice == f"If it is in seconds, write {seconds}000, which is {time:%FT%T}Z."
+    for typed, meant in (("%Y%m%d", "%F"), ("%Y%m%d%H%M", "%FT%R"), ("%Y%m%d%H%M%S", "%FT%T")):
+        assert doubtful_text(f"{time:{typed}}").advice == f"If it is a date, write {time:{meant}}."
+
+
+@pytest.mark.parametrize("text", ["1970-01-02", "1970-01-01T00:00:01Z", "now", "-5m", "-2", "0", "latest"])
+def test_only_a_bare_number_is_in_doubt(text: str) -> None:
+    assert doubtful_text(text) is None

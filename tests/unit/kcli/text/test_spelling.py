@@ -1,0 +1,65 @@
+import pytest
+
+from kcli.text import spelling
+
+OPTIONS = (
+    "--bootstrap-server",
+    "--topic",
+    "--property",
+    "--from-latest",
+    "--command-config",
+    "--timeout-ms",
+    "--include",
+)
+
+
+@pytest.mark.parametrize(
+    ("word", "meant"),
+    [
+        ("--bootstrap-sever", "--bootstrap-server"),
+        ("-tpoic", "--topic"),
+        ("--Topic", "--topic"),
+        ("--server", "--bootstrap-server"),  # a part of it
+        ("--timeout", "--timeout-ms"),
+        ("--broker-list", None),  # no look-alike
+        ("--whitelist", None),
+        ("--x", None),
+        ("--", None),
+    ],
+)
+def test_only_similar_words_are_suggested(word: str, meant: str | None) -> None:
+    assert spelling.nearest(word, OPTIONS) == meant
+
+
+TOPICS = ("__consumer_offsets", "Payments", "orders", "orders.eu", "users")
+
+
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("ordrs", "orders"),
+        ("odrers", "orders"),
+        ("ORDERS", "orders"),
+        ("orders-eu", "orders.eu"),
+        ("payment", "Payments"),
+        ("__consumer_offset", "__consumer_offsets"),
+        ("clicks", None),
+        ("", None),
+    ],
+)
+def test_the_suggestion_for_a_mistyped_topic(typed: str, meant: str | None) -> None:
+    assert spelling.nearest(typed, TOPICS) == meant
+    assert spelling.did_you_mean(typed, TOPICS) == (meant and f"Did you mean {meant}?")
+
+
+def test_only_the_first_of_very_many_names_are_compared() -> None:
+    many = [f"x{number}" for number in range(spelling.MAX_COMPARED)]
+    assert spelling.nearest("ordrs", [*many[1:], "orders"]) == "orders"
+    assert spelling.nearest("ordrs", [*many, "orders"]) is None
+
+
+def test_bytes_in_another_encoding_are_not_text() -> None:
+    word = b"k\xf6ln".decode(errors="surrogateescape")
+    assert not spelling.is_text(word)
+    assert spelling.escaped(word) == r"'k\xf6ln'"
+    assert spelling.is_text("köln")

@@ -1,0 +1,31 @@
+"""Lines that fit a terminal."""
+
+import shlex
+
+from hypothesis import given
+from hypothesis import strategies as st
+
+from kcli.text.shell_commands import line
+from kcli.text.wrapping import wrap_command, wrap_sentence
+
+
+def test_a_sentence_breaks_only_between_words():
+    assert wrap_sentence("See under-replicated-partitions of t", 20, "  ") == [
+        "See",
+        "  under-replicated-partitions",
+        "  of t",
+    ]
+
+
+def test_a_command_breaks_before_an_option():
+    assert wrap_command("kcli topics --describe --topic 'a --b' --context prod", 30, " ") == [
+        " kcli topics --describe \\",
+        "   --topic 'a --b' \\",
+        "   --context prod",
+    ]
+
+
+@given(st.lists(st.text("ab -'\"\\", max_size=8) | st.just("--topic"), max_size=12), st.integers(1, 80))
+def test_a_wrapped_command_has_the_same_words(words, columns):
+    pasted = "\n".join(wrap_command(line(words), columns, "  ")).replace(" \\\n", " ")
+    assert shlex.split(pasted) == ["kcli", *words]
