@@ -6,6 +6,14 @@ from typing import NamedTuple
 from kcli.client.model import Broker, TopicPartition
 
 Replicas = tuple[int, ...]  # the preferred leader is the first
+Moves = dict[TopicPartition, Replicas]
+
+
+class Disk(NamedTuple):
+    """The bytes that the log directories of a broker can hold in all, and how many of them are free."""
+
+    capacity: int
+    free: int
 
 
 class ReplicaLayout(NamedTuple):
@@ -15,12 +23,18 @@ class ReplicaLayout(NamedTuple):
     partitions  the replicas of each partition, including internal topics
     sizes       the size of one replica in bytes, if it is known
     isr         the in-sync replicas, if they are known
+    rates       the bytes per second that are written to a partition, if that is known
+    disks       the disks of the brokers that report them
+    cordoned    the brokers that accept no new replicas
     """
 
     brokers: Mapping[int, Broker]
     partitions: Mapping[TopicPartition, Replicas]
     sizes: Mapping[TopicPartition, int] = {}
     isr: Mapping[TopicPartition, Replicas] = {}
+    rates: Mapping[TopicPartition, int] = {}
+    disks: Mapping[int, Disk] = {}
+    cordoned: frozenset[int] = frozenset()
 
     def after(self, moves: Mapping[TopicPartition, Replicas]) -> "ReplicaLayout":
         """The layout after `moves`."""
@@ -41,6 +55,19 @@ class PlacementRule(NamedTuple):
     brokers: tuple[int, ...] | None = None
     racks: tuple[str, ...] | None = None
     factor: int | None = None
+    leaders: tuple[int, ...] = ()
+
+
+class Placement(NamedTuple):
+    """Where the replicas of one partition have to be.
+
+    brokers  those that may hold a replica
+    factor   the number of replicas
+    leaders  the brokers that should lead the partition, the best first; empty: any
+    """
+
+    brokers: frozenset[int]
+    factor: int
     leaders: tuple[int, ...] = ()
 
 
