@@ -4,7 +4,7 @@
 
     with JOURNAL.keeping(cluster_id, "remove", former=before):
         ...                               # the change; if the cluster refuses it, the entry is deleted
-    JOURNAL.find(None, cluster_id).former # the state for `undo`; kcli/common/undoing.py chooses the change
+    JOURNAL.find(None, cluster_id).former # the state for `undo`; change_history.py chooses the change
 
 The folders are in $XDG_STATE_HOME/kcli-kafka/journal/. An entry is named after its time in UTC, with a number if there
 are several in the same second. It is written completely before a request is sent to the cluster.

@@ -1,1 +1,1 @@
-"""Carrying out reassignments in batches, with throttles and a journal: for `kcli reassign` and `kcli manifest`."""
+"""Planning and running reassignments, with throttles and a journal: for `kcli reassign` and `kcli manifest`."""

@@ -1,4 +1,4 @@
-"""Access to the server's file formats and settings; the only package of kcli for this, besides kcli.cluster.
+"""The server's file formats, features and settings, for the commands that read or write its files.
 
 `features` has feature levels, `storage` the files of a log directory. The server is imported only where it is needed,
 to keep commands quick. Errors are raised as Failure.
