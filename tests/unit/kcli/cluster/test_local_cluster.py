@@ -1,4 +1,4 @@
-"""The folders of local clusters. tests/unit/kcli/commands/test_cluster.py has the tests with running nodes."""
+"""The folders of local clusters. tests/unit/kcli/commands/cluster has the tests with running nodes."""
 
 import os
 import shutil

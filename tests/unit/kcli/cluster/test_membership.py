@@ -1,4 +1,4 @@
-"""Creating and changing local clusters. tests/unit/kcli/commands/test_cluster.py has more."""
+"""Creating and changing local clusters. tests/unit/kcli/commands/cluster has more."""
 
 import socket
 from collections.abc import Iterator

@@ -1,0 +1,526 @@
+"""kcli cluster with real servers, as a user calls it."""
+
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import jsonschema
+import pytest
+
+from kcli.client.model import Broker, Cluster
+from tests.support.calls import Calls
+from tests.support.waiting import answers, free_port, free_ports, until
+from tests.support.world import World, run
+
+SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/cluster.schema.json").read_text())
+
+
+class User:
+    """A user with a state folder of their own, who calls `kcli cluster`."""
+
+    def __init__(self, calls: Calls, folder: Path) -> None:
+        self.calls, self.folder, self.port = calls, folder, free_ports(10)
+        self.default = folder / "kcli-kafka" / "clusters" / "default"
+
+    def __call__(self, *line: str, stdin: bytes = b"", **environment: str) -> tuple[str, str, int]:
+        variables = {
+            "XDG_STATE_HOME": str(self.folder),
+            "XDG_CONFIG_HOME": str(self.folder),
+            "KCLI_BOOTSTRAP_SERVER": "",
+        }
+        result = self.calls.kcli(["cluster", *line], stdin, self.folder, environment=variables | environment)
+        return result.stdout.decode(), result.stderr.decode(), result.returncode
+
+    def up(self, *line: str) -> str:
+        out, err, code = self("up", "--port", str(self.port), *line)
+        assert code == 0, err
+        return out
+
+    def advice_of(self, *line: str) -> list[str]:
+        """What another command advises if no broker answers."""
+        variables = {"XDG_STATE_HOME": str(self.folder), "XDG_CONFIG_HOME": str(self.folder)}
+        line_without_broker = [*line, "--bootstrap-server", f"localhost:{free_port()}"]
+        return (
+            self.calls.kcli(line_without_broker, b"", self.folder, environment=variables)
+            .stderr.decode()
+            .splitlines()[1:]
+        )
+
+    def topic(self, port: int, name: str, *line: str) -> None:
+        result = self.calls.kcli(
+            ["topics", "--bootstrap-server", f"localhost:{port}", "--create", "--topic", name, *line], b"", self.folder
+        )
+        assert result.returncode == 0, result.stderr
+
+    def topics(self, port: int) -> list[str]:
+        result = self.calls.kcli(["topics", "--bootstrap-server", f"localhost:{port}", "--list"], b"", self.folder)
+        return result.stdout.decode().splitlines()
+
+    def node(self) -> dict[str, Any]:
+        """The status of node 0, checked against the schema."""
+        out, err, code = self("status", "--output", "json")
+        assert (err, code) == ("", 0)
+        status = json.loads(out)
+        jsonschema.Draft202012Validator(SCHEMA).validate(status)
+        (node,) = status["nodes"]
+        assert isinstance(node, dict)
+        return node
+
+
+@pytest.fixture
+def user(calls: Calls, tmp_path: Path) -> Iterator[User]:
+    user = User(calls, tmp_path)
+    yield user
+    if user.default.exists():
+        user("kill", "0")
+
+
+def test_all_commands_from_up_to_wipe(user: User) -> None:
+    up = user.up()
+    assert up.splitlines()[0] == "The cluster is up: 1 node."
+    assert f"export KCLI_BOOTSTRAP_SERVER=localhost:{user.port}" in up
+    assert answers("127.0.0.1", user.port)
+    first = user.node()
+    assert (first["state"], first["port"], first["roles"]) == ("running", user.port, ["broker", "controller"])
+    assert first["rssBytes"] > 1 << 20
+
+    assert user.up().splitlines()[0] == "The cluster is up already: 1 node."
+    assert user("start", "0")[0] == "Node 0 runs already.\n"
+    assert user.node()["pid"] == first["pid"]
+
+    assert user("pause", "0")[0] == "Node 0 paused.\n"
+    assert user.node()["state"] == "paused"
+    assert user("resume", "0")[0] == "Node 0 resumed.\n"
+    until(lambda: user.node()["state"] == "running", 30, "an answer")
+
+    assert user("kill", "0")[0] == "Node 0 killed.\n"
+    assert user.node()["state"] == "crashed"
+    assert user("kill", "0")[1:] == ("Node 0 does not run: it is crashed.\n", 1)
+    assert user("start", "0")[0] == "Node 0 is up.\n"
+    assert user.node()["pid"] != first["pid"]
+
+    assert user("wipe")[1].splitlines()[0] == "Node 0 is running."
+    assert user("down")[0] == "Node 0 stopped.\n"
+    assert not answers("127.0.0.1", user.port)
+    assert user.node()["state"] == "stopped"
+    assert user("down")[0] == "Nothing is running.\n"
+    assert user("stop", "0")[0] == "Node 0 does not run.\n"
+    assert "is ready" in user("logs", "0")[0]
+    assert user("wipe")[0] == f"Removed {user.default}.\n"
+    assert not user.default.exists()
+    assert user("status")[1].splitlines()[0] == f"There is no cluster in {user.default}."
+
+
+def test_if_no_broker_answers_commands_suggest_the_address_of_the_local_cluster(user: User) -> None:
+    start = "Start one with 'kcli cluster up', or name yours with --bootstrap-server HOST:PORT."
+    assert user.advice_of("topics", "--list") == [start]
+    user.up()
+    here = f"Your local cluster listens at localhost:{user.port}: export KCLI_BOOTSTRAP_SERVER=localhost:{user.port}"
+    assert user.advice_of("topics", "--list") == [here]
+    assert user.advice_of("console-producer", "--topic", "first") == [here]
+    user("down")
+    assert user.advice_of("topics", "--list") == [start]
+
+
+def test_doctor_reports_the_dead_node_at_the_given_address(user: User) -> None:
+    """It asks the other nodes of the local cluster."""
+    user.up("--brokers", "2")
+    user("kill", "0")
+    variables = {"XDG_STATE_HOME": str(user.folder), "XDG_CONFIG_HOME": str(user.folder)}
+    line = ["doctor", "listeners", "--bootstrap-server", f"localhost:{user.port}"]
+    status = user.calls.kcli(line, b"", user.folder, environment=variables).stdout.decode()
+    assert f"Broker 0 tells clients to connect to localhost:{user.port}, but does not answer there" in status
+    user("kill", "1")
+
+
+def test_status_shows_what_the_cluster_reports(user: User) -> None:
+    user.up()
+    status = user.node()
+    assert (status["leaders"], status["underReplicated"], status["activeController"]) == (0, 0, True)
+    user("pause", "0")
+    out, err, code = user("status")
+    assert (err, code) == ("", 0)
+    assert "no active controller is known; no broker reports the partitions\n" in out
+    status = user.node()
+    assert (status["state"], status["leaders"], status["underReplicated"], status["activeController"]) == (
+        "paused",
+        None,
+        None,
+        False,
+    )
+
+
+def test_controllers_can_be_separate_nodes(user: User) -> None:
+    _, err, code = user("up", "--port", "0", "--controllers", "1")
+    assert (err, code) == ("", 0)
+    try:
+        status = json.loads(user("status", "--output", "json")[0])
+        assert [(node["roles"], node["state"], node["activeController"]) for node in status["nodes"]] == [
+            (["broker"], "running", False),
+            (["controller"], "running", True),
+        ]
+        assert user("stop", "0")[2] == 0
+        assert "* active controller: 1; no broker reports the partitions\n" in user("status")[0]
+    finally:
+        user("kill", "1")
+
+
+def test_ctrl_c_stops_what_up_has_started(user: User) -> None:
+    """A node that is paused before it answers keeps `up` waiting."""
+    user.up()
+    user("down")
+    starting = subprocess.Popen(
+        [sys.executable, "-m", "kcli", "cluster", "up"],
+        env={**os.environ, "XDG_STATE_HOME": str(user.folder)},
+        stderr=subprocess.PIPE,
+    )
+    try:
+        account = user.default / "node-0" / "process"
+        until(account.exists, 30, "the start")
+        os.kill(int(account.read_text().split()[0]), signal.SIGSTOP)
+        starting.send_signal(signal.SIGINT)
+        _, err = starting.communicate(timeout=60)
+        assert (err, starting.returncode) == (b"", 130)
+        assert not account.exists()
+        assert user.node()["state"] == "stopped"
+    finally:
+        starting.kill()
+        starting.wait()
+
+
+def test_damaged_settings_are_reported(user: User) -> None:
+    user.up()
+    user("down")
+    (user.default / "node-0" / "server.properties").write_text("process.roles=broker\n")
+    out, err, code = user("up")
+    assert (out, code) == ("", 1)
+    assert err.splitlines() == [
+        f"{user.default / 'node-0' / 'server.properties'} is not what kcli cluster wrote: listeners is missing",
+        "Correct it by hand, or remove the cluster's folder and create the cluster again.",
+    ]
+
+
+def test_missing_settings_are_reported(user: User) -> None:
+    os.makedirs(user.default / "node-0" / "data")
+    out, err, code = user("up")
+    assert (out, code) == ("", 1)
+    assert err.splitlines() == [
+        f"{user.default / 'node-0' / 'server.properties'} is missing: the cluster is incomplete.",
+        f"Put it back, or remove {user.default} and create the cluster again.",
+    ]
+
+
+def test_a_paused_node_can_be_stopped(user: User) -> None:
+    user.up()
+    user("pause", "0")
+    assert user.up().splitlines()[0] == "The cluster is up already: 1 node. Paused: 0 (kcli cluster resume NODE)."
+    assert user("stop", "0")[0] == "Node 0 stopped.\n"
+
+
+def test_settings_can_be_changed_while_the_cluster_is_down(user: User) -> None:
+    user.up("--config", "log.retention.hours=1")
+    settings = user.default / "node-0" / "server.properties"
+    assert "log.retention.hours=1\n" in settings.read_text()
+    out, err, code = user("up", "--config", "log.retention.hours=2")
+    assert (out, code) == ("", 1)
+    assert err.startswith("--config: node 0 is running, and settings are only read at the start.\n")
+    user("down")
+    user.up("--config", "log.retention.hours=2")
+    assert "log.retention.hours=2\n" in settings.read_text()
+
+
+def test_two_clusters_can_run_at_the_same_time(user: User, tmp_path: Path) -> None:
+    user.up()
+    other, port = str(tmp_path / "other one"), free_port()
+    try:
+        out, err, code = user("up", "--dir", other, "--port", str(port))
+        assert (err, code) == ("", 0)
+        assert f"kcli cluster down --dir '{other}'" in out
+        assert answers("127.0.0.1", port)
+        assert user("down")[2] == 0
+        assert answers("127.0.0.1", port)
+    finally:
+        user("kill", "0", "--dir", other)
+
+
+def test_a_copy_of_a_cluster_is_independent(user: User, tmp_path: Path) -> None:
+    """It is copied while the original runs, and then runs on other ports."""
+    user.up()
+    user.topic(user.port, "before")
+    copy = str(tmp_path / "copy")
+    shutil.copytree(user.default, copy)
+    out, err, code = user("up", "--dir", copy)
+    assert (out, code) == ("", 1)
+    assert err.splitlines()[0].startswith(f"Port {user.port} is in use by process ")
+    assert err.splitlines()[1] == f"Free it, or choose other ports: kcli cluster up --port P --dir {copy}"
+    port = free_port()
+    try:
+        assert user("up", "--dir", copy, "--port", str(port))[1:] == ("", 0)
+        user.topic(port, "after")
+        assert (user.topics(user.port), user.topics(port)) == (["before"], ["after", "before"])
+        assert user("down", "--dir", copy)[0] == "Node 0 stopped.\n"
+        assert answers("127.0.0.1", user.port)
+    finally:
+        user("kill", "0", "--dir", copy)
+
+
+def test_brokers_are_added_and_removed(user: User) -> None:
+    user.up("--config", "log.retention.hours=1")
+    try:
+        out, err, code = user("add", "--rack", "b", "--port", "0")
+        assert (err, code) == ("", 0)
+        assert out.startswith("Node 1 is up: localhost:")
+        settings = (user.default / "node-1" / "server.properties").read_text()
+        assert "log.retention.hours=1\n" in settings
+        assert "broker.rack=b\n" in settings
+        user.topic(user.port, "t", "--replica-assignment", "0,1")
+        assert user("remove", "1")[1].splitlines() == [
+            "Node 1: replicas of 1 partition are there.",
+            f"First: kcli reassign drain 1 --execute --bootstrap-server localhost:{user.port}; or remove them, too: "
+            "--force",
+        ]
+        assert user("remove", "0")[1].startswith("Node 0 is a controller, ")
+        assert user("remove", "1", "--force") == (
+            "Node 1 removed.\nReplicas of 1 partition were removed, too.\n"
+            "1 partition had no other replica: the records are lost.\n",
+            "",
+            0,
+        )
+        user("down")
+        out, err, code = user("up", "--brokers", "2")
+        assert (out.splitlines()[0], err, code) == ("The cluster is up: 2 nodes.", "", 0)
+        assert sorted(path.name for path in user.default.glob("node-*")) == ["node-0", "node-2"]
+        listed = user("list-endpoints", "--include-fenced-brokers", "--bootstrap-server", f"localhost:{user.port}")[0]
+        assert [line.split()[0] for line in listed.splitlines()] == ["ID", "0", "2"]
+    finally:
+        user("down")
+
+
+def test_the_ports_of_a_stopped_cluster_can_change(user: User) -> None:
+    user.up()
+    user.topic(user.port, "t")
+    port = free_port()
+    out, err, code = user("up", "--port", str(port))
+    assert (out, code) == ("", 1)
+    assert err.startswith("Node 0 is running, and addresses can only change while all are down.\n")
+    user("down")
+    out, err, code = user("up", "--port", str(port), "--host", "0.0.0.0", "--advertised-host", "127.0.0.1")
+    assert (err, code) == ("", 0)
+    assert f"brokers  127.0.0.1:{port}\n" in out
+    assert user.topics(port) == ["t"]
+
+
+def test_the_failure_of_a_node_that_cannot_start_shows_the_reason(user: User) -> None:
+    user.up()
+    user("down")
+    (user.default / "node-0" / "data" / "meta.properties").unlink()
+    out, err, code = user("start", "0")
+    assert (out, code) == ("", 1)
+    lines = err.splitlines()
+    assert lines[0] == "Node 0 ended while it started."
+    assert "is not formatted" in lines[-2] or "meta.properties" in lines[-2]
+    assert lines[-1] == f"Its log: {user.default / 'node-0' / 'server.log'}"
+    assert user.node()["state"] == "crashed"
+
+
+def test_up_fails_as_soon_as_one_node_ends(user: User) -> None:
+    port = 20_000 + user.port % 10_000
+    with socket.create_server(("127.0.0.1", port + 1)):
+        settings = f"metrics.listener=127.0.0.1:{port}"
+        _, err, code = user("up", "--port", "0", "--brokers", "2", "--config", settings)
+    assert (err.splitlines()[0], code) == ("Node 1 ended while it started.", 1)
+    assert f"Cannot listen on metrics.listener=127.0.0.1:{port + 1}: " in err
+    user("kill", "0")
+
+
+def test_the_controllers_that_a_node_waits_for_are_named(user: User) -> None:
+    user.up("--brokers", "3")
+    user("down")
+    _, err, code = user("start", "1")
+    assert (err, code) == (
+        "Node 1 has started, and waits until a majority of the controllers runs: 0, 2 of 0, 1, 2 do not.\n"
+        "See: kcli cluster start 0 2\n",
+        1,
+    )
+    user("start", "0", "1")
+    assert [node["state"] for node in json.loads(user("status", "--output", "json")[0])["nodes"]] == [
+        "running",
+        "running",
+        "stopped",
+    ]
+    user("down")
+
+
+def test_status_names_the_cluster_that_other_commands_use(user: User) -> None:
+    elsewhere = "localhost:1 (KCLI_BOOTSTRAP_SERVER). To list its brokers: kcli brokers\n"
+    _, err, code = user("status", KCLI_BOOTSTRAP_SERVER="localhost:1")
+    assert (err.splitlines()[0], code) == (f"There is no cluster in {user.default}.", 1)
+    assert err.endswith(f"Other commands use {elsewhere}")
+    user.up()
+    out, _, _ = user("status", KCLI_BOOTSTRAP_SERVER="localhost:1")
+    assert "Other commands use localhost:1 (KCLI_BOOTSTRAP_SERVER)." in out
+    assert "Other commands" not in user("status", KCLI_BOOTSTRAP_SERVER=f"localhost:{user.port}")[0]
+
+
+@pytest.mark.parametrize("offset", [0, 10_000])
+def test_a_port_in_use_is_reported_before_files_are_written(offset: int, user: User) -> None:
+    """The broker gets exactly the requested port; the controller may get another one."""
+    port = 20_000 + user.port % 10_000
+    with socket.create_server(("127.0.0.1", port + offset)):
+        out, err, code = user("up", "--port", str(port))
+    if offset:
+        assert (err, code) == ("", 0)
+        assert user.node()["controllerPort"] not in (port + offset, None)
+        return
+    assert (out, code) == ("", 1)
+    assert err.startswith(f"Port {port} is in use by process {os.getpid()} (")
+    assert not user.default.exists()
+
+
+def test_a_port_that_was_taken_since_the_last_stop_is_reported(user: User) -> None:
+    user.up()
+    user("down")
+    with socket.create_server(("127.0.0.1", user.port)):
+        out, err, code = user("start", "0")
+    assert (out, code) == ("", 1)
+    assert err.startswith(f"Port {user.port} is in use by process {os.getpid()} ")
+    assert user.node()["state"] == "stopped"
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ("up --brokers 200", "A cluster of 200 nodes is too large for one machine: the maximum is 32."),
+        ("up --brokers 0", "--brokers 0: a cluster has at least one."),
+        ("up --config node.id=7", "--config node.id=7: kcli cluster sets node.id itself, for each node"),
+        ("up --config log.retention.hours=soon", "--config log.retention.hours=soon: Invalid value soon"),
+        ("up --dir=", "--dir names no folder."),
+        ("up --dir a,b", "a cluster's folder cannot contain a comma."),
+        ("status --dir a,b", "a cluster's folder cannot contain a comma."),
+        ("down", "There is no cluster in "),
+        ("start 0", "There is no cluster in "),
+        ("start", "Missing argument 'NODE...'"),
+        ("pause x", "'x' is not a valid integer"),
+        ("cluster-name", "invalid choice: 'cluster-name' (choose from 'up', "),
+    ],
+)
+def test_invalid_requests_are_refused_and_create_nothing(line: str, words: str, user: User) -> None:
+    out, err, code = user(*line.split(), *(["--port", str(user.port)] if line.startswith("up") else []))
+    assert (out, code) == ("", 1)
+    assert words in err.splitlines()[0]
+    assert not user.default.exists()
+
+
+def test_another_process_with_the_pid_of_a_node_is_not_touched(user: User) -> None:
+    user.up()
+    user("down")
+    with subprocess.Popen(["sleep", "60"]) as other_process:
+        (user.default / "node-0" / "process").write_text(f"{other_process.pid} 1\n")
+        assert user.node()["state"] == "crashed"
+        for action in ("kill", "pause", "resume"):
+            assert user(action, "0")[1:] == ("Node 0 does not run: it is crashed.\n", 1)
+        assert user("stop", "0")[0] == "Node 0 does not run.\n"
+        assert other_process.poll() is None
+        other_process.kill()
+
+
+def test_a_node_that_does_not_exist_is_refused(user: User) -> None:
+    user.up()
+    assert user("kill", "7")[1:] == ("The cluster has no node 7: it has 0.\nSee: kcli cluster status\n", 1)
+
+
+def test_logs_can_be_followed(user: User, tmp_path: Path) -> None:
+    user.up()
+    following = subprocess.Popen(
+        [sys.executable, "-m", "kcli", "cluster", "logs", "0", "-f"],
+        env={**os.environ, "XDG_STATE_HOME": str(user.folder)},
+        stdout=subprocess.PIPE,
+    )
+    try:
+        assert following.stdout
+        assert any(b"is ready" in line for line in iter(following.stdout.readline, b""))
+        with (user.default / "node-0" / "server.log").open("a") as log:
+            log.write("added\n")
+        assert any(line == b"added\n" for line in iter(following.stdout.readline, b""))
+        following.send_signal(signal.SIGINT)
+        assert following.wait(30) == 130
+    finally:
+        following.kill()
+        following.wait()
+        if following.stdout:
+            following.stdout.close()
+
+
+class RecordingWorld(World):
+    """A cluster that records how it was queried."""
+
+    def describe_cluster(self, *, controllers: bool = False, fenced: bool = False) -> Cluster:
+        self.asked.append(f"controllers={controllers} fenced={fenced}")
+        return Cluster("8oKgTfwXTvOPGWGdX6gbcQ", 0, (Broker(0, "localhost", 29092),))
+
+
+@pytest.mark.parametrize(
+    ("line", "first", "query"),
+    [
+        ("cluster-id -b a:1", "Cluster ID: 8oKgTfwXTvOPGWGdX6gbcQ", "controllers=False fenced=False"),
+        ("cluster-id -C a:1", "Cluster ID: 8oKgTfwXTvOPGWGdX6gbcQ", "controllers=True fenced=False"),
+        ("list-endpoints --include", "ID         HOST      PORT ", "controllers=False fenced=True"),
+    ],
+)
+def test_the_commands_of_kafka_cluster_sh(line: str, first: str, query: str, tmp_path: Path) -> None:
+    world = RecordingWorld()
+    out, err, code = run(["cluster", *line.split()], world, tmp_path)
+    assert (err, code) == ("", 0)
+    assert out.startswith(first)
+    assert world.asked == [query]
+    out, _, _ = run(["cluster", *line.split(), "--output", "json"], world, tmp_path)
+    jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
+
+
+def test_a_broker_is_unregistered(tmp_path: Path) -> None:
+    world = RecordingWorld()
+    world.brokers[2] = Broker(2, "localhost", 9094)
+    out, err, code = run(["cluster", "unregister", "--id", "2"], world, tmp_path)
+    assert (out, err, code) == ("Broker 2 is no longer registered.\n", "", 0)
+    out, err, code = run(["cluster", "unregister", "--id", "2"], world, tmp_path)
+    assert (out, err, code) == ("", "Broker ID 2 is not currently registered\n", 1)
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ("unregister -b a:1", "argument --id/-i is required"),
+        (
+            "unregister -b a:1 --id one",
+            "argument --id/-i: could not convert 'one' to Integer (For input string: \"one\")",
+        ),
+        (
+            "list-endpoints -C a:1 --include-fenced-brokers",
+            "The option --include-fenced-brokers is only supported with --bootstrap-server option",
+        ),
+        (
+            "cluster-id -b a:1 -C b:1",
+            "argument --bootstrap-controller/-C: not allowed with argument --bootstrap-server/-b",
+        ),
+        ("cluster-id --command-config none", "Properties file none does not exist."),
+    ],
+)
+def test_invalid_options_of_kafka_cluster_sh(line: str, words: str, tmp_path: Path) -> None:
+    out, err, code = run(["cluster", *line.split()], RecordingWorld(), tmp_path)
+    assert (out, err.splitlines()[0], code) == ("", words, 1)
+
+
+def test_a_deprecated_option_prints_a_warning(tmp_path: Path) -> None:
+    (tmp_path / "c").write_text("")
+    out, _, code = run(["cluster", "cluster-id", "--config", str(tmp_path / "c")], RecordingWorld(), tmp_path)
+    assert (out.splitlines()[0].split(".")[0], code) == (
+        "Option --config has been deprecated and will be removed in a future version",
+        0,
+    )

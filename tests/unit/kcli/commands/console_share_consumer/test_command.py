@@ -1,0 +1,120 @@
+"""kcli console-share-consumer acknowledges a record only after its text has been read."""
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+
+import jsonschema
+import pytest
+
+from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT
+from kcli.client.consumer.shares.share_reader import DeliveredRecord, DeliveredRecords
+from kcli.commands.console_share_consumer.printer import SharePrinter
+from kcli.records.consoles.runs import UnprintableRecord
+from kcli.records.render.console import Json, Text
+from kcli_protocol.messages.find_coordinator import FindCoordinatorResponse
+from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseBroker
+from tests.support.scripted import ScriptedBroker
+from tests.support.world import run
+
+SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/console-share-consumer.schema.json").read_text())
+KEY = ("t", 0)
+
+
+class Slow:
+    """Accepts a few bytes at a time, and `room` bytes in total."""
+
+    gone = False
+
+    def __init__(self, room: int) -> None:
+        self.room, self.text = room, b""
+
+    def takes(self, wait_ms: float) -> bool:
+        return self.room > 0
+
+    def write(self, data: memoryview, wait_ms: float) -> int:
+        some = bytes(data[: min(3, self.room)])
+        self.text += some
+        self.room -= len(some)
+        return len(some)
+
+
+class Clock:
+    """Every reading of the clock moves it, so that nothing waits for ever."""
+
+    now = 0.0
+
+    def __call__(self) -> float:
+        self.now += 10
+        return self.now
+
+
+def printer(out: Slow, said: list[tuple[int, int]], left: int = 100, **properties: str) -> SharePrinter:
+    def say(key: tuple[str, int], first: int, last: int, kind: int) -> None:
+        said.extend((offset, kind) for offset in range(first, last + 1))
+
+    return SharePrinter(Text(properties), out, ACCEPT, say, left, Clock())
+
+
+def rows(*values: bytes) -> DeliveredRecords:
+    records: Sequence[DeliveredRecord] = [DeliveredRecord(at, 0, None, value, (), 1) for at, value in enumerate(values)]
+    return DeliveredRecords(KEY, False, records)
+
+
+def test_a_record_counts_after_its_last_byte_is_written() -> None:
+    out, said = Slow(7), list[tuple[int, int]]()
+    printed = printer(out, said)
+    assert [*printed.print_records(rows(b"one", b"two", b"three"), rejects=False)] == []
+    printed.write_some()
+    assert (out.text, said, printed.count) == (b"one\ntwo", [(0, ACCEPT)], 1)
+    out.room = 100
+    printed.finish()
+    assert (out.text, said, printed.count) == (b"one\ntwo\n", [(0, ACCEPT), (1, ACCEPT)], 2)
+
+
+def test_no_more_than_the_requested_records_are_printed() -> None:
+    out, said = Slow(100), list[tuple[int, int]]()
+    printed = printer(out, said, left=2)
+    assert [*printed.print_records(rows(b"a", b"b", b"c"), rejects=False)] == []
+    printed.write_some()
+    assert (out.text, said, printed.remaining) == (b"a\nb\n", [(0, ACCEPT), (1, ACCEPT)], 0)
+
+
+def test_unprintable_records_are_rejected_or_stop_the_run() -> None:
+    number = {"value.deserializer": "IntegerDeserializer"}
+    out, said = Slow(100), list[tuple[int, int]]()
+    printed = printer(out, said, **number)
+    (told,) = printed.print_records(rows(b"\0\0\0\1", b"x", b"\0\0\0\2"), rejects=True)
+    assert "t-0 at offset 1" in told
+    printed.write_some()
+    assert (out.text, sorted(said)) == (b"1\n2\n", [(0, ACCEPT), (1, REJECT), (2, ACCEPT)])
+    said.clear()
+    printed = printer(out, said, **number)
+    assert [*printed.print_records(rows(b"\0\0\0\1", b"x", b"\0\0\0\2"), rejects=False)] == []
+    printed.write_some()
+    with pytest.raises(UnprintableRecord):
+        printed.raise_unprintable()
+    assert (said, printed.count) == ([(0, ACCEPT)], 2)
+
+
+def test_json_has_the_delivery_count() -> None:
+    document = json.loads(Json().records("t", 0, False, [DeliveredRecord(5, 1, b"k", None, (), 3)]))
+    assert (document["offset"], document["delivery_count"]) == (5, 3)
+    jsonschema.Draft202012Validator(SCHEMA).validate(document)
+
+
+def test_brokers_without_share_groups_are_reported_immediately(
+    tmp_path: Path, capfd: pytest.CaptureFixture[str]
+) -> None:
+    there: list[MetadataResponseBroker] = []
+    answers = {
+        "Metadata": lambda _: MetadataResponse(brokers=tuple(there)),
+        "FindCoordinator": FindCoordinatorResponse(node_id=0),
+    }
+    with ScriptedBroker(answers) as broker:
+        host, port = broker.address
+        there.append(MetadataResponseBroker(node_id=0, host=host, port=port))
+        line = ["console-share-consumer", "--topic", "t", "--bootstrap-server", f"{host}:{port}"]
+        _, _, code = run(line, None, tmp_path)
+    told = ["This cluster has no share groups: its brokers do not know them.", "Apache Kafka 4.2 and newer do."]
+    assert (capfd.readouterr().err.splitlines(), code) == ([*told, "Processed a total of 0 messages"], 1)

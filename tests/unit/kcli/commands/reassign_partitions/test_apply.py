@@ -1,0 +1,259 @@
+"""kcli reassign drain, set-rf, balance, place, apply, rollback: their data, signals and files."""
+
+import contextlib
+import io
+import json
+import os
+import signal
+from pathlib import Path
+from typing import Any
+
+import jsonschema
+import pytest
+
+from kcli.reassignments.output import write_stderr
+from kcli.reassignments.stop_requests import Stopped, StopRequests
+from tests.support.world import Script, World, run
+
+SCHEMAS = Path(__file__).parents[5] / "schemas"
+SCHEMA = json.loads((SCHEMAS / "output/reassign-partitions.schema.json").read_text())
+RULES = json.loads((SCHEMAS / "placement-rules.schema.json").read_text())
+ORDERS = [{"topic": "orders", "partition": number} for number in range(3)]
+AUDIT = [{"topic": "audit", "partition": 0}]
+THROTTLES = "leader.replication.throttled.rate"
+
+
+@pytest.fixture
+def script(tmp_path: Path) -> Script:
+    script = Script(tmp_path)
+    script("broker 1 2 3 4\ntopic orders 3:32:32 2:23:23 3:31:31\ntopic audit 1:12:12\nsteps 2")
+    return script
+
+
+@pytest.fixture
+def world(script: Script) -> World:
+    return script.world
+
+
+def run_json(line: str, world: World, home: Path) -> tuple[Any, int]:
+    out, _, code = run(["reassign", *line.split(), "--output", "json"], world, home)
+    data = json.loads(out)
+    jsonschema.Draft202012Validator(SCHEMA).validate(data)
+    return data, code
+
+
+def test_a_dry_run_changes_nothing(world: World, tmp_path: Path) -> None:
+    data, code = run_json("drain 3 --throttle 1kB --plan-file plan.json", world, tmp_path)
+    assert (code, data["action"], data["planFile"], data["applied"]) == (0, "drain", "plan.json", None)
+    preview = data["preview"]
+    assert (preview["partitions"], preview["bytes"], preview["seconds"]) == (3, 3000, 3)
+    assert [row["after"]["replicas"] for row in preview["brokers"]] == [2, 3, 0, 3]
+    plan = json.loads((tmp_path / "plan.json").read_text())
+    assert (plan["cluster_id"], plan["partitions"]) == ("world", data["plan"]["partitions"])
+    assert [row["replicas"] for row in plan["former"]["partitions"]] == [[3, 2], [2, 3], [3, 1]]
+    assert not {"alter_partition_reassignments", "incremental_alter_configs"} & {*world.asked}
+
+
+@pytest.mark.parametrize("line", ["drain 3", "set-rf --topic orders 1", "balance"])
+def test_a_plan_made_after_its_execution_is_empty(line: str, world: World, tmp_path: Path) -> None:
+    data, code = run_json(f"{line} --yes --interval 1", world, tmp_path)
+    assert (code, data["applied"]["outcome"], data["applied"]["left"]) == (0, "done", [])
+    again, _ = run_json(line, world, tmp_path)
+    assert again["plan"]["partitions"] == []
+
+
+class Terminal(io.StringIO):
+    def isatty(self) -> bool:
+        return True
+
+
+@pytest.mark.parametrize(("answer", "moved"), [("y\n", True), ("n\n", False), ("\n", False)])
+def test_the_user_is_asked_on_a_terminal(
+    answer: str, moved: bool, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sys.stdin", Terminal(answer))
+    out, err, code = run(["reassign", "drain", "3", "--execute", "--interval", "1"], world, tmp_path)
+    assert (code, "Carry it out at localhost:9092? [y/N]" in out + err) == (0, True)
+    assert (world.topics["orders"].partitions[0].replicas == (2, 4)) is moved
+
+
+def test_place_moves_partitions_according_to_rules(world: World, tmp_path: Path) -> None:
+    rules = {"rules": [{"topics": "orders", "brokers": [1, 4], "leaders": [4]}]}
+    (tmp_path / "rules.json").write_text(json.dumps(rules))
+    run_json("place --rules rules.json --yes --interval 1", world, tmp_path)
+    assert [partition.replicas for partition in world.topics["orders"].partitions] == [(4, 1)] * 3
+    assert [partition.leader for partition in world.topics["orders"].partitions] == [4] * 3
+
+
+def test_the_examples_of_rules_are_valid() -> None:
+    for example in RULES["examples"]:
+        jsonschema.Draft202012Validator(RULES).validate(example)
+
+
+def test_apply_reports_its_result_as_data(world: World, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", world, tmp_path)
+    data, code = run_json("apply plan.json --throttle 9 --batch-size 1 --interval 1 --watch", world, tmp_path)
+    assert (code, data["outcome"], data["done"], data["bytes"], data["throttle"]) == (0, "done", ORDERS, 3000, 9)
+    assert data["clearedThrottles"] == {"brokers": [1, 2, 3, 4], "topics": ["orders"]}
+    again, code = run_json("apply plan.json --interval 1", world, tmp_path)
+    assert (code, again["done"], again["journal"], again["clearedThrottles"]) == (0, ORDERS, None, None)
+    back, code = run_json(f"rollback {data['journal']} --interval 1", world, tmp_path)
+    assert (code, back["action"], back["elected"]) == (0, "rollback", [ORDERS[0], ORDERS[2]])
+
+
+@pytest.mark.parametrize(("name", "code"), [("SIGINT", 130), ("SIGTERM", 143), ("SIGHUP", 129)])
+def test_a_run_can_be_resumed_after_a_signal(name: str, code: int, script: Script, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    script(f"steps never\nat 4 signal {name}")
+    data, ended = run_json("apply plan.json --throttle 9 --batch-size 2 --interval 1", script.world, tmp_path)
+    assert (ended, data["outcome"], data["left"]) == (code, "interrupted", ORDERS)
+    assert not any(THROTTLES in settings for settings in script.world.settings.values())
+    script("steps 2")
+    entry = data["journal"]
+    data, ended = run_json(f"apply {entry} --interval 1", script.world, tmp_path)
+    assert (ended, data["outcome"], data["journal"]) == (0, "done", entry)
+    run_json("rollback --interval 1", script.world, tmp_path)
+    assert [partition.replicas for partition in script.world.topics["orders"].partitions] == [(3, 2), (2, 3), (3, 1)]
+
+
+@pytest.mark.parametrize("damaged", ["20991231-235959", "of the plan"])
+def test_a_plan_can_be_resumed_in_spite_of_a_damaged_journal_entry(
+    damaged: str, script: Script, tmp_path: Path
+) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    script("steps never\nat 4 signal SIGINT")
+    data, _ = run_json("apply plan.json --batch-size 2 --interval 1", script.world, tmp_path)
+    entry = data["journal"] if damaged == "of the plan" else damaged
+    (tmp_path / f"kcli-kafka/journal/reassign-partitions/{entry}.json").write_text('{"cluster_id": "wor')
+    script("steps 2")
+    data, ended = run_json("apply plan.json --interval 1", script.world, tmp_path)
+    assert (ended, data["outcome"]) == (0, "done")
+
+
+def test_throttles_of_a_killed_client_are_cleared(script: Script, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    script(f"set 1 {THROTTLES}=5\nset orders follower.replication.throttled.replicas=0:4")
+    _, err, _ = run(["reassign", "apply", "plan.json", "--interval", "1"], script.world, tmp_path)
+    assert "Throttles are set on broker 1 and topic orders, and no reassignment is in progress." in err
+    assert not any(script.world.settings.values())
+
+
+def test_a_run_stops_if_other_partitions_become_under_replicated(script: Script, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    script("steps never\nat 4 isr audit 0 2")
+    data, code = run_json("apply plan.json --throttle 9 --interval 1", script.world, tmp_path)
+    assert (code, data["outcome"], data["underReplicated"]) == (1, "stopped", AUDIT)
+    assert script.world.moves == {}
+    assert not any(THROTTLES in settings for settings in script.world.settings.values())
+
+
+def test_a_run_continues_after_a_broker_was_silent_for_some_time(script: Script, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    script.world.silent = 3
+    data, code = run_json("apply plan.json --interval 1", script.world, tmp_path)
+    assert (code, data["outcome"]) == (0, "done")
+
+
+def test_a_rollback_of_a_plan_that_is_half_done(script: Script, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    script("at 6 steps never\nat 6 signal SIGINT")
+    data, _ = run_json("apply plan.json --batch-size 1 --interval 1", script.world, tmp_path)
+    assert (data["done"], data["left"]) == (ORDERS[:1], ORDERS[1:])
+    script("steps 2")
+    back, code = run_json("rollback --interval 1", script.world, tmp_path)
+    assert (code, back["done"], script.world.moves) == (0, ORDERS, {})
+    assert [partition.replicas for partition in script.world.topics["orders"].partitions] == [(3, 2), (2, 3), (3, 1)]
+    former = run_json("history", script.world, tmp_path)[0]["entries"][-1]["former"]["partitions"]
+    assert [row["replicas"] for row in former] == [[2, 4], [2, 3], [3, 1]]
+
+
+DRAINED, ORIGINAL = [(2, 4), (2, 4), (1, 4)], [(3, 2), (2, 3), (3, 1)]
+
+
+def replicas(world: World) -> list[tuple[int, ...]]:
+    return [partition.replicas for partition in world.topics["orders"].partitions]
+
+
+def test_a_repeated_rollback_resumes_and_is_never_undone(script: Script, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    first, _ = run_json("apply plan.json --interval 1", script.world, tmp_path)
+    assert replicas(script.world) == DRAINED
+    script("at 6 steps never\nat 6 signal SIGINT")
+    back, code = run_json("rollback --batch-size 1 --interval 1", script.world, tmp_path)
+    assert (code, back["outcome"], len(back["done"])) == (130, "interrupted", 1)
+    entries = run_json("history", script.world, tmp_path)[0]["entries"]
+    assert [(row["action"], row["undoes"], row["outcome"]) for row in entries] == [
+        ("apply", None, "done"),
+        ("rollback", first["journal"], "interrupted"),
+    ]
+    script("steps 2")
+    for moved in (True, False):
+        back, code = run_json("rollback --interval 1", script.world, tmp_path)
+        assert (code, back["action"], back["outcome"], back["journal"] is not None) == (0, "rollback", "done", moved)
+        assert replicas(script.world) == ORIGINAL
+    assert [row["outcome"] for row in run_json("history", script.world, tmp_path)[0]["entries"]] == ["done", "done"]
+    run_json(f"apply {first['journal']} --interval 1", script.world, tmp_path)
+    assert replicas(script.world) == DRAINED
+
+
+@pytest.mark.parametrize(("typed", "code", "after"), [("y\n", 0, ORIGINAL), ("n\n", 1, DRAINED)])
+def test_a_rollback_shows_the_moves_and_asks(
+    typed: str, code: int, after: list[Any], world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    run_json("drain 3 --yes --interval 1", world, tmp_path)
+    monkeypatch.setattr("sys.stdin", Terminal(typed))
+    _, err, ended = run(["reassign", "rollback", "--interval", "1"], world, tmp_path)
+    assert "orders-0   2,4   3,2  1.0 kB" in err
+    assert (ended, replicas(world)) == (code, after)
+
+
+def test_history_shows_the_action_and_outcome_of_each_entry(world: World, tmp_path: Path) -> None:
+    run_json("drain 3 --yes --interval 1", world, tmp_path)
+    run_json("rollback --interval 1", world, tmp_path)
+    (tmp_path / "plan.json").write_text('{"partitions": [{"topic": "audit", "partition": 0, "replicas": [2, 3]}]}')
+    run(["reassign", "--execute", "--reassignment-json-file", "plan.json"], world, tmp_path)
+    lines = run(["reassign", "history"], world, tmp_path)[0].splitlines()
+    first = lines[0].split()[0]
+    assert [line.split("  ")[-1] for line in lines] == ["apply, done", f"rollback of {first}, done", "execute, started"]
+    run(["reassign", "--cancel", "--reassignment-json-file", "plan.json"], world, tmp_path)
+    assert run(["reassign", "history"], world, tmp_path)[0].endswith("  execute, cancelled\n")
+
+
+def test_a_closed_standard_error_does_not_stop_a_run() -> None:
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "w", buffering=1) as closed_pipe, contextlib.redirect_stderr(closed_pipe):
+        write_stderr("1\n")
+        write_stderr("2\n")
+
+
+def test_a_reassignment_that_was_refused_is_not_in_the_journal(script: Script, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    script("refuse 31 alter_partition_reassignments")
+    _, err, code = run(["reassign", "apply", "plan.json", "--throttle", "9", "--interval", "1"], script.world, tmp_path)
+    assert (code, "Cluster authorization failed." in err) == (1, True)
+    assert run_json("history", script.world, tmp_path)[0]["entries"] == []
+    assert not any(THROTTLES in settings for settings in script.world.settings.values())
+
+
+def test_apply_also_moves_replicas_between_log_directories(script: Script, tmp_path: Path) -> None:
+    script("dirs 4 /a/4 /b/4")
+    rows = [{"topic": "audit", "partition": 0, "replicas": [1, 4], "log_dirs": ["any", "/b/4"]}]
+    (tmp_path / "plan.json").write_text(json.dumps({"partitions": rows}))
+    script.world.settle_dirs = True
+    data, code = run_json("apply plan.json --interval 1", script.world, tmp_path)
+    assert (code, data["done"]) == (0, AUDIT)
+    assert script.world.places["audit", 0, 4] == "/b/4"
+
+
+def test_a_signal_is_raised_only_once_and_between_requests() -> None:
+    with StopRequests() as stop_requests:
+        signal.raise_signal(signal.SIGTERM)
+        with pytest.raises(Stopped) as stopped:
+            stop_requests.check()
+        stop_requests.check()  # the clean-up is not interrupted
+        stop_requests.sleep(0)
+        assert stopped.value.exit_code == 143
+        signal.raise_signal(signal.SIGINT)
+        with pytest.raises(KeyboardInterrupt):
+            signal.raise_signal(signal.SIGINT)

@@ -1,0 +1,185 @@
+"""kcli reassign-partitions: its data, its requests and its exit codes."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import jsonschema
+import pytest
+
+from tests.support.world import Script, World, run
+
+SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/reassign-partitions.schema.json").read_text())
+PLAN = {
+    "version": 1,
+    "partitions": [
+        {"topic": "orders", "partition": 0, "replicas": [1, 3], "log_dirs": ["any", "/data/3"]},
+        {"topic": "orders", "partition": 1, "replicas": [2, 3]},
+    ],
+}
+PLAN_OPTION = "--reassignment-json-file plan.json"
+
+
+@pytest.fixture
+def script(tmp_path: Path) -> Script:
+    script = Script(tmp_path)
+    script("broker 1 2 3\ntopic orders 1:12:12 2:23:23\ntopic __consumer_offsets 1:1:1")
+    (tmp_path / "plan.json").write_text(json.dumps(PLAN))
+    return script
+
+
+@pytest.fixture
+def world(script: Script) -> World:
+    return script.world
+
+
+def run_json(line: str, world: World, home: Path) -> tuple[Any, int]:
+    out, _, code = run(["reassign", *line.split(), "--output", "json"], world, home)
+    data = json.loads(out)
+    jsonschema.Draft202012Validator(SCHEMA).validate(data)
+    return data, code
+
+
+def test_the_data_of_all_actions_is_valid(world: World, script: Script, tmp_path: Path) -> None:
+    proposed, _ = run_json("--generate --seed 3", world, tmp_path)
+    assert {row["topic"] for row in proposed["proposed"]["partitions"]} == {"orders"}
+    started, code = run_json(
+        f"--execute {PLAN_OPTION} --throttle 5MB --replica-alter-log-dirs-throttle 7", world, tmp_path
+    )
+    assert (code, started["throttle"], started["logDirThrottle"]) == (0, 5_000_000, 7)
+    assert started["logDirMoves"] == [{"topic": "orders", "partition": 0, "broker": 3, "logDir": "/data/3"}]
+    listed, _ = run_json("--list", world, tmp_path)
+    assert listed["reassignments"] == [
+        {"topic": "orders", "partition": 0, "replicas": [1, 3, 2], "addingReplicas": [3], "removingReplicas": [2]}
+    ]
+    seen, _ = run_json(f"--verify {PLAN_OPTION}", world, tmp_path)
+    assert (seen["state"], seen["clearedThrottles"]) == ("in progress", None)
+    assert seen["progress"] == {"copied": 250, "total": 1000, "replicas": 1}
+    script("finish orders 0")
+    seen, _ = run_json(f"--verify {PLAN_OPTION}", world, tmp_path)
+    assert (seen["state"], seen["progress"]) == ("done", None)
+    assert seen["clearedThrottles"] == {"brokers": [1, 2, 3], "topics": ["orders"]}
+    assert [row["id"] for row in run_json("history", world, tmp_path)[0]["entries"]] == [started["journal"]]
+    run_json(f"--execute {PLAN_OPTION} --additional", world, tmp_path)
+    script("move orders 0 +2 -3")
+    cancelled, _ = run_json(f"--cancel {PLAN_OPTION} --preserve-throttles", world, tmp_path)
+    assert cancelled["cancelled"] == [{"topic": "orders", "partition": 0}]
+    assert run_json("unthrottle", world, tmp_path)[0] == {"action": "unthrottle", "brokers": [], "topics": []}
+
+
+def test_refusals_are_part_of_the_data(world: World, tmp_path: Path) -> None:
+    (tmp_path / "plan.json").write_text('{"partitions": [{"topic": "orders", "partition": 0, "replicas": [1]}]}')
+    data, code = run_json(f"--execute {PLAN_OPTION} --disallow-replication-factor-change", world, tmp_path)
+    assert (code, data["started"], data["journal"]) == (1, [], None)
+    assert [row["error"] for row in data["failed"]] == ["INVALID_REPLICATION_FACTOR"]
+
+
+@pytest.mark.parametrize(
+    ("line", "requests"),
+    [
+        (f"--execute {PLAN_OPTION} --verify", []),
+        ("--execute --reassignment-json-file absent.json", []),
+        ("--generate --broker-list a", []),
+        ("history", []),
+        (
+            f"--verify {PLAN_OPTION} --preserve-throttles",
+            ["list_partition_reassignments", "describe_topics", "describe_log_dirs"],
+        ),
+        ("--generate --broker-list 1,2", ["describe_topics", "describe_cluster", *["describe_log_dirs"] * 3]),
+    ],
+)  # fmt: skip
+def test_no_request_is_superfluous(line: str, requests: list[str], world: World, tmp_path: Path) -> None:
+    run(["reassign", *line.split()], world, tmp_path)
+    assert world.asked == requests
+
+
+@pytest.mark.parametrize(
+    ("lines", "state", "code"),
+    [("", "in progress", 2), ("finish orders 0", "done", 0), ("move orders 0 +3\nfinish orders 0", "failed", 1)],
+)
+def test_the_exit_codes_of_a_strict_verify(lines: str, state: str, code: int, script: Script, tmp_path: Path) -> None:
+    (tmp_path / "plan.json").write_text('{"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 3]}]}')
+    run(["reassign", "--execute", *PLAN_OPTION.split()], script.world, tmp_path)
+    script(lines)
+    data, ended = run_json(f"--verify {PLAN_OPTION} --strict", script.world, tmp_path)
+    assert (data["state"], ended) == (state, code)
+    assert run(["reassign", "--verify", *PLAN_OPTION.split()], script.world, tmp_path)[2] == 0
+
+
+def test_verify_waits_until_the_plan_is_done(script: Script, tmp_path: Path) -> None:
+    run(["reassign", "--execute", *PLAN_OPTION.split()], script.world, tmp_path)
+    script("lasts 2")
+    out, err, code = run(["reassign", "--verify", *PLAN_OPTION.split(), "--wait", "--strict"], script.world, tmp_path)
+    assert ("still in progress" in out, err, code) == (False, "", 0)
+
+
+def test_verify_waits_only_until_the_timeout(script: Script, tmp_path: Path) -> None:
+    run(["reassign", "--execute", *PLAN_OPTION.split()], script.world, tmp_path)
+    line = f"--verify {PLAN_OPTION} --wait --strict --timeout 0"
+    out, _, code = run(["reassign", *line.split()], script.world, tmp_path)
+    assert ("Reassignment of partition orders-0 is still in progress." in out, code) == (True, 2)
+
+
+def test_execute_works_without_a_journal(world: World, tmp_path: Path) -> None:
+    (tmp_path / "kcli-kafka").write_text("a file where the folder should be")
+    out, err, code = run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)
+    assert ("Successfully started" in out, code) == (True, 0)
+    assert err.startswith("The journal in ")
+
+
+def test_history_names_a_damaged_entry(world: World, tmp_path: Path) -> None:
+    run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)
+    (entry,) = (tmp_path / "kcli-kafka/journal/reassign-partitions").iterdir()
+    entry.write_text("{")
+    _, err, code = run(["reassign", "history"], world, tmp_path)
+    assert (str(entry) in err, code) == (True, 1)
+
+
+def test_entries_of_the_same_second_have_different_ids(world: World, tmp_path: Path) -> None:
+    for _ in range(12):
+        run(["reassign", "--execute", *PLAN_OPTION.split(), "--additional"], world, tmp_path)
+    entries = run_json("history", world, tmp_path)[0]["entries"]
+    assert len({row["id"] for row in entries}) == 12
+    assert [row["began"] for row in entries] == sorted(row["began"] for row in entries)
+    newest = entries[-1]["former"]["partitions"][0]["replicas"]
+    assert newest == [1, 2], "a replica that a move is only adding was not there before"
+
+
+def test_a_cancellation_at_a_controller_clears_the_throttles_of_the_brokers(world, tmp_path, monkeypatch) -> None:
+    (tmp_path / "plan.json").write_text(
+        json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 3]}]})
+    )
+    run_json(f"--execute {PLAN_OPTION} --throttle 1000", world, tmp_path)
+    cluster = world.describe_cluster()
+    quorum = cluster._replace(controller=100, brokers=(cluster.brokers[0]._replace(id=100),))
+    with monkeypatch.context() as patch:
+        patch.setattr(world, "describe_cluster", lambda controllers=False: quorum)
+        patch.setitem(world.brokers, 100, quorum.brokers[0])
+        data, code = run_json(f"--cancel {PLAN_OPTION} --bootstrap-controller c:9093", world, tmp_path)
+    assert (data["clearedThrottles"], code) == ({"brokers": [1, 2, 3, 100], "topics": ["orders"]}, 0)
+    assert run(["reassign", "--list"], world, tmp_path)[1] == ""
+
+
+def test_verify_does_not_warn_of_the_throttles_that_it_has_cleared(script, tmp_path, monkeypatch) -> None:
+    world = script.world
+    (tmp_path / "plan.json").write_text(
+        json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 3]}]})
+    )
+    run_json(f"--execute {PLAN_OPTION} --throttle 1000", world, tmp_path)
+    script("finish")
+    # The controller accepts the change, and the brokers have not learnt of it yet.
+    monkeypatch.setattr(world, "incremental_alter_configs", dict.fromkeys)
+    assert run(["reassign", "--verify", *PLAN_OPTION.split()], world, tmp_path)[1:] == ("", 0)
+
+
+def test_a_plan_that_is_partly_refused_says_what_has_started(world, tmp_path) -> None:
+    rows = [
+        {"topic": "orders", "partition": 0, "replicas": [1, 3]},
+        {"topic": "orders", "partition": 1, "replicas": [1]},
+    ]
+    (tmp_path / "plan.json").write_text(json.dumps({"partitions": rows}))
+    line = f"reassign --execute {PLAN_OPTION} --disallow-replication-factor-change --throttle 1000"
+    _, err, code = run(line.split(), world, tmp_path)
+    assert err.startswith("The rest of the plan has started: orders-0. The throttles stay until --verify ")
+    assert "\nTo take it back: kcli reassign rollback " in err
+    assert code == 1
