@@ -1,4 +1,4 @@
-"""Where the replicas of a cluster are, how large they are, and how full the disks."""
+"""Where the replicas of a cluster are, how large and how busy they are, and how full the disks."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -6,32 +6,50 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.reassignments import queries
-from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.model import Disk, ReplicaLayout
 from kcli.reassignments.plan.partition_status import LogDirs
+from kcli.reassignments.rates import WINDOW_MS, write_rates
 
 
 class ClusterLayout(NamedTuple):
-    """disks: (total, usable) bytes of the brokers that report them. leaderless: partitions that have no leader"""
+    """The layout of a cluster, with the partitions that have no leader and the log directories of the live brokers."""
 
     cluster_id: str | None
     layout: ReplicaLayout
-    disks: Mapping[int, tuple[int, int]]
     leaderless: frozenset[TopicPartition]
+    log_dirs: LogDirs
 
 
-def query_layout(admin: Admin) -> ClusterLayout:
-    """Where all replicas are, and how large."""
+def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterLayout:
+    """Where all replicas are, and what they weigh.
+
+    window_ms  the time over which write rates are measured; None: leave them unknown, which saves time
+    """
     cluster, topics = admin.describe_cluster(), admin.describe_topics()
     log_dirs = queries.describe_log_dirs(admin, [broker.id for broker in cluster.brokers])
     partitions = {(topic.name, partition.id): partition for topic in topics for partition in topic.partitions}
+    leaders = {key: partition.leader for key, partition in partitions.items()}
+    answering = {key: leader for key, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
     layout = ReplicaLayout(
         {broker.id: broker for broker in cluster.brokers},
         {key: partition.replicas for key, partition in partitions.items()},
-        _sizes(log_dirs, {key: partition.leader for key, partition in partitions.items()}),
+        _sizes(log_dirs, leaders),
         {key: partition.isr for key, partition in partitions.items()},
+        {} if window_ms is None else write_rates(admin, answering, window_ms),
+        _disks(log_dirs),
+        cordoned_brokers(log_dirs),
     )
-    leaderless = frozenset(key for key, partition in partitions.items() if partition.leader is None)
-    return ClusterLayout(cluster.id, layout, _disks(log_dirs), leaderless)
+    leaderless = frozenset(key for key, leader in leaders.items() if leader is None)
+    return ClusterLayout(cluster.id, layout, leaderless, log_dirs)
+
+
+def cordoned_brokers(log_dirs: LogDirs) -> frozenset[int]:
+    """The brokers that accept no new replicas, because all their online directories are cordoned (KIP-1066)."""
+    return frozenset(
+        broker
+        for broker, directories in log_dirs.items()
+        if {directory.is_cordoned for directory in directories or () if not directory.error_code} == {True}
+    )
 
 
 def _sizes(log_dirs: LogDirs, leaders: Mapping[TopicPartition, int | None]) -> dict[TopicPartition, int]:
@@ -46,11 +64,12 @@ def _sizes(log_dirs: LogDirs, leaders: Mapping[TopicPartition, int | None]) -> d
     return {key: size for key, (_, size) in sizes.items()}
 
 
-def _disks(log_dirs: LogDirs) -> dict[int, tuple[int, int]]:
-    """(total, usable) bytes of the brokers that report them for all their log directories."""
+def _disks(log_dirs: LogDirs) -> dict[int, Disk]:
+    """The disks of the brokers that report them for all their online log directories."""
     disks = {}
     for broker, directories in log_dirs.items():
         online = [directory for directory in directories or () if not directory.error_code]
         if online and all(directory.total_bytes >= 0 and directory.usable_bytes >= 0 for directory in online):
-            disks[broker] = (sum(d.total_bytes for d in online), sum(d.usable_bytes for d in online))
+            capacity = sum(directory.total_bytes for directory in online)
+            disks[broker] = Disk(capacity, sum(directory.usable_bytes for directory in online))
     return disks

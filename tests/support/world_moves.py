@@ -23,6 +23,7 @@ class Moving:
     brokers: dict[int, Broker]
     topics: dict[str, Topic]
     mute: set[int]
+    settings: dict[str, dict[str, str]]
 
     def __init__(self) -> None:
         self.moves: dict[TopicPartition, Reassignment] = {}
@@ -162,7 +163,9 @@ class Moving:
                     rows.append(StoredReplica(topic.name, partition.id, size, 0, False))
                 if self.futures.get(key) == path:
                     rows.append(StoredReplica(topic.name, partition.id, COPIED, 3, True))
-        return LogDirectory(path, 0, tuple(sorted(rows)), *self.room.get(broker, (-1, -1)))
+        cordoned = self.settings.get(str(broker), {}).get("cordoned.log.dirs", "").split(",")
+        is_cordoned = "*" in cordoned or path in cordoned
+        return LogDirectory(path, 0, tuple(sorted(rows)), *self.room.get(broker, (-1, -1)), is_cordoned)
 
     def alter_replica_log_dirs(
         self, broker: int, moves: Mapping[TopicPartition, str]

@@ -126,6 +126,7 @@ def describe_log_dirs(kafka: Routing, broker: int) -> tuple[LogDirectory, ...]:
             ),
             row.total_bytes,
             row.usable_bytes,
+            row.is_cordoned,
         )
         for row in response.results
     )

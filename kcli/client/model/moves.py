@@ -51,6 +51,7 @@ class LogDirectory(NamedTuple):
     replicas: tuple[StoredReplica, ...]
     total_bytes: int = -1
     usable_bytes: int = -1
+    is_cordoned: bool = False
 
 
 class TargetReplicas(NamedTuple):

@@ -216,7 +216,7 @@ def _show_and_execute(
     moves = {key: replicas for key, replicas in moves.items() if key not in skipped}
     throttle = plan_options.apply_options.throttle if plan_options.apply_options.throttle > 0 else None
     min_isr = _min_isr(admin, sorted({topic for topic, _ in moves}))
-    effects = preview(current.layout, moves, throttle=throttle, min_isr=min_isr, disks=current.disks)
+    effects = preview(current.layout, moves, throttle=throttle, min_isr=min_isr, disks=current.layout.disks)
     effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(current.layout, moves)))
     targets = tuple(TargetReplicas(*key, moves[key], (ANY,) * len(moves[key])) for key in sorted(moves))
     plan = ReassignmentPlan(targets, current.cluster_id, {key: current.layout.partitions[key] for key in moves})

@@ -1,0 +1,83 @@
+"""How many bytes per second are written to a partition, from its offsets, timestamps and size.
+
+The mean over a window is the better measure: the records since its start, times the mean size of a record. Where the
+log cannot tell that, the growth between two samples is used.
+"""
+
+from typing import NamedTuple
+
+from kcli.client.model.offsets import LogPosition
+
+# A smaller log is not worth the wait for a second sample.
+MIN_SAMPLED_BYTES = 1_000_000
+_MIN_AGE_MS = 1000
+
+
+class LogSample(NamedTuple):
+    """The end offset and the size of the leader's log at one time."""
+
+    time_ms: int
+    end: int
+    size: int
+
+
+class LogHistory(NamedTuple):
+    """What one look at a partition shows.
+
+    start         the first offset on the leader's own disk
+    window_start  the first record whose timestamp is in the window or after it; its offset is -1 if there is none
+    """
+
+    sample: LogSample
+    start: int
+    window_start: LogPosition
+    is_compacted: bool = False
+
+    @property
+    def record_size(self) -> float:
+        """The mean size of a record on disk."""
+        return self.sample.size / max(1, self.sample.end - self.start)
+
+    @property
+    def begins_in_window(self) -> bool:
+        return 0 <= self.window_start.offset <= self.start or self.start == self.sample.end
+
+    @property
+    def is_misleading(self) -> bool:
+        """Whether offsets and timestamps say little about the bytes that were written in the window.
+
+        Compaction leaves gaps between offsets. A deletion of records leaves their bytes in the first segment. A
+        timestamp in the future hides where the window begins.
+        """
+        is_cut = self.start > 0 and self.begins_in_window
+        return self.is_compacted or is_cut or self.window_start.timestamp_ms > self.sample.time_ms
+
+
+def window_rate(history: LogHistory, window_ms: int) -> int:
+    """The mean rate in the window, or since the first record of a partition that is younger."""
+    if history.window_start.offset < 0:
+        return 0
+    span_ms = window_ms
+    if history.window_start.offset == 0 and not history.is_misleading:
+        span_ms = max(_MIN_AGE_MS, history.sample.time_ms - history.window_start.timestamp_ms)
+    records = max(0, history.sample.end - history.window_start.offset)
+    return round(records * history.record_size * 1000 / span_ms)
+
+
+def sampled_rate(history: LogHistory, later: LogSample) -> int | None:
+    """The rate between two samples; None if a compaction between them hides it."""
+    records, growth = later.end - history.sample.end, later.size - history.sample.size
+    if records <= 0:
+        return 0
+    if growth <= 0 and (history.is_compacted or history.start == history.sample.end):
+        return None
+    written = growth if growth > 0 else records * history.record_size
+    return round(written * 1000 / max(1, later.time_ms - history.sample.time_ms))
+
+
+def write_rate(history: LogHistory, later: LogSample, window_ms: int, *, has_recent_timestamp: bool) -> int | None:
+    """The better of the two rates. A log that grows without recent timestamps is written with old ones, or none."""
+    has_old_timestamps = later.end > history.sample.end and not has_recent_timestamp
+    if history.is_misleading or has_old_timestamps:
+        return sampled_rate(history, later)
+    return window_rate(history, window_ms)

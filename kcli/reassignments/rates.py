@@ -1,0 +1,88 @@
+"""Measure the write rates of partitions with ordinary requests. `plan/rates.py` has the calculation."""
+
+import time
+from collections.abc import Collection, Mapping
+
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, TopicPartition
+from kcli.client.model.offsets import EARLIEST, EARLIEST_LOCAL, LATEST, LogPosition
+from kcli.reassignments import queries
+from kcli.reassignments.plan.rates import MIN_SAMPLED_BYTES, LogHistory, LogSample, window_rate, write_rate
+
+WINDOW_MS = 3_600_000
+# The time between two samples of a log.
+SAMPLE_MS = 2000
+# Timestamps are trusted if the newest one of a growing log is at most this old.
+MAX_TIMESTAMP_AGE_MS = 60_000
+CLEANUP_POLICY, REMOTE_STORAGE = "cleanup.policy", "remote.storage.enable"
+
+
+def write_rates(
+    admin: Admin, leaders: Mapping[TopicPartition, int | None], window_ms: int = WINDOW_MS
+) -> dict[TopicPartition, int]:
+    """The bytes per second that are written to these partitions. One whose rate cannot be measured is absent.
+
+    Each leader gets a few requests for all its partitions together. Unless all logs are small, this takes SAMPLE_MS.
+    """
+    live_leaders = {key: leader for key, leader in leaders.items() if leader is not None}
+    histories = _histories(admin, live_leaders, window_ms)
+    large = {key: live_leaders[key] for key, history in histories.items() if history.sample.size >= MIN_SAMPLED_BYTES}
+    rates = {key: window_rate(history, window_ms) for key, history in histories.items() if key not in large}
+    if not large:
+        return rates
+    sampled_ms = max(histories[key].sample.time_ms for key in large)
+    time.sleep(max(0, sampled_ms + SAMPLE_MS - _now_ms()) / 1000)
+    samples = _samples(admin, large)
+    growing = [key for key, sample in samples.items() if sample.end > histories[key].sample.end]
+    recent = _positions(admin, dict.fromkeys(growing, sampled_ms - MAX_TIMESTAMP_AGE_MS))
+    for key, sample in samples.items():
+        is_recent = key in recent and recent[key].offset >= 0
+        if (rate := write_rate(histories[key], sample, window_ms, has_recent_timestamp=is_recent)) is not None:
+            rates[key] = rate
+    return rates
+
+
+def _histories(admin: Admin, leaders: Mapping[TopicPartition, int], window_ms: int) -> dict[TopicPartition, LogHistory]:
+    compacted, tiered = _compacted_and_tiered(admin, {topic for topic, _ in leaders})
+    starts = _positions(admin, {key: EARLIEST_LOCAL if key[0] in tiered else EARLIEST for key in leaders})
+    window_starts = _positions(admin, dict.fromkeys(starts, max(0, _now_ms() - window_ms)))
+    return {
+        key: LogHistory(sample, starts[key].offset, window_starts[key], key[0] in compacted)
+        for key, sample in _samples(admin, {key: leaders[key] for key in window_starts}).items()
+    }
+
+
+def _compacted_and_tiered(admin: Admin, topics: Collection[str]) -> tuple[set[str], set[str]]:
+    """A topic whose settings this user may not read counts as neither."""
+    resources = [ConfigResource("topic", name) for name in sorted(topics)]
+    configs = admin.describe_configs(resources, [CLEANUP_POLICY, REMOTE_STORAGE]) if resources else {}
+    values = {
+        (resource.name, setting.name): setting.value or ""
+        for resource, settings in configs.items()
+        if isinstance(settings, tuple)
+        for setting in settings
+    }
+    compacted = {topic for topic in topics if "compact" in values.get((topic, CLEANUP_POLICY), "")}
+    return compacted, {topic for topic in topics if values.get((topic, REMOTE_STORAGE)) == "true"}
+
+
+def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogSample]:
+    """Each size has the time of its broker's response, since the brokers of a large cluster answer over seconds."""
+    ends = _positions(admin, dict.fromkeys(leaders, LATEST))
+    samples = {}
+    for broker in sorted({leaders[key] for key in ends}):
+        directories, now_ms = queries.describe_log_dirs(admin, [broker])[broker], _now_ms()
+        for stored in (stored for directory in directories or () for stored in directory.replicas):
+            key = (stored.topic, stored.partition)
+            if key in ends and leaders[key] == broker and not stored.future:
+                samples[key] = LogSample(now_ms, ends[key].offset, stored.size)
+    return samples
+
+
+def _positions(admin: Admin, times: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition]:
+    positions = admin.list_offsets(times) if times else {}
+    return {key: position for key, position in positions.items() if isinstance(position, LogPosition)}
+
+
+def _now_ms() -> int:
+    return time.time_ns() // 1_000_000
