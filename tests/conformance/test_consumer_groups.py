@@ -10,10 +10,10 @@ from typing import Any
 import confluent_kafka
 import pytest
 
-from tests.conformance.test_groups import Rd, share, shared
 from tests.support import kafka
 from tests.support.clients import create_topic, librdkafka_admin, produce
 from tests.support.cluster import Cluster
+from tests.support.librdkafka_groups import Rd, share, shared
 from tests.support.nodes import Node
 from tests.support.waiting import until
 

@@ -1,7 +1,6 @@
 """kcli copy with a real broker; librdkafka writes the sources and reads both sides. Kills: tests/chaos/copying.py."""
 
 import json
-from pathlib import Path
 
 import confluent_kafka
 import jsonschema
@@ -10,9 +9,9 @@ import pytest
 from kcli.commands.copy import copier
 from tests.support.broker import Broker
 from tests.support.clients import consume, create_topic, librdkafka_admin, produce
+from tests.support.copy_output import SCHEMA
 from tests.support.secured import Secured
 
-SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/copy.schema.json").read_text())
 VALUES = [b"value-%03d" % number for number in range(100)]
 
 

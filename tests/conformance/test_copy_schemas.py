@@ -12,9 +12,9 @@ from kcli.records.registry import AVRO, Reference, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE, framing
 from kcli.records.serialization.decoder import RecordDecoder
-from tests.conformance.test_copy import SCHEMA
 from tests.support.broker import Broker
 from tests.support.clients import consume, create_topic, produce
+from tests.support.copy_output import SCHEMA
 from tests.support.waiting import free_port
 
 

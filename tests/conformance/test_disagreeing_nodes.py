@@ -1,13 +1,22 @@
 """Nodes whose settings do not fit the running cluster: they log one line, and the others continue."""
 
+from collections.abc import Iterator
 from pathlib import Path
 
-from tests.conformance.test_cluster import ToldCluster, cluster
+import pytest
+
 from tests.support.broker import Broker, kcli
+from tests.support.described_cluster import DescribedCluster
 from tests.support.nodes import HOST, Node
 from tests.support.waiting import answers, until
 
-__all__ = ["cluster"]
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[DescribedCluster]:
+    with DescribedCluster(tmp_path, brokers=3) as running:
+        yield running
+
+
 OTHER_CLUSTER = "AAAAAAAAAAAAAAAAAAAAAQ"
 
 
@@ -15,7 +24,7 @@ def errors(node: Node) -> list[str]:
     return [line for line in node.log.splitlines() if " ERROR " in line]
 
 
-def test_a_node_of_another_cluster_and_one_with_other_voters(cluster: ToldCluster, tmp_path: Path) -> None:
+def test_a_node_of_another_cluster_and_one_with_other_voters(cluster: DescribedCluster, tmp_path: Path) -> None:
     first, _, third = cluster.nodes
     voters = first.properties["controller.quorum.voters"]
     settings = {"controller.quorum.voters": voters, "process.roles": "broker"}

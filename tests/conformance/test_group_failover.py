@@ -6,10 +6,10 @@ from typing import Any
 
 import confluent_kafka
 
-from tests.conformance.test_groups import Rd, share, shared
-from tests.conformance.test_kcli_groups import consumer
 from tests.support.clients import create_topic, produce
 from tests.support.cluster import Cluster
+from tests.support.librdkafka_groups import Rd, share, shared
+from tests.support.running_consumer import consumer
 from tests.support.waiting import until
 
 PROPERTIES = {

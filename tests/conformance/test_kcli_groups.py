@@ -6,7 +6,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing
 from pathlib import Path
 
 import confluent_kafka
@@ -14,8 +14,8 @@ import pytest
 
 from tests.support.broker import ROOT
 from tests.support.clients import create_topic, produce
-from tests.support.cluster import Cluster
 from tests.support.nodes import Node
+from tests.support.running_consumer import PROTOCOLS, WAIT_S, consumer
 from tests.support.waiting import until
 
 PROPERTIES = {
@@ -29,60 +29,12 @@ PROPERTIES = {
     "group.consumer.heartbeat.interval.ms": "200",
 }
 VALUES = [b"%d" % number for number in range(100)]
-WAIT_S = 30
-QUICK = "--command-property session.timeout.ms=3000 --command-property heartbeat.interval.ms=200"
-STRATEGY = f"{QUICK} --command-property partition.assignment.strategy=org.apache.kafka.clients.consumer."
-PROTOCOLS = {
-    "default": QUICK,  # as Java's consumer: range, and cooperative-sticky for groups that have nothing else
-    "range": f"{STRATEGY}RangeAssignor",
-    "roundrobin": f"{STRATEGY}RoundRobinAssignor",
-    "sticky": f"{STRATEGY}StickyAssignor",
-    "cooperative-sticky": f"{STRATEGY}CooperativeStickyAssignor",
-    "consumer": "--command-property group.protocol=consumer",
-}
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[Node]:
     with broker_kind(tmp_path_factory.mktemp("kcligroups"), PROPERTIES) as node:
         yield node
-
-
-class Consumer:
-    """A running console-consumer that prints to a file."""
-
-    def __init__(self, node: Node | Cluster, out: Path, line: str) -> None:
-        args = [sys.executable, "-m", "kcli", "console-consumer", "--bootstrap-server", node.bootstrap, *line.split()]
-        self._out = out
-        with out.open("wb") as file:
-            self.process = subprocess.Popen(
-                args, stdout=file, stderr=subprocess.PIPE, env={**os.environ, "PYTHONPATH": str(ROOT)}
-            )
-
-    @property
-    def values(self) -> list[bytes]:
-        return self._out.read_bytes().splitlines()
-
-    def stop(self, number: int = signal.SIGINT) -> tuple[str, int]:
-        self.process.send_signal(number)
-        return self.ended()
-
-    def ended(self) -> tuple[str, int]:
-        _, err = self.process.communicate(timeout=WAIT_S)
-        return err.decode(), self.process.returncode
-
-
-@contextmanager
-def consumer(
-    node: Node | Cluster, out: Path, topic: str, more: str = "", protocol: str = "default"
-) -> Iterator[Consumer]:
-    line = f"--topic {topic} --group g-{topic} --from-beginning {PROTOCOLS[protocol]} {more}"
-    running = Consumer(node, out, line)
-    try:
-        yield running
-    finally:
-        running.process.kill()
-        running.process.wait()
 
 
 @pytest.mark.parametrize("protocol", ["range", "consumer"])

@@ -12,9 +12,9 @@ from kcli.client.pipeline.network import Network
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transactional_producer import TransactionalProducer
 from kcli.errors import Refused
-from tests.conformance.test_transactions import CALL_S, PROPERTIES, consumer
 from tests.support.broker import kcli
 from tests.support.clients import create_topic
+from tests.support.librdkafka_transactions import CALL_S, PROPERTIES, consumer
 from tests.support.nodes import HOST, Node
 
 VALUES = [b"%d" % number for number in range(1000)]

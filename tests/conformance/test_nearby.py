@@ -8,8 +8,8 @@ from typing import Any
 import confluent_kafka
 import pytest
 
-from tests.conformance.test_cluster import ToldCluster
 from tests.support.clients import produce
+from tests.support.described_cluster import DescribedCluster
 from tests.support.waiting import until
 
 TOPIC, LEADER, NEAR = "near", 0, 2
@@ -63,9 +63,9 @@ class Reader:
 
 
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[ToldCluster]:
+def cluster(tmp_path: Path) -> Iterator[DescribedCluster]:
     """Its topic holds FIRST, and has a replica in every rack."""
-    cluster = ToldCluster(tmp_path, properties=RACKS)
+    cluster = DescribedCluster(tmp_path, properties=RACKS)
     for node in cluster.nodes:
         node.properties["broker.rack"] = f"rack-{node.node_id}"
     with cluster:
@@ -74,7 +74,9 @@ def cluster(tmp_path: Path) -> Iterator[ToldCluster]:
         yield cluster
 
 
-def test_a_consumer_reads_from_the_replica_in_its_rack_and_from_another_when_that_is_gone(cluster: ToldCluster) -> None:
+def test_a_consumer_reads_from_the_replica_in_its_rack_and_from_another_when_that_is_gone(
+    cluster: DescribedCluster,
+) -> None:
     reader = Reader(cluster.bootstrap, f"rack-{NEAR}")
     try:
         until(lambda: reader.has_read(FIRST), 20, "what was written")
@@ -92,7 +94,9 @@ def test_a_consumer_reads_from_the_replica_in_its_rack_and_from_another_when_tha
     cluster.nodes[NEAR].start()
 
 
-def test_kcli_reads_from_the_replica_in_its_rack_and_from_the_leader_when_that_is_gone(cluster: ToldCluster) -> None:
+def test_kcli_reads_from_the_replica_in_its_rack_and_from_the_leader_when_that_is_gone(
+    cluster: DescribedCluster,
+) -> None:
     def read_from() -> int:
         options = (
             "--topic",

@@ -10,9 +10,9 @@ from confluent_kafka import KafkaError, KafkaException
 
 from kcli_protocol.ids import TRANSACTIONS_TOPIC
 from kcli_protocol.messages.list_transactions import ListTransactionsRequest, ListTransactionsResponse
-from tests.conformance.test_transactions import CALL_S, producer, write
 from tests.support.asking import Asking
 from tests.support.clients import consume, create_topic
+from tests.support.librdkafka_transactions import CALL_S, producer, write
 from tests.support.nodes import Node
 from tests.support.waiting import until
 

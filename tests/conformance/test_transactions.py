@@ -1,48 +1,20 @@
 """Transactions with librdkafka: only committed records are read."""
 
 from collections.abc import Iterator
-from typing import Any
 
 import confluent_kafka
 import pytest
 from confluent_kafka import KafkaException
 
 from tests.support.clients import create_topic
+from tests.support.librdkafka_transactions import CALL_S, PROPERTIES, consumer, producer, write
 from tests.support.nodes import Node
-
-PROPERTIES = {
-    "group.initial.rebalance.delay.ms": "0",
-    "offsets.topic.num.partitions": "3",
-    "transaction.state.log.num.partitions": "3",
-    "transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
-}
-CALL_S = 20.0
 
 
 @pytest.fixture(scope="module")
 def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[Node]:
     with broker_kind(tmp_path_factory.mktemp("transactions"), PROPERTIES) as node:
         yield node
-
-
-def producer(node: Node, transactional_id: str, timeout_ms: int = 60_000) -> confluent_kafka.Producer:
-    settings = {"transactional.id": transactional_id, "transaction.timeout.ms": timeout_ms, "linger.ms": 0}
-    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, **settings})
-    producer.init_transactions(CALL_S)
-    return producer
-
-
-def write(into: confluent_kafka.Producer, topic: str, *values: bytes) -> None:
-    """Begin a transaction, and write records that reach the broker."""
-    into.begin_transaction()
-    for value in values:
-        into.produce(topic, value, partition=0)
-    assert into.flush(CALL_S) == 0
-
-
-def consumer(node: Node, group: str, **config: Any) -> confluent_kafka.Consumer:
-    fixed = {"auto.offset.reset": "earliest", "enable.auto.commit": False, "isolation.level": "read_committed"}
-    return confluent_kafka.Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, **fixed, **config})
 
 
 def committed(node: Node, topic: str) -> list[bytes]:

@@ -4,15 +4,12 @@ import json
 import re
 from pathlib import Path
 
-import jsonschema
 import pytest
 
 from tests.support.hosts import Host, Network, network
+from tests.support.hosts_status import BROKERS, NAMES, states, status
 from tests.support.waiting import until
 
-SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/hosts.schema.json").read_text())
-NAMES = ["h1", "h2", "h3"]
-BROKERS = "h1:9092,h2:9092,h3:9092"
 pytestmark = pytest.mark.timeout(400)
 
 
@@ -35,17 +32,6 @@ def cluster(hosts: Network) -> Network:
     """The hosts, with a running cluster."""
     hosts.admin.sh("kcli hosts up --yes")
     return hosts
-
-
-def status(admin: Host, field: str) -> dict[str, object]:
-    """One field of `kcli hosts status`, by host."""
-    output = json.loads(admin.run("kcli hosts status --output json").stdout)
-    jsonschema.validate(output, SCHEMA)
-    return {host["name"]: host[field] for host in output["hosts"]}
-
-
-def states(admin: Host) -> dict[str, object]:
-    return status(admin, "state")
 
 
 def pids(admin: Host) -> dict[str, object]:

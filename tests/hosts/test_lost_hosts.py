@@ -4,22 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.hosts.test_hosts import states, status
-from tests.hosts.test_members import voters
 from tests.support.hosts import Host, network
+from tests.support.hosts_quorum import voters
+from tests.support.hosts_records import RECORDS, count, write
+from tests.support.hosts_status import states, status
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.timeout(600)
-RECORDS = 3_000
-
-
-def write(admin: Host, bootstrap: str, topic: str) -> None:
-    admin.sh(f"seq {RECORDS} | kcli console-producer --bootstrap-server {bootstrap} --topic {topic}")
-
-
-def count(admin: Host, bootstrap: str, topic: str) -> int:
-    line = f"kcli console-consumer --bootstrap-server {bootstrap} --topic {topic} --from-beginning --until latest"
-    return len(admin.sh(line).splitlines())
 
 
 def wipe(host: Host) -> None:

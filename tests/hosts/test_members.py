@@ -1,22 +1,16 @@
 """Adding and removing hosts while the cluster runs, with interruptions."""
 
-import json
 from pathlib import Path
 
 import pytest
 import yaml
 
-from tests.hosts.test_hosts import states
-from tests.support.hosts import Host, network
+from tests.support.hosts import network
+from tests.support.hosts_quorum import voters
+from tests.support.hosts_status import states
 
 pytestmark = pytest.mark.timeout(600)
 RECORDS = 5_000
-
-
-def voters(admin: Host, at: str) -> set[int]:
-    """The ids of the controllers; empty if the cluster does not answer at the moment."""
-    result = admin.run(f"kcli metadata-quorum --bootstrap-server {at} describe --status --output json")
-    return set() if result.returncode else {voter["id"] for voter in json.loads(result.stdout)["currentVoters"]}
 
 
 def test_hosts_are_added_and_removed_without_losing_records(tmp_path: Path) -> None:

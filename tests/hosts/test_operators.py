@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.hosts.test_hosts import states
-from tests.hosts.test_lost_hosts import RECORDS, count, write
 from tests.support.hosts import ROOT, Network
+from tests.support.hosts_records import RECORDS, count, write
+from tests.support.hosts_status import states
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.timeout(600)

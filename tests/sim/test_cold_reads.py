@@ -14,10 +14,10 @@ from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.net.listener import listen
 from tests.sim.doors import SimRng
 from tests.sim.network import MemoryNetwork
-from tests.sim.test_dead_letters import ShareNode
 from tests.support.data_plane import DataPlane
+from tests.support.fetch_requests import fetch, row, want
 from tests.support.logs import NOW, NoOwner, new_disk, open_log, records
-from tests.unit.server.handlers.test_fetch import fetch, row, want
+from tests.support.share_node import ShareNode
 from tests.unit.server.handlers.worlds import plane
 
 MAX_TIMESTAMP = -3

@@ -10,7 +10,7 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsReq
 from tests.sim.client import CREATE_TOPICS
 from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
-from tests.sim.test_quorum_world import until
+from tests.support.simulated_waiting import until
 
 LOG = f"{DATA}/__cluster_metadata-0/00000000000000000000.log"
 

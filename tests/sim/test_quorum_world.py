@@ -26,6 +26,7 @@ from tests.sim.inodes import Temper
 from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
 from tests.support.nodes import CLUSTER_ID
+from tests.support.simulated_waiting import until
 
 T = TypeVar("T")
 SEEDS = range(12)
@@ -59,14 +60,6 @@ async def fenced_after(nodes: SimNodes, broker_id: int, seconds: float) -> float
         if leader is not None and nodes[leader].broker.image.brokers[NodeId(broker_id)].fenced:
             return now() - began
     return None
-
-
-async def until(condition: Callable[[], bool], seconds: float) -> None:
-    async with asyncio.timeout(seconds):
-        while True:
-            if condition():
-                return
-            await asyncio.sleep(0.01)
 
 
 def play(main: Callable[[SimNodes], Coroutine[None, None, None]], seed: int = 7, **shape: int) -> None:

@@ -13,6 +13,7 @@ from kcli_protocol.records import build, control
 from kcli_protocol.records.batch import Record, stamp
 from kcli_server.metadata import metadata_records as metadata
 from kcli_server.metadata.record_format import encode_as
+from tests.support import message_sets
 from tests.support.logs import marker
 
 NOW = 1_700_000_000_000
@@ -110,11 +111,9 @@ def of_hex(rows: Iterable[tuple[str | None, str | None]]) -> bytes:
 
 def messages() -> bytes:
     """Messages of the formats 0 and 1, one of them damaged."""
-    from tests.unit.kcli.client.consumer.test_message_sets import messages as made
-
-    broken = bytearray(made(1, 0, 8))
+    broken = bytearray(message_sets.messages(1, 0, 8))
     broken[-1] ^= 1
-    return made(0, 0) + made(1, 0, 4) + bytes(broken)
+    return message_sets.messages(0, 0) + message_sets.messages(1, 0, 4) + bytes(broken)
 
 
 def write(folder: Path) -> None:

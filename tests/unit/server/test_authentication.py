@@ -17,47 +17,19 @@ from kcli_protocol.messages.describe_cluster import DescribeClusterRequest
 from kcli_protocol.messages.describe_user_scram_credentials import DescribeUserScramCredentialsRequest
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
-from kcli_security import jaas, login, scram
+from kcli_security import jaas, scram
 from kcli_server.security.sasl_mechanisms import Plain
-from tests.sim.client import Broken, Connection
+from tests.sim.client import Broken
 from tests.sim.loop import simulate
-from tests.support.one_node import OneNode
-
-HANDSHAKE, VERSIONS, AUTHENTICATE, DESCRIBE_SCRAM, ALTER_SCRAM, DESCRIBE_CLUSTER = 17, 18, 36, 50, 51, 60
-PORT = 9094
-PROPERTIES = f"""
-listeners=PLAINTEXT://node:9092,CONTROLLER://node:9093,SASL_PLAINTEXT://node:{PORT}
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
-sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
-listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_ann="secret" user_bob="too";
-listener.name.sasl_plaintext.plain.connections.max.reauth.ms=60000
-"""
-
-
-class World(OneNode):
-    def __init__(self) -> None:
-        super().__init__(properties=PROPERTIES)
-
-    async def connect(self) -> Connection:
-        return await self.network.host("client").dial(Connection, "node", PORT)
-
-    async def log_in(
-        self, user: str, password: str, mechanism: str = "PLAIN", connection: Connection | None = None
-    ) -> Any:
-        """The last answer to a whole log-in."""
-        there = connection or await self.connect()
-        begun = await there.send(HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
-        assert begun.error_code == ErrorCode.NONE
-        talk = login.conversation(mechanism, {"username": user, "password": password}, {}, "broker")
-        answer, said = None, next(talk)
-        while True:
-            answer = await there.send(AUTHENTICATE, 2, SaslAuthenticateRequest(said))
-            if answer.error_code:
-                return answer
-            try:
-                said = talk.send(answer.auth_bytes)
-            except StopIteration:
-                return answer
+from tests.support.login_node import (
+    ALTER_SCRAM,
+    AUTHENTICATE,
+    DESCRIBE_CLUSTER,
+    DESCRIBE_SCRAM,
+    HANDSHAKE,
+    VERSIONS,
+    World,
+)
 
 
 def credential(name: str, password: str, mechanism: str, iterations: int = 4096) -> ScramCredentialUpsertion:

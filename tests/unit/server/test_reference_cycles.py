@@ -23,10 +23,10 @@ from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Tls
 from kcli_server.request_context import ClientConnection
 from tests.sim.client import CREATE_TOPICS, DELETE_TOPICS, Broken
+from tests.support.login_node import World as NodeWithLogIns
 from tests.support.nodes import HOST
 from tests.support.one_node import OneNode
 from tests.unit.server.net.wires import World, frame, turn
-from tests.unit.server.test_authentication import World as NodeWithLogIns
 
 FIND_COORDINATOR = 10
 

@@ -14,7 +14,7 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.records.search import RecordSearch
 from kcli.monitor.records.selection import PAGE_SIZE, Selection, selection_of
 from tests.support.log_broker import LogCluster
-from tests.unit.kcli.client.consumer.test_fetcher import QUICK, batch
+from tests.support.readers import QUICK, batch
 
 
 @pytest.fixture

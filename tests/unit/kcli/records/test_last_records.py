@@ -6,15 +6,11 @@ import pytest
 
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.records.plan import console as plan
-from kcli_protocol.records.batch import Record, header, stamp
+from kcli_protocol.records.batch import header
 from kcli_protocol.records.body import of_batch
-from kcli_protocol.records.build import build, rebuild
-from kcli_protocol.records.control import EndTxn, batch_of
 from tests.support.log_broker import LogCluster
-from tests.support.partition_log import PartitionLog
-from tests.unit.kcli.client.consumer.test_fetcher import T0, Reader, reader
-
-COMMIT = batch_of([EndTxn(commit=True, coordinator_epoch=0)], timestamp_ms=0, producer_id=1, producer_epoch=0)
+from tests.support.random_logs import fill
+from tests.support.readers import T0, Reader, reader
 
 
 def printed(made: Reader, last: int) -> list[bytes | None]:
@@ -28,20 +24,6 @@ def printed(made: Reader, last: int) -> list[bytes | None]:
             if read_range.limit(batch):
                 found += batch.values()
     return found
-
-
-def fill(log: PartitionLog, rng: random.Random, batches: int) -> None:
-    """Batches of 1 to 5 records, without those that compaction removed, and with transaction markers."""
-    for number in range(batches):
-        records = [Record(0, 0, None, b"%d-%d" % (number, each)) for each in range(rng.randint(1, 5))]
-        data = build(records, base_offset=log.end)
-        if rng.random() < 0.4:
-            data = rebuild(header(data), [record for record in of_batch(data) if rng.random() < 0.5])
-        for each in [data, *rng.choice((0, 0, 1, 30)) * [COMMIT]]:
-            stamped = bytearray(each)
-            stamp(stamped, 0, log.end, 0)
-            log.batches.append((log.end, bytes(stamped)))
-            log.end += header(each).last_offset_delta + 1
 
 
 @pytest.mark.parametrize("seed", range(12))

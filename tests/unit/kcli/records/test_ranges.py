@@ -1,13 +1,10 @@
 """Ranges of partitions: which offsets bounds stand for, how large they are, and what is read of them."""
 
 import random
-from collections.abc import Iterator
-from contextlib import contextmanager
 from uuid import UUID
 
 import pytest
 
-from kcli.client.connection import Connection
 from kcli.errors import Failure, Setup
 from kcli.records.ranges.offset_range import Bounds, Estimate, OffsetRange, ReadProgress
 from kcli.records.ranges.options import parse_bounds, parse_bytes
@@ -16,16 +13,9 @@ from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli_protocol.records.batch import header
 from kcli_protocol.records.body import of_batch
 from tests.support.log_broker import LogCluster
-from tests.unit.kcli.client.consumer.test_fetcher import QUICK, T0, batch, filled
-from tests.unit.kcli.records.test_last_records import fill
-
-
-@contextmanager
-def opened(cluster: LogCluster, notices: list[str] | None = None, **settings: str) -> Iterator[RangeSource]:
-    settings = QUICK | {name.replace("_", "."): value for name, value in settings.items()}
-    notice = [].append if notices is None else notices.append
-    with RangeSource(Connection((cluster.nodes[0].address,), settings), committed=True, notice=notice) as source:
-        yield source
+from tests.support.open_ranges import opened
+from tests.support.random_logs import fill
+from tests.support.readers import T0, batch, filled
 
 
 def offsets_read(source: RangeSource, ranges: list[OffsetRange]) -> list[int]:

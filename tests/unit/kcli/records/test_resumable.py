@@ -16,8 +16,8 @@ from kcli.records.resumable.target_writer import TargetWriter, WriteStart, produ
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import GZIP
 from tests.support.log_broker import LOSE, LogCluster
-from tests.unit.kcli.client.consumer.test_fetcher import QUICK, T0, batch
-from tests.unit.kcli.records.test_ranges import opened
+from tests.support.open_ranges import opened
+from tests.support.readers import QUICK, T0, batch
 
 VALUES = [b"%d" % number for number in range(8)]
 BATCHES = [encode_values(VALUES[index : index + 2], [1, 1], 1000, 0, None) for index in range(0, 8, 2)]

@@ -9,15 +9,7 @@ from hypothesis import strategies as st
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import Record
-
-RECORD = st.builds(
-    Record,
-    st.just(0),
-    st.integers(0, 1 << 50),
-    st.none() | st.binary(max_size=90),
-    st.none() | st.binary(max_size=300),
-    st.lists(st.tuples(st.text(max_size=70), st.none() | st.binary(max_size=70)), max_size=3).map(tuple),
-)
+from tests.support.record_strategies import RECORD
 
 
 @given(st.lists(RECORD, min_size=1, max_size=20), st.integers(0, 1 << 60), st.sampled_from(range(5)))

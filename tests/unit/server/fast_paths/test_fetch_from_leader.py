@@ -14,7 +14,7 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.fast_paths.fetch_from_leader import FetchFromLeader
 from kcli_server.fast_paths.fetch_response_template import FetchResponseTemplate
 from kcli_server.replication.fetch_session_handler import FetchSessionHandler, Key
-from tests.unit.server.broker.partitions.test_partition import ID, World, registered
+from tests.support.broker_partition import ID, World, registered
 
 FETCH, VERSION, SESSION, CLIENT = 1, 18, 99, "a-follower"
 

@@ -17,7 +17,7 @@ from kcli_server.replication.fetch_sessions import (
     SessionPartition,
 )
 from kcli_server.replication.partition_leader import ProposeIsr
-from tests.unit.server.broker.partitions.test_partition import ID, TWO, US, World, registered
+from tests.support.broker_partition import ID, TWO, US, World, registered
 
 AT_START = FetchPartition(0, 4, 0)
 

@@ -6,22 +6,16 @@ from uuid import UUID
 
 import pytest
 
-from kcli_protocol import api
 from kcli_protocol.acls import Operation, Pattern, Permission, Resource
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import ZERO_UUID, NodeId
 from kcli_protocol.messages.fetch import (
     AbortedTransaction,
     EpochEndOffset,
-    FetchPartition,
-    FetchRequest,
     FetchResponse,
-    FetchTopic,
     NodeEndpoint,
-    PartitionData,
     ReplicaState,
 )
-from kcli_protocol.records.batch import frames
 from kcli_protocol.records.control import EndTxn, batch_of
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.log.partition_log import AppendOrigin
@@ -33,50 +27,10 @@ from kcli_server.metadata.metadata_records import (
 )
 from kcli_server.ports import ThreadJob
 from tests.support.data_plane import DataPlane, topic_id
+from tests.support.fetch_requests import append, bases, fetch, request, row, rows, want
 from tests.unit.server.handlers.worlds import plane
 
 TWO = NodeId(2)
-LARGE = 1 << 30
-
-
-def want(topic: str = "a", index: int = 0, offset: int = 0, max_bytes: int = LARGE, **fields: Any) -> FetchTopic:
-    return FetchTopic(
-        topic, topic_id(topic), [FetchPartition(index, fetch_offset=offset, partition_max_bytes=max_bytes, **fields)]
-    )
-
-
-def request(*topics: FetchTopic, min_bytes: int = 1, wait_ms: int = 500, **fields: Any) -> FetchRequest:
-    return FetchRequest(topics=topics, min_bytes=min_bytes, max_wait_ms=wait_ms, **fields)
-
-
-def rows(response: FetchResponse) -> list[PartitionData]:
-    return [row for topic in response.responses for row in topic.partitions]
-
-
-def row(response: FetchResponse) -> PartitionData:
-    (only,) = rows(response)
-    return only
-
-
-def bases(row: PartitionData) -> list[int]:
-    """The base offsets of the received batches."""
-    assert isinstance(row.records, bytes | memoryview)
-    sizes = list(frames(row.records))
-    assert sum(size for _, size, _ in sizes) == len(row.records), "whole batches only"
-    return [base for _, _, base in sizes]
-
-
-def append(p: DataPlane, topic: str = "a", index: int = 0, n: int = 1, size: int = 10, **options: Any) -> None:
-    partition = p.partition(topic, index)
-    for _ in range(n):
-        partition.append(p.batch(b"v" * size, **options), all_replicas=False, origin=AppendOrigin.COORDINATOR)
-
-
-async def fetch(p: DataPlane, *topics: FetchTopic, version: int = 12, **options: Any) -> FetchResponse:
-    response = await p.ask(request(*topics, **options), version)
-    assert isinstance(response, FetchResponse)
-    api.encode_response_pieces(1, version, response)
-    return response
 
 
 async def test_what_there_is_comes_at_once() -> None:

@@ -11,7 +11,7 @@ from kcli_server.broker.requests.fetch_reader import WATERMARK_DELAY_MS
 from kcli_server.metadata.metadata_records import RemoveTopicRecord
 from kcli_server.net.service import AfterWrite
 from tests.support.data_plane import topic_id
-from tests.unit.server.handlers.test_fetch import append, bases, fetch, request, rows, want
+from tests.support.fetch_requests import append, bases, fetch, request, rows, want
 from tests.unit.server.handlers.worlds import ask_again, plane
 
 

@@ -6,7 +6,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest, EntityData, OpData, RequestEntryData
 from kcli_server.quotas.quota_keys import PRODUCER_BYTE_RATE
 from tests.sim.monitor import LISTENER, Scrape, get
-from tests.unit.server.test_authentication import World
+from tests.support.login_node import World
 
 SOCKETS = "kafka_server_socket_server_metrics"
 ALTER_QUOTAS = 49

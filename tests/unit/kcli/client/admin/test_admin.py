@@ -1,12 +1,9 @@
 """The Admin over sockets, with a broker that uses the production codec."""
 
-from collections.abc import Mapping
 from uuid import UUID
 
 import pytest
 
-from kcli.client import admin as admin_client
-from kcli.client.connection import Connection
 from kcli.client.model import (
     ZERO_ID,
     Broker,
@@ -36,25 +33,8 @@ from kcli_protocol.messages import describe_topic_partitions as describing
 from kcli_protocol.messages import incremental_alter_configs as altering
 from kcli_protocol.messages import list_partition_reassignments as moving
 from kcli_protocol.messages import metadata
-from tests.support.hasty import Hasty
 from tests.support.scripted import ScriptedBroker
-
-ID = UUID(int=258)
-TEXT_ID = "AAAAAAAAAAAAAAAAAAABAg"
-
-
-def admin(
-    *brokers: ScriptedBroker, settings: Mapping[str, str] = {}, time: Hasty | None = None
-) -> admin_client.KafkaAdmin:
-    """A client of these brokers that waits for nothing but them."""
-    connection = Connection(tuple(broker.address for broker in brokers), settings)
-    return admin_client.KafkaAdmin(connection, (time or Hasty()).ports)
-
-
-def listed(*names: str) -> metadata.MetadataResponse:
-    return metadata.MetadataResponse(
-        topics=tuple(metadata.MetadataResponseTopic(name=name, topic_id=ID) for name in names)
-    )
+from tests.support.scripted_admin import ID, TEXT_ID, admin, listed
 
 
 def page(name: str, *ids: int, cursor: tuple[str, int] | None = None) -> describing.DescribeTopicPartitionsResponse:

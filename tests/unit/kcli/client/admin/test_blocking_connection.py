@@ -2,7 +2,7 @@
 
 from kcli.client.admin.blocking_connection import BlockingConnection
 from tests.support.hasty import Hasty
-from tests.unit.kcli.client.transport.test_sockets import DONE, VERSIONS, WELCOME, broker, plain
+from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
 def test_a_connection_ends_before_its_login_does() -> None:

@@ -6,7 +6,7 @@ from kcli_protocol.messages import describe_cluster as clusters
 from kcli_protocol.messages import describe_quorum as quorums
 from kcli_protocol.messages import unregister_broker as forgetting
 from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
+from tests.support.scripted_admin import admin
 
 DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
 

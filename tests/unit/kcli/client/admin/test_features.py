@@ -9,7 +9,7 @@ from kcli_protocol.messages.create_topics import CreatableTopicResult, CreateTop
 from kcli_protocol.messages.unregister_controller import UnregisterControllerResponse
 from kcli_protocol.messages.update_features import UpdateFeaturesResponse
 from tests.support.scripted import ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
+from tests.support.scripted_admin import admin
 
 
 def test_an_old_broker_is_told_only_whether_a_level_may_go_down() -> None:

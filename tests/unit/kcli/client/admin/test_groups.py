@@ -21,7 +21,7 @@ from kcli_protocol.messages import offset_delete as forgetting
 from kcli_protocol.messages import offset_fetch as fetching
 from tests.support.hasty import Hasty
 from tests.support.scripted import ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
+from tests.support.scripted_admin import admin
 
 
 def cluster(*brokers: ScriptedBroker) -> metadata.MetadataResponse:

@@ -18,7 +18,7 @@ from kcli_protocol.messages import find_coordinator as finding
 from kcli_protocol.messages import list_partition_reassignments as listing
 from kcli_protocol.messages import metadata
 from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
+from tests.support.scripted_admin import admin
 
 UNKNOWN_TOPIC, LOADING, EXISTS, BAD_PARTITIONS, NOT_CONTROLLER, NOT_THERE, NOT_MOVING = 3, 14, 36, 37, 41, 69, 85
 

@@ -12,7 +12,7 @@ from kcli_protocol.messages import describe_log_dirs as describing
 from kcli_protocol.messages import elect_leaders as electing
 from kcli_protocol.messages import metadata
 from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
+from tests.support.scripted_admin import admin
 
 
 def told(answers: Mapping[tuple[str, int], Refused | None]) -> dict[tuple[str, int], tuple[int, str] | None]:

@@ -12,7 +12,7 @@ from kcli_protocol.messages import list_offsets as listing
 from kcli_protocol.messages import metadata
 from tests.support.hasty import Hasty
 from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
+from tests.support.scripted_admin import admin
 
 
 def led(broker: ScriptedBroker, *leaders: int, alive: int = 1) -> metadata.MetadataResponse:

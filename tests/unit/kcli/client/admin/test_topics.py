@@ -17,7 +17,7 @@ from kcli_protocol.messages import list_partition_reassignments as moving
 from kcli_protocol.messages import metadata
 from tests.support.hasty import Hasty
 from tests.support.scripted import ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
+from tests.support.scripted_admin import admin
 
 NOT_CONTROLLER = 41
 

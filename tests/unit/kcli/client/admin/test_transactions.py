@@ -14,7 +14,7 @@ from kcli_protocol.messages import list_transactions as listing
 from kcli_protocol.messages import metadata
 from kcli_protocol.messages import write_txn_markers as marking
 from tests.support.scripted import HANG_UP, ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
+from tests.support.scripted_admin import admin
 
 
 def around(broker: ScriptedBroker) -> dict[str, Any]:

@@ -14,7 +14,7 @@ from kcli_protocol.messages import metadata
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
 from tests.support.hasty import Hasty
 from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import ID, TEXT_ID, admin, listed
+from tests.support.scripted_admin import ID, TEXT_ID, admin, listed
 
 SOON = {"request.timeout.ms": "1000"}  # for brokers that say nothing
 

@@ -1,85 +1,24 @@
 """The fetcher: start offsets, moved leaders, deleted offsets, and isolation levels."""
 
-import random
 import re
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
 from typing import Any
 
 import pytest
 
-from kcli.client.connection import Connection
-from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import BY_DURATION, EARLIEST, LATEST
-from kcli.client.pipeline.client_settings import FetchSettings
-from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
-from kcli.client.pipeline.encoding import OpenBatch
-from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.decoding import Corrupt
 from kcli.errors import Failure, Refused
 from kcli_protocol.messages.fetch import AbortedTransaction
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from kcli_protocol.records.control import EndTxn, batch_of
 from tests.support.log_broker import LogCluster
+from tests.support.message_sets import GIVEN, messages
+from tests.support.readers import T0, Reader, batch, filled, reader
 from tests.support.unhurried import Unhurried
-from tests.unit.kcli.client.consumer.test_message_sets import GIVEN, messages
-
-QUICK = {"retry.backoff.ms": "1", "retry.backoff.max.ms": "5", "reconnect.backoff.ms": "1", "fetch.max.wait.ms": "1"}
-T0: TopicPartition = ("t", 0)
-
-
-def batch(values: list[bytes], start_ms: int = 1000) -> bytes:
-    batch = OpenBatch(start_ms)
-    for later, value in enumerate(values):
-        batch.add(None, value, (), start_ms + later)
-    return b"".join(batch.close(0).pieces())
-
-
-def filled(cluster: LogCluster, *, topic: str = "t", batches: int = 10, records: int = 5) -> list[bytes]:
-    """Append batches to every partition of a topic; the values are of the first."""
-    values = [b"%d" % number for number in range(batches * records)]
-    for (name, _), log in cluster.logs.items():
-        if name == topic:
-            for at in range(0, len(values), records):
-                log.append(batch(values[at : at + records], 1000 + at))
-    return values
-
-
-class Reader:
-    def __init__(
-        self, cluster: LogCluster, settings: Mapping[str, str], network: Callable[..., Network] = Network
-    ) -> None:
-        connection = Connection((cluster.nodes[0].address,), QUICK | dict(settings))
-        self.told: list[str] = []
-        self.network = network(connection, rng=random.Random(1), notice=self.told.append)
-        self.network.start()
-        self.network.keep_metadata_of(None)
-        self.fetcher = Fetcher(self.network, FetchSettings.of(connection.settings))
-
-    def until_known(self) -> None:
-        """Wait for metadata, and for a link to every node."""
-        network = self.network
-        while not network.topology.nodes or not all(network.connection_to(node) for node in network.topology.nodes):
-            network.poll(10)
-
-    def until(self, key: TopicPartition, offset: int) -> list[bytes | None]:
-        """Read until `offset` has been passed; the values of the partition."""
-        found: list[FetchedBatch] = []
-        while self.fetcher.position(key) < offset:
-            found += self.fetcher.poll(1000)[0]
-        return [value for block in found if (block.topic, block.partition) == key for value in block.values()]
-
-
-@contextmanager
-def reader(
-    cluster: LogCluster, settings: Mapping[str, str] | None = None, network: Callable[..., Network] = Network
-) -> Iterator[Reader]:
-    reader = Reader(cluster, settings or {}, network)
-    with reader.network:
-        yield reader
 
 
 @pytest.mark.parametrize("version", [4, 6, 8, 11, 12, 13, 17])

@@ -7,9 +7,9 @@ import pytest
 
 from kcli.client.consumer.truncation import EpochEnd, LogPosition, LogTruncated, is_truncated
 from tests.support.log_broker import LogCluster
+from tests.support.open_ranges import opened
 from tests.support.partition_log import PartitionLog
-from tests.unit.kcli.client.consumer.test_fetcher import T0, batch, filled, reader
-from tests.unit.kcli.records.test_ranges import opened
+from tests.support.readers import T0, batch, filled, reader
 
 NEW = [b"new-%d" % number for number in range(40)]
 

@@ -30,10 +30,10 @@ from kcli_protocol import api, frames
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse, FinalizedFeatureKey
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from tests.support.log_broker import LogCluster
+from tests.support.readers import T0
+from tests.support.readers import Reader as Consumer
 from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
-from tests.unit.kcli.client.consumer.test_fetcher import T0
-from tests.unit.kcli.client.consumer.test_fetcher import Reader as Consumer
-from tests.unit.kcli.client.producer.test_producer import VALUES, Sender
+from tests.support.senders import VALUES, Sender
 
 VERSION = 7  # its header has no tags
 

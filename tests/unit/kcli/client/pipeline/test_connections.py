@@ -10,10 +10,10 @@ from kcli.client.connection import Connection
 from kcli.client.pipeline.network import Network
 from kcli.errors import HungUp
 from tests.support.log_broker import DROP, LOSE, MOVE, LogCluster
+from tests.support.readers import T0, filled, reader
 from tests.support.scripted import HANG_UP, ScriptedBroker
+from tests.support.senders import QUICK, VALUES, Sender, sender
 from tests.support.waiting import until
-from tests.unit.kcli.client.consumer.test_fetcher import T0, filled, reader
-from tests.unit.kcli.client.producer.test_producer import QUICK, VALUES, Sender, sender
 
 LOGIN = {
     "security.protocol": "SASL_PLAINTEXT",

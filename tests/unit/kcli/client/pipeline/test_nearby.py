@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.support.log_broker import LogCluster
-from tests.unit.kcli.client.consumer.test_fetcher import T0, Reader, filled, reader
+from tests.support.readers import T0, Reader, filled, reader
 
 LEADER, NEAR = 0, 1
 

@@ -4,34 +4,11 @@ import random
 
 import pytest
 
-from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.decoding import own_records
-from kcli.client.producer.partition_queue import IN_THE_LOG, MAX_EPOCH, BufferUse, Outcome, PartitionQueue, QueuedBatch
+from kcli.client.producer.partition_queue import IN_THE_LOG, MAX_EPOCH, BufferUse, PartitionQueue, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE
 from kcli_protocol.errors import ErrorCode
-
-INVALID_RECORD = 87
-SETTINGS = ProducerSettings(linger_ms=0, retry_backoff_ms=10, retry_backoff_max_ms=40)
-ID = 7
-AGAIN, FAILED = Outcome.RETRY, Outcome.FAILED
-
-
-def outbox(
-    *batches: int, settings: ProducerSettings = SETTINGS, known: bool = True, stock: BufferUse | None = None
-) -> PartitionQueue:
-    """A log with batches of this many records each, from a producer that the broker knows."""
-    queue = PartitionQueue("t", 0, settings, stock or BufferUse())
-    if settings.idempotence:
-        queue.set_producer(ID, 0)
-        queue._epoch_is_known = known
-    for number, count in enumerate(batches):
-        add(queue, [b"%d.%d" % (number, index) for index in range(count)])
-    return queue
-
-
-def add(box: PartitionQueue, values: list[bytes], now_ms: float = 0) -> None:
-    box.open_batch(now_ms, 1000).add_values(values, list(map(len, values)), 1000)
-    box.close()
+from tests.support.partition_queues import AGAIN, FAILED, ID, INVALID_RECORD, SETTINGS, add, outbox
 
 
 def taken(box: PartitionQueue, now_ms: float = 0) -> list[QueuedBatch]:

@@ -10,7 +10,7 @@ from kcli.client.producer.partition_queue import IN_THE_LOG, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE
 from kcli_protocol.errors import ErrorCode
 from tests.support.partition_log import PartitionLog
-from tests.unit.kcli.client.producer.test_partition_queue import FAILED, ID, INVALID_RECORD, SETTINGS, add, outbox
+from tests.support.partition_queues import FAILED, ID, INVALID_RECORD, SETTINGS, add, outbox
 
 
 class World:

@@ -2,71 +2,27 @@
 
 import random
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from functools import partial
 from itertools import chain, count
 from typing import Any
 
 import pytest
 
-from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import ProducerSettings
-from kcli.client.pipeline.encoding import Batch, MarkedRecords
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partitioner import partition_for_key
-from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import AMPLE_BYTES, FailedRecords
 from kcli.errors import Failure, Refused, Unreachable
 from tests.support.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
 from tests.support.nodes import HOST
+from tests.support.senders import VALUES, Sender, sender
 from tests.support.unhurried import Unhurried
 from tests.support.waiting import free_port, until
 
-QUICK = {"retry.backoff.ms": "1", "retry.backoff.max.ms": "5", "reconnect.backoff.ms": "1", "batch.size": "200"}
-VALUES = [b"%d" % number for number in range(400)]
 INVALID_RECORD, NOT_ENOUGH_REPLICAS = 87, 19
 # With these, a wait that nothing ends lasts longer than a test may.
 NO_TIMERS = {"connections.max.idle.ms": "-1", "metadata.max.age.ms": "3600000"}
-
-
-class Sender:
-    def __init__(
-        self, cluster: LogCluster, settings: dict[str, str], network: Callable[..., Network] = Network
-    ) -> None:
-        self.failed: list[FailedRecords] = []
-        self.delivered, self.marks = 0, list[MarkedRecords]()
-        self.told: list[str] = []
-        connection = Connection(tuple(node.address for node in cluster.nodes[:1]), QUICK | settings)
-        self.network = network(connection, rng=random.Random(1), notice=self.told.append)
-        try:
-            self.network.start()
-        except Failure:
-            self.network.close()
-            raise
-        self.producer = Producer(
-            self.network,
-            ProducerSettings.of(connection.settings),
-            failed=self.failed.append,
-            delivered=self._delivered,
-            timestamp_ms=lambda: 1000,
-            rng=random.Random(1),
-        )
-
-    def _delivered(self, topic: str, partition: int, batch: Batch) -> None:
-        self.delivered += batch.count
-        self.marks += batch.marks
-
-    @property
-    def reasons(self) -> list[str]:
-        return [why for failed in self.failed for _, _, why in failed.records]
-
-
-@contextmanager
-def sender(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Iterator[Sender]:
-    sender = Sender(cluster, {name.replace("_", "."): value for name, value in settings.items()}, network)
-    with sender.network:
-        yield sender
 
 
 def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Sender:

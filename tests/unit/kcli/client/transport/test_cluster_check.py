@@ -6,8 +6,8 @@ from kcli.client.transport import cluster_check
 from kcli.errors import Setup
 from tests.support.log_broker import LogCluster
 from tests.support.scripted import ScriptedBroker
-from tests.unit.kcli.client.admin.test_admin import admin
-from tests.unit.kcli.client.producer.test_producer import sender
+from tests.support.scripted_admin import admin
+from tests.support.senders import sender
 
 
 def named_brokers(broker: ScriptedBroker) -> list[tuple[str | None, int]]:

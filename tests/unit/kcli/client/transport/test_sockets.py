@@ -6,8 +6,7 @@ import ssl
 import struct
 import subprocess
 import threading
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 import pytest
@@ -17,11 +16,7 @@ from kcli.client.pipeline.broker_connection import open_connection
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline, receive
 from kcli.errors import HungUp, Setup, Unreachable
-
-
-def plain(password: str = "pencil") -> dict[str, str]:
-    jaas = f"x.PlainLoginModule required username='user' password='{password}';"
-    return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas}
+from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
 @pytest.mark.parametrize(
@@ -83,49 +78,6 @@ def test_buffers_are_as_large_as_is_asked_for(asked: str, expected: int | None) 
 
 def connect(address: tuple[str, int], settings: Mapping[str, str], timeout_s: float) -> socket.socket:
     return sockets.open_session(address, settings, timeout_s).socket
-
-
-@contextmanager
-def broker(
-    *answers: bytes, key: Path | None = None, certificate: Path | None = None, clients: Path | None = None
-) -> Iterator[tuple[int, list[bytes]]]:
-    """A port that answers each received frame with the next of these frames; returns the received ones, too.
-
-    clients  whose certificates it asks clients for
-    """
-    got: list[bytes] = []
-    listener = socket.create_server(("127.0.0.1", 0))
-
-    def serve() -> None:
-        try:
-            connection, _ = listener.accept()
-            context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
-            if key and certificate:
-                context.load_cert_chain(certificate, key)
-            if clients:
-                context.load_verify_locations(clients)
-                context.verify_mode = ssl.CERT_REQUIRED
-            with connection, context.wrap_socket(connection, server_side=True) if key else connection as spoken:
-                for answer in answers:
-                    (size,) = struct.unpack(">i", receive(spoken, 4, Deadline(60)))
-                    got.append(bytes(receive(spoken, size, Deadline(60))))
-                    spoken.sendall(struct.pack(">i", len(answer) + 4) + got[-1][4:8].ljust(4, b"\0") + answer)
-        except OSError:
-            return  # the client hung up, which is what some of these tests are about
-
-    thread = threading.Thread(target=serve)
-    thread.start()
-    try:
-        yield listener.getsockname()[1], got
-    finally:
-        listener.shutdown(socket.SHUT_RDWR)
-        thread.join()
-        listener.close()
-
-
-VERSIONS = struct.pack(">hi6h", 0, 2, 17, 0, 1, 36, 0, 2)
-WELCOME = struct.pack(">hih5s", 0, 1, 5, b"PLAIN")
-DONE = struct.pack(">hhiq", 0, -1, 0, 60_000)
 
 
 def test_plain_says_name_and_password() -> None:

@@ -12,9 +12,9 @@ from kcli.errors import Failure
 from kcli.manifests import execution, journal
 from kcli.manifests.plan.access import AccessChange, Use, own_losses, warnings
 from kcli.manifests.plan.diff import make_plan
+from tests.support.manifest_texts import read
 from tests.support.world import World
 from tests.unit.kcli.commands.manifest.conftest import Place
-from tests.unit.kcli.commands.manifest.test_reading import read
 
 BEFORE = """topic orders 1:1:1 2:2:2
     set orders segment.ms=1000

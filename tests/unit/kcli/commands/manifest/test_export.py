@@ -12,8 +12,8 @@ from kcli.manifests.cluster_state import read_state
 from kcli.manifests.model import Severity
 from kcli.manifests.plan import acl_sentences, diff, names
 from kcli.manifests.settings_catalog import catalog
+from tests.support.manifest_texts import SCHEMA, read
 from tests.support.world import World
-from tests.unit.kcli.commands.manifest.test_reading import SCHEMA, read
 
 WORDS = ["*", "**", "a*", "no", "null", "~", "1.10", "007", "1e3", "0x1F", "7d", "<<", "<default>", "${HOME}", "$${a}"]
 WORDS += [

@@ -1,26 +1,16 @@
 """What the files of a manifest mean, and how their mistakes are reported."""
 
-import json
 import re
 
-import jsonschema
 import pytest
 import yaml
 
 from kcli.errors import Setup
-from kcli.manifests import render, yaml_nodes
+from kcli.manifests import render
 from kcli.manifests.model import Resource
 from kcli.manifests.plan import acl_sentences, names
-from kcli.manifests.plan.reading import read_manifest
-from kcli.manifests.settings_catalog import catalog
+from tests.support.manifest_texts import SCHEMA, read
 from tests.unit.kcli.commands.manifest.conftest import SCHEMAS
-
-SCHEMA = jsonschema.Draft202012Validator(json.loads((SCHEMAS / "manifest.schema.json").read_text()))
-
-
-def read(*texts, **environment):
-    sources = [yaml_nodes.parse(text, f"{number}.yaml") for number, text in enumerate(texts, 1)]
-    return read_manifest(sources, environment, catalog())
 
 
 def topic(fields):

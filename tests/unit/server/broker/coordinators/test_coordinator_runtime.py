@@ -23,8 +23,8 @@ from kcli_server.metadata.image import Topic
 from kcli_server.model.coordination import Answer, Cancel, Decision, Entry, Now, Producer, Timer
 from kcli_server.model.log_settings import LogSettings
 from tests.sim.loop import simulate
+from tests.support.broker_partition import World, registered
 from tests.support.logs import FixedClock
-from tests.unit.server.broker.partitions.test_partition import World, registered
 
 TWO = NodeId(2)
 

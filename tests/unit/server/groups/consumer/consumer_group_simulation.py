@@ -146,3 +146,16 @@ class ConsumerGroupSimulation(ClassicGroupSimulation):
             name: [f"{id_.bytes.lstrip(bytes(1)).decode()}{index}" for id_, index in sorted(client.owned)]
             for name, client in sorted(self.clients.items())
         }
+
+
+REMOVED = (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.GROUP_ID_NOT_FOUND)
+
+
+def poll_or_reset(sim: ConsumerGroupSimulation, client: Client, *, revoke: bool = True) -> None:
+    """Send one heartbeat. A member that was removed drops its partitions and joins again with the next one."""
+    try:
+        sim.poll(client, revoke=revoke)
+    except Rejected as e:
+        if e.code not in REMOVED:
+            raise
+        client.epoch, client.owned, client.assigned = 0, frozenset(), frozenset()

@@ -8,9 +8,8 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
 from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings
-from tests.unit.server.groups.consumer.consumer_group_simulation import Client, ConsumerGroupSimulation
+from tests.unit.server.groups.consumer.consumer_group_simulation import Client, ConsumerGroupSimulation, poll_or_reset
 
-REMOVED = (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.GROUP_ID_NOT_FOUND)
 STEPS = 150
 
 
@@ -28,16 +27,6 @@ def assert_one_owner(sim: ConsumerGroupSimulation, when: str) -> None:
     target_partitions = [partition for target in sim.group.target_assignments.values() for partition in target]
     assert len(target_partitions) == len(set(target_partitions)), when
     assert all(member.epoch <= sim.group.target_epoch <= sim.group.epoch for member in members), when
-
-
-def poll_or_reset(sim: ConsumerGroupSimulation, client: Client, *, revoke: bool = True) -> None:
-    """Send one heartbeat. A member that was removed drops its partitions and joins again with the next one."""
-    try:
-        sim.poll(client, revoke=revoke)
-    except Rejected as e:
-        if e.code not in REMOVED:
-            raise
-        client.epoch, client.owned, client.assigned = 0, frozenset(), frozenset()
 
 
 def add_member(sim: ConsumerGroupSimulation, rng: Random) -> None:

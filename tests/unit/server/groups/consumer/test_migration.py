@@ -9,9 +9,8 @@ from kcli_protocol import consumer_protocol as embedded
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.leave_group import LeaveGroupRequest, MemberIdentity, MemberResponse
 from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings
-from tests.unit.server.groups.consumer.consumer_group_simulation import Client
+from tests.unit.server.groups.consumer.consumer_group_simulation import Client, poll_or_reset
 from tests.unit.server.groups.consumer.mixed_group_simulation import ClassicClient, MixedGroupSimulation
-from tests.unit.server.groups.consumer.test_consumer_groups_at_random import poll_or_reset
 
 STEPS = 200
 

@@ -1,11 +1,9 @@
 """Source: KIP-455, KIP-860, KIP-858; error messages and the rule of completion are those of Apache Kafka 4.3.1."""
 
-from collections.abc import Sequence
 from typing import Any
 
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import NO_LEADER, NodeId
-from kcli_protocol.messages.alter_partition import AlterPartitionRequest, RequestPartitionData, RequestTopicData
 from kcli_protocol.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
     ReassignablePartition,
@@ -13,22 +11,20 @@ from kcli_protocol.messages.alter_partition_reassignments import (
     ReassignableTopic,
 )
 from kcli_protocol.messages.list_partition_reassignments import (
-    ListPartitionReassignmentsRequest,
-    ListPartitionReassignmentsTopics,
     OngoingPartitionReassignment,
     OngoingTopicReassignment,
 )
 from kcli_server.metadata import metadata_records as r
-from kcli_server.metadata.controller import alter_partition, brokers, reassignments
+from kcli_server.metadata.controller import brokers, reassignments
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import RECOVERED, Image
+from tests.support.partition_moves import BAD, DONE, cancelled, listed, move, moved, synced
 from tests.unit.server.metadata.controller.partition_images import (
     FIVE,
     FOUR,
     NAME,
     ONE,
     THREE,
-    TOPIC,
     TWO,
     ZERO,
     after,
@@ -39,46 +35,6 @@ from tests.unit.server.metadata.controller.partition_images import (
 )
 
 UNKNOWN = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
-DONE = (ErrorCode.NONE, None)
-
-
-def move(
-    before: Image, replicas: Sequence[int] | None, *, topic: str = NAME, index: int = 0, factor: bool = True
-) -> tuple[list[r.Record], tuple[int, str | None]]:
-    request = AlterPartitionReassignmentsRequest(
-        allow_replication_factor_change=factor,
-        topics=[ReassignableTopic(topic, [ReassignablePartition(index, replicas)])],
-    )
-    decision = reassignments.alter_reassignments(before, {}, request)
-    assert decision.response.allow_replication_factor_change is factor
-    (answer,) = decision.response.responses[0].partitions
-    assert (decision.response.responses[0].name, answer.partition_index) == (topic, index)
-    return list(decision.records), (answer.error_code, answer.error_message)
-
-
-def moved(before: Image, *replicas: int) -> Image:
-    records, answer = move(before, replicas)
-    assert answer == DONE
-    return apply_records(before, records)
-
-
-def cancelled(before: Image) -> Image:
-    records, answer = move(before, None)
-    assert answer == DONE
-    return apply_records(before, records)
-
-
-def synced(before: Image, *members: NodeId) -> list[r.Record]:
-    """The leader proposes an ISR."""
-    now = before.topics[NAME].partitions[0]
-    row = RequestPartitionData(0, now.leader_epoch, members, partition_epoch=now.partition_epoch)
-    epoch = before.brokers[now.leader].epoch
-    return list(
-        alter_partition.alter_isr(
-            before, {}, AlterPartitionRequest(now.leader, epoch, [RequestTopicData(TOPIC, [row])])
-        ).records
-    )
 
 
 def dirs(*replicas: NodeId) -> tuple[Any, ...]:
@@ -352,11 +308,6 @@ def test_each_partition_has_its_own_result_and_the_last_duplicate_wins() -> None
 
 
 # -- the list
-
-
-def listed(now: Image, *named: tuple[str, list[int]], every: bool = False) -> list[OngoingTopicReassignment]:
-    topics = None if every else [ListPartitionReassignmentsTopics(*row) for row in named]
-    return list(reassignments.list_reassignments(now, ListPartitionReassignmentsRequest(topics=topics)).topics)
 
 
 def test_the_list_shows_the_running_reassignments() -> None:

@@ -10,6 +10,7 @@ from kcli_protocol.messages.unregister_broker import UnregisterBrokerRequest
 from kcli_server.metadata.controller import brokers, topics
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import Image
+from tests.support.partition_moves import BAD, cancelled, listed, move, moved, synced
 from tests.unit.server.metadata.controller.partition_images import (
     FIVE,
     FOUR,
@@ -23,7 +24,6 @@ from tests.unit.server.metadata.controller.partition_images import (
     image,
     partition,
 )
-from tests.unit.server.metadata.controller.test_reassignments import BAD, cancelled, listed, move, moved, synced
 
 
 def unregistered(before: Image, node: NodeId) -> Image:

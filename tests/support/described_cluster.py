@@ -1,0 +1,28 @@
+"""A cluster of processes, whose state tests read with kcli."""
+
+import json
+
+from tests.support.broker import kcli
+from tests.support.cluster import Cluster
+
+
+class DescribedCluster(Cluster):
+    """A cluster, described by kcli."""
+
+    def kcli(self, *args: str, ask: int | None = None) -> str:
+        """What kcli prints; `ask` names the node to begin with. Raises AssertionError: it failed."""
+        bootstrap = self.bootstrap if ask is None else self.nodes[ask].bootstrap
+        tool, *rest = args
+        result = kcli(tool, "--bootstrap-server", bootstrap, *rest)
+        assert result.returncode == 0, f"{args}: {result.stderr.decode()}"
+        return result.stdout.decode()
+
+    def leader(self, ask: int) -> int:
+        status = json.loads(self.kcli("metadata-quorum", "describe", "--status", "--output", "json", ask=ask))
+        return int(status["leaderId"])
+
+    def leaders(self, topic: str, ask: int) -> list[int]:
+        """The leader of each partition according to one node; -1 if there is none."""
+        rows = self.kcli("topics", "--describe", "--topic", topic, ask=ask).splitlines()[1:]
+        leaders = [row.split("Leader: ")[1].split("\t")[0] for row in rows]
+        return [-1 if leader == "none" else int(leader) for leader in leaders]

@@ -1,0 +1,27 @@
+"""A producer's queue for one partition, filled with batches."""
+
+from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.producer.partition_queue import BufferUse, Outcome, PartitionQueue
+
+INVALID_RECORD = 87
+SETTINGS = ProducerSettings(linger_ms=0, retry_backoff_ms=10, retry_backoff_max_ms=40)
+ID = 7
+AGAIN, FAILED = Outcome.RETRY, Outcome.FAILED
+
+
+def outbox(
+    *batches: int, settings: ProducerSettings = SETTINGS, known: bool = True, stock: BufferUse | None = None
+) -> PartitionQueue:
+    """A log with batches of this many records each, from a producer that the broker knows."""
+    queue = PartitionQueue("t", 0, settings, stock or BufferUse())
+    if settings.idempotence:
+        queue.set_producer(ID, 0)
+        queue._epoch_is_known = known
+    for number, count in enumerate(batches):
+        add(queue, [b"%d.%d" % (number, index) for index in range(count)])
+    return queue
+
+
+def add(box: PartitionQueue, values: list[bytes], now_ms: float = 0) -> None:
+    box.open_batch(now_ms, 1000).add_values(values, list(map(len, values)), 1000)
+    box.close()

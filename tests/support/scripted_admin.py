@@ -1,0 +1,27 @@
+"""An admin client of scripted brokers."""
+
+from collections.abc import Mapping
+from uuid import UUID
+
+from kcli.client import admin as admin_client
+from kcli.client.connection import Connection
+from kcli_protocol.messages import metadata
+from tests.support.hasty import Hasty
+from tests.support.scripted import ScriptedBroker
+
+ID = UUID(int=258)
+TEXT_ID = "AAAAAAAAAAAAAAAAAAABAg"
+
+
+def admin(
+    *brokers: ScriptedBroker, settings: Mapping[str, str] = {}, time: Hasty | None = None
+) -> admin_client.KafkaAdmin:
+    """A client of these brokers that waits for nothing but them."""
+    connection = Connection(tuple(broker.address for broker in brokers), settings)
+    return admin_client.KafkaAdmin(connection, (time or Hasty()).ports)
+
+
+def listed(*names: str) -> metadata.MetadataResponse:
+    return metadata.MetadataResponse(
+        topics=tuple(metadata.MetadataResponseTopic(name=name, topic_id=ID) for name in names)
+    )
