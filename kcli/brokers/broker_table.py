@@ -1,7 +1,7 @@
 """The brokers of a cluster as a table, and as data for --output json."""
 
 from kcli.client.model import Cluster
-from kcli.text.tables import ACTIVE, columns
+from kcli.text.tables import ACTIVE, table_text
 
 HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
 
@@ -19,7 +19,7 @@ def table(cluster: Cluster, controller: int | None) -> str:
     ]
     mark = f"{ACTIVE} " if any(broker.id == controller for broker in cluster.brokers) else ""
     active = "no active controller is known" if controller is None else f"{mark}active controller: {controller}"
-    return f"{columns(rows, HEADINGS)}\n\n{active}; cluster {cluster.id or '-'}\n"
+    return f"{table_text(HEADINGS, rows)}\n{active}; cluster {cluster.id or '-'}\n"
 
 
 def data(cluster: Cluster, controller: int | None) -> object:

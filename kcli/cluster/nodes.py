@@ -13,9 +13,9 @@ from kcli.cluster import network_partition, node_settings, ports, processes, ser
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPING, NodeFolder
 from kcli.cluster.offline import pending_snapshot
-from kcli.cluster.progress_line import ProgressLine
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.cluster.status_text import NodeRow
+from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure
 
 POLL_S = 0.05

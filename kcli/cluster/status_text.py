@@ -7,7 +7,7 @@ from typing import NamedTuple
 from kcli.client.model import Broker, LocalNode
 from kcli.cluster import node_settings
 from kcli.errors import few_of
-from kcli.text.tables import ACTIVE, columns
+from kcli.text.tables import ACTIVE, table_text
 from kcli.text.units import format_duration, format_size
 
 HEADINGS = ("NODE", "STATE", "PORT", "CONTROLLER", "LEADERS", "UNDER-REPL", "UPTIME", "RSS", "PID")
@@ -98,7 +98,7 @@ def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = ""
     shortened = path if len(path) <= WIDTH - 9 else f"...{path[12 - WIDTH :]}"
     urls = [*node_settings.registry_urls([row.node for row in rows]).values()]
     addresses = f"brokers  {brokers}\n" + (f"schemas  {few_of(urls, ',', SHOWN_URLS)}\n" if urls else "")
-    return f"{columns(table, HEADINGS)}\n\n{_wrapped(causes + summary)}{addresses}files    {shortened}\n"
+    return f"{table_text(HEADINGS, table)}\n{_wrapped(causes + summary)}{addresses}files    {shortened}\n"
 
 
 def _wrapped(lines: str) -> str:

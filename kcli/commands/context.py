@@ -2,7 +2,6 @@
 
 import os
 from collections.abc import Sequence
-from itertools import zip_longest
 
 import click
 
@@ -14,6 +13,7 @@ from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.errors import Usage
 from kcli.report import Report
 from kcli.text import shell_commands
+from kcli.text.tables import table_lines
 
 EXAMPLES = """
     kcli context set prod --bootstrap-server a:9092,b:9092 --command-config ~/prod.properties
@@ -140,8 +140,7 @@ def _save(known: Contexts, name: str) -> Report:
 def aligned(lines: Sequence[str]) -> list[str]:
     """Lines with tabs between their fields, in columns."""
     rows = [line.rstrip("\n").split("\t") for line in lines]
-    widths = [max(map(len, column)) for column in zip_longest(*rows, fillvalue="")]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() + "\n" for row in rows]
+    return [f"{line}\n" for line in table_lines(None, rows)]
 
 
 def _settings_text(known: Contexts, name: str) -> str:

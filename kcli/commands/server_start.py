@@ -11,10 +11,10 @@ from kcli.client.connection import properties
 from kcli.cluster import processes, servers
 from kcli.cluster.node_folder import node_folder_of
 from kcli.cluster.processes import Process
-from kcli.cluster.progress_line import ProgressLine
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.command_line import options
 from kcli.command_line.notices import warn
+from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, Usage
 
 EXAMPLES = """

@@ -17,6 +17,7 @@ import click
 from kcli.command_line import confluent_scripts, kafka_scripts, options
 from kcli.errors import Failure, Usage
 from kcli.report import Report
+from kcli.text.tables import table_text
 
 EXAMPLES = """
     kcli tools install ~/bin
@@ -58,8 +59,6 @@ def command() -> None:
 @options.output
 def list_() -> Report:
     """List Kafka's scripts, the commands that replace them, and what a shell runs by their names."""
-    import tabulate  # only for a table
-
     scripts = [_script(name) for name in FILES]
     rows = [
         (
@@ -69,8 +68,8 @@ def list_() -> Report:
         )
         for script in scripts
     ]
-    text = tabulate.tabulate(rows, ("SCRIPT", "COMMAND", "ON THE PATH"), "plain", disable_numparse=True)
-    return Report(f"{text}\n", {"scripts": [_data(script) for script in scripts]})
+    text = table_text(("SCRIPT", "COMMAND", "ON THE PATH"), rows, spacious=True)
+    return Report(text, {"scripts": [_data(script) for script in scripts]})
 
 
 @command.command(examples="kcli tools install ~/bin")

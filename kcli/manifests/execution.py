@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model.offsets import LATEST
+from kcli.command_line.progress import print_message
 from kcli.errors import FAILED, SUCCESS, Failure, few_lines
 from kcli.manifests import journal, render, replicas, requests
 from kcli.manifests.cluster_state import read_state
@@ -18,7 +19,6 @@ from kcli.manifests.journal import Recorder
 from kcli.manifests.model import Change, Edits, Plan, State, Step
 from kcli.manifests.plan import diff, undo
 from kcli.reassignments.batches import ApplyOptions
-from kcli.reassignments.output import print_message
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.topics.record_counts import count_records_before
 

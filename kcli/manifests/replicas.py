@@ -4,13 +4,13 @@ from collections.abc import Collection, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.command_line.progress import print_message
 from kcli.errors import Failure
 from kcli.manifests.cluster_state import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
 from kcli.reassignments import batches, throttles
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.layout import ClusterLayout, query_layout
-from kcli.reassignments.output import print_message
 from kcli.reassignments.plan.replica_placement import Moves, place_replicas
 from kcli.reassignments.render_batches import names as partition_names
 from kcli.report import Report

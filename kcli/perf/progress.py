@@ -1,48 +1,33 @@
 """The output during a run: Kafka's lines, warnings, and a progress bar on terminals."""
 
-import sys
 import time
 from collections.abc import Callable
 
-import click
-
+from kcli.command_line.progress import ProgressLine
 from kcli.perf import render
 from kcli.perf.model import MB, StatsWindow
+from kcli.text.units import format_bar
 
-EVERY_S = 0.2
-WIDTH = 30
-ONE_TROUBLE_S = 5.0  # the same warning is printed once in this time
+BAR_WIDTH = 30
+# The same warning is printed only once in this time.
+WARNING_INTERVAL_S = 5.0
 
 
-class ProgressBar:
-    """A bar on standard error, if that is a terminal; `total` records fill it. `say` prints normal messages."""
+class ProgressBar(ProgressLine):
+    """`total` records fill the bar. `say` prints the normal messages of the run."""
 
     def __init__(self, total: int, say: Callable[[str], None], *, clock: Callable[[], float] = time.monotonic) -> None:
+        super().__init__(clock)
         self._total = total
         self._say = say
-        self._clock = clock
-        self._is_shown = False
-        self._next_update_s = 0.0
-        self._is_terminal = sys.stderr.isatty()
-        self._last_printed_s: dict[str, float] = {}  # when each warning was last printed
+        self._last_printed_s: dict[str, float] = {}
 
     def update(self, records: int, size: int, elapsed_ms: float) -> None:
         """Show how much has been acknowledged by now."""
-        if not self._is_terminal or self._clock() < self._next_update_s:
-            return
-        self._next_update_s = self._clock() + EVERY_S
-        filled = WIDTH * records // max(self._total, 1)
-        rate = 1000 * size / MB / elapsed_ms if elapsed_ms else 0.0
-        bar = f"{'#' * filled:.<{WIDTH}}"
-        sys.stderr.write(f"\r[{bar}] {100 * records // max(self._total, 1):3}%  {rate:,.1f} MB/sec\x1b[K")
-        sys.stderr.flush()
-        self._is_shown = True
-
-    def clear(self) -> None:
-        if self._is_shown:
-            sys.stderr.write("\r\x1b[K")
-            sys.stderr.flush()
-            self._is_shown = False
+        if self.is_due():
+            rate = 1000 * size / MB / elapsed_ms if elapsed_ms else 0.0
+            percent = 100 * records // max(self._total, 1)
+            self.show(f"{format_bar(records, self._total, BAR_WIDTH)} {percent:3}%  {rate:,.1f} MB/sec")
 
     def window(self, window: StatsWindow, steady: bool) -> None:
         """Print the results of an interval; `steady`: it is the first one of the steady state."""
@@ -55,8 +40,5 @@ class ProgressBar:
         """Print a warning, once if several connections have the same problem."""
         now_s = self._clock()
         last_s, self._last_printed_s[text] = self._last_printed_s.get(text, float("-inf")), now_s
-        if now_s < last_s + ONE_TROUBLE_S:
-            return
-        self.clear()
-        sys.stdout.flush()
-        click.echo(text, err=True)
+        if now_s >= last_s + WARNING_INTERVAL_S:
+            self.notice(text)

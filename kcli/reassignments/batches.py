@@ -14,12 +14,13 @@ from kcli.client.model import Cluster, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import ANY, PlanProgress, ReassignmentPlan, TargetReplicas
 from kcli.command_line import suggestions
 from kcli.command_line.confirmation import Subject, ask
+from kcli.command_line.progress import print_message, write_stderr
 from kcli.errors import Failure, Refused, Setup, Unreachable
 from kcli.reassignments import queries, render, render_batches, throttles
 from kcli.reassignments.journal import JOURNAL, record
 from kcli.reassignments.log_dir_moves import move_log_dirs
 from kcli.reassignments.model import ReplicaMove, Replicas
-from kcli.reassignments.output import ProgressBar, print_message, write_stderr
+from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan import checks, next_batch
 from kcli.reassignments.plan.next_batch import ClusterState, Pace, RunState
 from kcli.reassignments.plan.partition_status import log_dir_statuses
@@ -263,7 +264,7 @@ class _Run:
                         if line not in printed:
                             print_message(line)
                     if self._options.watch:
-                        bar.show(self._progress(observation))
+                        bar.update(self._progress(observation))
                     deadline = None
                 except Unreachable:
                     deadline = deadline or time.monotonic() + UNREACHABLE_S

@@ -6,7 +6,8 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.errors import few_lines, few_of
 from kcli.reassignments.model import MovePreview, ReplicaMove, Replicas
-from kcli.text.units import count_of, format_duration, format_size
+from kcli.text.tables import table_lines
+from kcli.text.units import count_of, format_bar, format_duration, format_size
 
 BAR_WIDTH, MIN_BAR_WIDTH = 30, 10
 MAX_NAMED = 10  # partitions in a line
@@ -61,7 +62,7 @@ def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
         )
         for row in rows[:MAX_ROWS]
     ]
-    return "\n".join([summary, "", *_table(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(rows), ""])
+    return "\n".join([summary, "", *table_lines(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(rows), ""])
 
 
 def _broker_table(effects: MovePreview) -> list[str]:
@@ -77,13 +78,7 @@ def _broker_table(effects: MovePreview) -> list[str]:
         )
         for row in effects.brokers
     ]
-    return _table(HEADINGS, rows)
-
-
-def _table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> list[str]:
-    rows = [headings, *rows]
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(f"{cell:{width}}" for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+    return table_lines(HEADINGS, rows)
 
 
 def _change(before: object, after: object) -> str:
@@ -163,7 +158,7 @@ def bar(current: PlanProgress, columns: int = 120) -> str:
     )
     text = next((text for text in texts if len(text) + MIN_BAR_WIDTH + 3 <= columns), percentage)
     width = max(min(BAR_WIDTH, columns - len(text) - 3), 0)
-    return f"[{'#' * (width * done // max(total, 1)):.<{width}}] {text}"[:columns]
+    return f"{format_bar(done, total, width)} {text}"[:columns]
 
 
 def stopped_for_others(

@@ -28,3 +28,8 @@ def format_duration(seconds: float, max_units: int = 2) -> str:
 def count_of(number: int, noun: str) -> str:
     """A number with a noun in the singular or plural: "1 partition", "2 partitions"."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+
+
+def format_bar(done: int, total: int, width: int) -> str:
+    """A bar with `width` characters between its brackets: [###.......]."""
+    return f"[{'#' * (width * done // max(total, 1)):.<{width}}]"

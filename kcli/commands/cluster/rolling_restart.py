@@ -6,9 +6,9 @@ from kcli.cluster import cluster_health
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import NodeFolder
-from kcli.cluster.progress_line import ProgressLine
 from kcli.cluster.rolling_restarts import restart_in_turn, timeout_option
 from kcli.command_line import argparse4j, options
+from kcli.command_line.progress import ProgressLine
 from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, report
 from kcli.errors import Failure
 from kcli.report import Report

@@ -6,6 +6,7 @@ from kcli.client.model import Setting
 from kcli.client.model.quotas import CLIENT, IP, USER, Entity, Scram
 from kcli.commands.configs.entities import ConfigEntities, SettingDifference, SettingsEdit
 from kcli.text import java
+from kcli.text.tables import table_text
 from kcli.text.units import format_duration
 from kcli.topics.plan.retention import RetentionLimits
 
@@ -146,10 +147,8 @@ def differences(left: str, right: str, rows: Sequence[SettingDifference]) -> str
     """A table of the settings that differ."""
     if not rows:
         return f"{left} and {right} have the same settings.\n"
-    import tabulate  # slow to import, seldom needed
-
     table = [(row.name, _shown(row.left), _shown(row.right)) for row in rows]
-    return tabulate.tabulate(table, ("SETTING", left, right), tablefmt="plain", disable_numparse=True) + "\n"
+    return table_text(("SETTING", left, right), table, spacious=True)
 
 
 def _value(value: str | None) -> str:

@@ -143,7 +143,7 @@ class Copier:
         now_ms = self._source.network.now_ms
         batches, size, deadline_ms = list[FetchedBatch](), 0, now_ms() + ROUND_MS
         while not reader.is_finished and size < ROUND_BYTES and (remaining_ms := deadline_ms - now_ms()) > 0:
-            self._bar.show(reader.progress)
+            self._bar.update(reader.progress)
             # While following, new records do not wait for later ones.
             response = reader.poll(0 if batches and self._task.follow else remaining_ms)
             if batches and not response and self._task.follow:

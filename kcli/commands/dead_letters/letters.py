@@ -73,7 +73,7 @@ class LetterTopic:
                         has_chosen = True
                         yield letter
                 count, size = count + len(records), size + batch.head.size
-                self._bar.show(partial(ReadProgress, offsets_before + batch.end - part.start, offsets, count, size))
+                self._bar.update(partial(ReadProgress, offsets_before + batch.end - part.start, offsets, count, size))
             offsets_before += part.length
         self.unmatched = 0 if has_chosen else count
 

@@ -83,7 +83,7 @@ class NewerValues:
             reader = self._cluster.read([log._replace(start=max(log.start, history.end))])
             for batch in reader:
                 history.add(batch.records())
-                self._bar.show(reader.progress)
+                self._bar.update(reader.progress)
         except (Corrupt, Refused) as failure:
             if isinstance(failure, Refused) and failure.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise

@@ -14,7 +14,7 @@ from kcli.commands.hosts.model import (
     VoterChanges,
 )
 from kcli.errors import few_of
-from kcli.text.tables import ACTIVE, columns
+from kcli.text.tables import ACTIVE, table_text
 from kcli.text.units import format_duration, format_size
 
 HEADINGS = ("HOST", "NODE", "ROLES", "STATE", "LEADERS", "UNDER-REPL", "UPTIME", "FREE", "PID")
@@ -205,7 +205,7 @@ def status(rows: Sequence[HostNodeRow], bootstrap: str, summary: str) -> str:
             )
         )
     silent = "".join(dict.fromkeys(f"{row.host.name}: {row.failure}\n" for row in rows if row.failure))
-    return f"{columns(table, HEADINGS)}\n\n{silent}{summary}brokers  {bootstrap}\n"
+    return f"{table_text(HEADINGS, table)}\n{silent}{summary}brokers  {bootstrap}\n"
 
 
 def status_data(rows: Sequence[HostNodeRow], bootstrap: str, unknown: Sequence[UnknownBroker]) -> object:

@@ -6,8 +6,8 @@ from typing import Any
 
 from kcli.client.model import LocalNode
 from kcli.cluster.cluster_health import describe_quorum, wait_until_healthy
-from kcli.cluster.progress_line import ProgressLine
 from kcli.cluster.rolling_restarts import restart_in_turn
+from kcli.command_line.progress import ProgressLine
 from kcli.commands.hosts.model import Host, HostState
 from kcli.commands.hosts.plan import host_files
 from kcli.commands.hosts.sessions import Sessions

@@ -8,6 +8,7 @@ from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.commands.log_dirs.model import TopicSize
 from kcli.errors import Failure, exception_class
 from kcli.text.java import number_order, partition_order, set_order
+from kcli.text.tables import table_text
 from kcli.text.units import count_of, format_size
 
 QUERYING = "Querying brokers for log directories information"
@@ -77,12 +78,7 @@ def _disk(broker: int, directory: LogDirectory) -> tuple[str, ...]:
 
 def _table(headings: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     """Columns are aligned to the right, except for the last one."""
-    table = [headings, *rows]
-    widths = [max(map(len, column)) for column in zip(*table, strict=True)][:-1]
-    return "".join(
-        "  ".join([*(cell.rjust(width) for cell, width in zip(row, widths, strict=False)), row[-1]]) + "\n"
-        for row in table
-    )
+    return table_text(headings, rows, right=range(len(headings) - 1))
 
 
 def data(directories: Directories, unreachable: Mapping[int, Failure]) -> dict[str, object]:

@@ -6,6 +6,7 @@ from typing import Any
 
 from kcli.commands.perf.plan import UNCERTAIN
 from kcli.perf.render import decimal
+from kcli.text.tables import table_text
 from kcli.text.wrapping import wrap_sentence
 
 WIDTH, HEIGHT = 60, 12
@@ -15,12 +16,7 @@ Measure = tuple[str, float | None, float | None, float | None, float | None, str
 
 
 def table(rows: Sequence[Sequence[str]], headings: Sequence[str]) -> str:
-    import tabulate  # takes 15 ms, and is needed only here
-
-    text = tabulate.tabulate(
-        rows, headings, "plain", disable_numparse=True, colalign=["left", *["right"] * (len(headings) - 1)]
-    )
-    return "".join(f"{line.rstrip()}\n" for line in text.splitlines())
+    return table_text(headings, rows, right=range(1, len(headings)), spacious=True)
 
 
 def number(value: float | None) -> str:

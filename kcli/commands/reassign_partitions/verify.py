@@ -1,15 +1,15 @@
 """--verify and --list: how far reassignments have progressed."""
 
-import sys
 import time
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment
 from kcli.client.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
+from kcli.command_line.progress import ProgressLine
 from kcli.errors import FAILED, SUCCESS
 from kcli.reassignments import queries, render
-from kcli.reassignments.output import CLEAR_LINE, print_text, terminal_width, write_stderr
+from kcli.reassignments.output import print_text
 from kcli.reassignments.plan.partition_status import log_dir_statuses, partition_statuses, replicas_by_partition
 from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, warn_of_throttles
 from kcli.report import Report
@@ -94,16 +94,13 @@ def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
 
 def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: int | None) -> PlanStatus:
     deadline = None if timeout_ms is None else time.monotonic() + timeout_ms / 1000
-    is_terminal = sys.stderr.isatty()
-    while (status := _status(admin, plan)).is_moving:
-        if is_terminal:
-            line = render.progress(_copy_progress(admin, plan, status))[: terminal_width()]
-            write_stderr(f"{CLEAR_LINE}{line}")
-        if deadline is not None and time.monotonic() >= deadline:
-            break
-        time.sleep(POLL_S)
-    if is_terminal:
-        write_stderr(CLEAR_LINE)
+    with ProgressLine() as progress:
+        while (status := _status(admin, plan)).is_moving:
+            if progress.is_terminal:
+                progress.show(render.progress(_copy_progress(admin, plan, status)))
+            if deadline is not None and time.monotonic() >= deadline:
+                break
+            time.sleep(POLL_S)
     return status
 
 

@@ -10,6 +10,7 @@ import orjson
 from kcli.commands.schemas.plan import Deletion, number_ranges
 from kcli.records.registry import PROTOBUF, Schema, SchemaVersion
 from kcli.report import Report, printable
+from kcli.text.tables import table_text
 from kcli_schemas import InvalidSchema, json_text
 
 WIDTH = 100  # of a schema's lines
@@ -41,8 +42,6 @@ class Side(NamedTuple):
 
 
 def subjects(rows: Sequence[SubjectRow], advice_if_empty: str) -> Report:
-    import tabulate  # takes 15 ms
-
     data = [
         {
             "subject": row.subject,
@@ -57,11 +56,14 @@ def subjects(rows: Sequence[SubjectRow], advice_if_empty: str) -> Report:
     table = [
         [
             printable(row.subject) + (" (deleted)" if row.is_deleted else ""),
-            *("-" if fields[name] is None else fields[name] for name in ("type", "version", "id", "compatibility")),
+            *(
+                "-" if fields[name] is None else str(fields[name])
+                for name in ("type", "version", "id", "compatibility")
+            ),
         ]
         for row, fields in zip(rows, data, strict=True)
     ]
-    text = f"{tabulate.tabulate(table, HEADINGS, 'plain', disable_numparse=True)}\n" if rows else ""
+    text = table_text(HEADINGS, table, spacious=True) if rows else ""
     failures = tuple(f"{row.subject}: {row.failure}" for row in rows if row.failure)
     return Report(text, {"subjects": data}, failures, advice=None if rows else advice_if_empty)
 

@@ -2,11 +2,11 @@
 
 import re
 from collections.abc import Sequence
+from itertools import zip_longest
 from typing import NamedTuple
 
-import tabulate
-
 from kcli.report import printable
+from kcli.text.tables import table_text
 
 INTEGER_TYPES = ("tinyint", "smallint", "integer", "bigint", "hugeint")
 NUMBER_TYPES = frozenset({*INTEGER_TYPES, *(f"u{name}" for name in INTEGER_TYPES), "float", "double", "decimal"})
@@ -14,7 +14,7 @@ NUMBER_TYPES = frozenset({*INTEGER_TYPES, *(f"u{name}" for name in INTEGER_TYPES
 FORMULA = re.compile(r"[\t\r]|\s*(?:[=@]|[+-](?![\d.]*\Z))")
 NEEDS_QUOTES = re.compile(r'[,;"\t\r\n]|\A\Z')
 STRING_OR_NOT_FINITE = re.compile(r'"(?:[^"\\]|\\.)*+"|(NaN|-?Infinity)')
-# tabulate puts GAP between columns, and makes each that much wider than its heading.
+# Columns are this far apart, and each is this much wider than its heading.
 GAP = 2
 # A column is not wrapped to fewer characters.
 MIN_WRAPPED_WIDTH = 24
@@ -40,15 +40,11 @@ def table_page(columns: Sequence[Column], rows: Rows, *, with_heading: bool, wid
         cell_width = _widest_cell(names, cells, width)
         if cell_width is None:
             return _cells_below_each_other(names, cells, width)
-        cells = [["\n".join(_wrap(cell, cell_width)) for cell in row] for row in cells]
-    text = tabulate.tabulate(
-        cells,
-        names,
-        "plain",
-        disable_numparse=True,
-        colalign=["right" if column.is_number else "left" for column in columns] if rows else None,
-    )
-    return f"{text}\n" if with_heading else text.partition("\n")[2] + "\n"
+        wrapped_rows = ([_wrap(cell, cell_width) for cell in row] for row in cells)
+        cells = [[*line] for row in wrapped_rows for line in zip_longest(*row, fillvalue="")]
+    numbers = {index for index, column in enumerate(columns) if column.is_number and rows}
+    text = table_text(names, cells, right=numbers, spacious=True)
+    return text if with_heading else text.partition("\n")[2]
 
 
 def _widest_cell(names: Sequence[str], cells: Sequence[Sequence[str]], width: int) -> int | None:

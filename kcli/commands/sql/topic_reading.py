@@ -175,7 +175,7 @@ class TopicReading:
         for batch in reader:
             chunk = self._chunks[batch.topic]
             chunk.add(batch)
-            self._bar.show(reader.progress)
+            self._bar.update(reader.progress)
             if chunk.count >= min(max(count, FIRST_CHUNK_RECORDS), MAX_CHUNK_RECORDS) or chunk.size >= MAX_CHUNK_BYTES:
                 count += chunk.count
                 self._tables[batch.topic].append(chunk.take())

@@ -11,10 +11,10 @@ from typing import NamedTuple
 from kcli.client.model.groups import GroupLag, PartitionLag
 from kcli.command_line import unknown
 from kcli.command_line.unknown import Failed
+from kcli.text.tables import GAP, column_widths, table_lines
 from kcli.text.units import format_duration
 
 MISSING = "-"
-GAP = "  "
 SINCE = "UNREAD SINCE"
 LEFT_ALIGNED = frozenset({"GROUP", "STATE", "TOPIC"})
 NAME_COLUMNS = ("GROUP", "TOPIC")
@@ -142,32 +142,24 @@ def _table(rows: Rows, window: Window | None) -> str:
             omitted = len(rows) - window.lines + 1
             rows = rows[: len(rows) - omitted]
         rows = _fit_width(rows, window.columns)
-    widths = _widths(rows)
-    lines = [
-        GAP.join(
-            cell.ljust(width) if heading in LEFT_ALIGNED else cell.rjust(width)
-            for cell, width, heading in zip(row, widths, rows[0], strict=True)
-        ).rstrip()
-        for row in rows
-    ]
+    right = {column for column, heading in enumerate(rows[0]) if heading not in LEFT_ALIGNED}
+    lines = table_lines(None, rows, right=right)
     return "".join(f"{line}\n" for line in [*lines, *([f"and {omitted} more"] if omitted else [])])
-
-
-def _widths(rows: Rows) -> list[int]:
-    return [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
 
 
 def _fit_width(rows: Rows, columns: int) -> Rows:
     """Rows that fit: without the column SINCE, because BEHIND says the same, and if necessary with shorter names."""
 
     def excess() -> int:
-        return sum(_widths(rows)) + len(GAP) * (len(rows[0]) - 1) - columns
+        return sum(column_widths(rows)) + len(GAP) * (len(rows[0]) - 1) - columns
 
     if excess() > 0 and SINCE in rows[0]:
         since = rows[0].index(SINCE)
         rows = [row[:since] + row[since + 1 :] for row in rows]
     while (over := excess()) > 0:
-        widths = [(width, column) for column, width in enumerate(_widths(rows)) if rows[0][column] in NAME_COLUMNS]
+        widths = [
+            (width, column) for column, width in enumerate(column_widths(rows)) if rows[0][column] in NAME_COLUMNS
+        ]
         width, longest = max(widths)
         if width <= MIN_NAME:
             break

@@ -10,6 +10,7 @@ from kcli.monitor import text
 from kcli.monitor.json_output import Row
 from kcli.monitor.state import ClusterState
 from kcli.report import printable
+from kcli.text.tables import table_lines
 
 # The characters of a key and a value in the list of records.
 MAX_KEY, MAX_VALUE = 20, 400
@@ -44,8 +45,7 @@ def records(rows: Sequence[Row]) -> list[str]:
         table.append(
             (_local_time(row["time"], "%m-%d %H:%M:%S"), place, key, f"[no schema] {value}" if lacks_schema else value)
         )
-    widths = [max(len(cells[column]) for cells in table) for column in range(3)]
-    return ["  ".join([*map(str.ljust, cells, widths), cells[-1]]) for cells in table]
+    return table_lines(None, table)
 
 
 def record(row: Row, window: Window) -> list[str]:

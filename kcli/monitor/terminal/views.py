@@ -8,6 +8,7 @@ from kcli.groups.render.lag import Window
 from kcli.monitor import health_summary, json_output, text
 from kcli.monitor.rates import total
 from kcli.monitor.state import ClusterState, DoctorResult
+from kcli.text.tables import table_lines
 
 MAX_FINDING_LINES = 6  # on the overview
 TOPIC_NUMBERS_COLUMNS = 52  # the name has the rest of the line
@@ -76,5 +77,4 @@ def _cut(lines: Sequence[str], most: int, where: str) -> list[str]:
 
 def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
     """The first column is aligned to the left, the others to the right."""
-    first, *others = (max(map(len, column)) for column in zip(head, *rows, strict=True))
-    return ["  ".join([row[0].ljust(first), *map(str.rjust, row[1:], others)]) for row in (head, *rows)]
+    return table_lines(head, rows, right=range(1, len(head)))

@@ -1,18 +1,13 @@
 """A progress bar for reading ranges, with the rate and the time that is left."""
 
-import sys
-import time
 from collections.abc import Callable
-from types import TracebackType
-from typing import Self
 
-from kcli.command_line.notices import warn
+from kcli.command_line.progress import INTERVAL_S, ProgressLine
 from kcli.records.ranges.offset_range import ReadProgress
-from kcli.text.units import count_of, format_duration, format_size
+from kcli.text.units import count_of, format_bar, format_duration, format_size
 
-INTERVAL_S = 0.2
-BAR_WIDTH = 20  # with the text, the line fits into 80 columns
-CLEAR_LINE = "\r\x1b[K"
+# With the text, the line fits into 80 columns.
+BAR_WIDTH = 20
 
 
 def progress_line(progress: ReadProgress, elapsed_s: float) -> str:
@@ -21,49 +16,18 @@ def progress_line(progress: ReadProgress, elapsed_s: float) -> str:
         return amount
     share = progress.offsets_read / progress.offsets
     time_left = f", {format_duration(elapsed_s / share - elapsed_s)} left" if share else ""
-    return f"[{'#' * int(BAR_WIDTH * share):.<{BAR_WIDTH}}] {int(100 * share)}%  {amount}{time_left}"
+    bar = format_bar(progress.offsets_read, progress.offsets, BAR_WIDTH)
+    return f"{bar} {int(100 * share)}%  {amount}{time_left}"
 
 
-class ReadProgressBar:
-    """Shown on standard error if that is a terminal, and removed at the end of a `with` block."""
+class ReadProgressBar(ProgressLine):
+    """Measures the rate from the first call of `update` on."""
 
-    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
-        self._clock = clock
-        self._is_terminal = sys.stderr.isatty()
-        self._started_s: float | None = None
-        self._shown_s = 0.0
-        self._is_shown = False
+    _started_s: float | None = None
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        self.clear()
-
-    def show(self, progress: Callable[[], ReadProgress]) -> None:
+    def update(self, progress: Callable[[], ReadProgress]) -> None:
         """Call it as often as convenient: `progress` is called only when the bar is drawn."""
-        now_s = self._clock()
         if self._started_s is None:
-            self._started_s = self._shown_s = now_s
-        elif self._is_terminal and now_s >= self._shown_s + INTERVAL_S:
-            self._shown_s, self._is_shown = now_s, True
-            self._write(CLEAR_LINE + progress_line(progress(), now_s - self._started_s))
-
-    def notice(self, text: str) -> None:
-        """Print a line in place of the bar."""
-        self.clear()
-        warn(text)
-
-    def clear(self) -> None:
-        if self._is_shown:
-            self._is_shown = False
-            self._write(CLEAR_LINE)
-
-    def _write(self, text: str) -> None:
-        try:
-            sys.stderr.write(text)
-            sys.stderr.flush()
-        except OSError:  # the terminal was closed: its signal ends the run
-            self._is_terminal = False
+            self._started_s = self._clock()
+        elif self.is_due() and (elapsed_s := self._clock() - self._started_s) >= INTERVAL_S:
+            self.show(progress_line(progress(), elapsed_s))

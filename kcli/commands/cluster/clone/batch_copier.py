@@ -53,7 +53,7 @@ class BatchCopier:
                 self._append(self._within_limit(batches))
                 if self.is_full:
                     return
-                bar.show(reader.progress)
+                bar.update(reader.progress)
             for offset_range in ranges:  # its last offsets may have been markers, aborted, or compacted
                 self._local.extend_to(offset_range.key, reader.position(offset_range.key))
 

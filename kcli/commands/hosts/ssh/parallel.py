@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 
 from kcli.client.transport import parallel
-from kcli.cluster.progress_line import ProgressLine
+from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, few_of
 
 Result = TypeVar("Result")

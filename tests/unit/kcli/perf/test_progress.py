@@ -21,7 +21,7 @@ def test_a_terminal_sees_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
     bar.update(100, 1 << 20, 500.0)
     bar.update(101, 1 << 20, 500.0)  # at once: it does not flicker
     bar.clear()
-    assert terminal.getvalue() == f"\r[{'#' * 15}{'.' * 15}]  50%  2.0 MB/sec\x1b[K\r\x1b[K"
+    assert terminal.getvalue() == f"\r\x1b[K[{'#' * 15}{'.' * 15}]  50%  2.0 MB/sec\r\x1b[K"
 
 
 def test_a_file_sees_no_bar(monkeypatch: pytest.MonkeyPatch) -> None:

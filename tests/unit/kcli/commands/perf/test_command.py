@@ -150,7 +150,7 @@ def test_a_terminal_shows_the_progress(kcli: Kcli, line: str) -> None:
         out, _ = process.communicate(timeout=SECONDS)
     shown = os.read(ours, 1 << 16)
     os.close(ours)
-    assert re.match(rb"\r\[[#.]{30}\] +\d+%  [\d.]+ MB/sec\x1b\[K", shown)
+    assert re.match(rb"\r\x1b\[K\[[#.]{30}\] +\d+%  [\d.]+ MB/sec\r", shown)
     assert shown.endswith(b"\r\x1b[K")  # nothing of it stays
     assert (b"MB/sec\x1b" in out, process.returncode) == (False, 0)
 

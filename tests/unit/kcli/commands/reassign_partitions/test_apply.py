@@ -11,7 +11,7 @@ from typing import Any
 import jsonschema
 import pytest
 
-from kcli.reassignments.output import write_stderr
+from kcli.command_line.progress import write_stderr
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from tests.support.world import Script, World, run
 

@@ -1,0 +1,88 @@
+"""The one line on a terminal that shows how far a command is, or what it waits for."""
+
+import os
+import sys
+import time
+from collections.abc import Callable
+from typing import Self
+
+import click
+
+from kcli.command_line.notices import warn
+
+INTERVAL_S = 0.2
+DEFAULT_COLUMNS = 80
+CLEAR_LINE = "\r\x1b[K"
+
+
+class ProgressLine:
+    """A line on standard error that each new text replaces. Nothing is shown unless standard error is a terminal.
+
+    A command that measures its progress calls `show`, in a loop only if `is_due`. One that can only wait calls
+    `describe` once, and then `tick`. The end of a `with` block removes the line.
+    """
+
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        self.is_terminal = sys.stderr.isatty()
+        self._clock = clock
+        self._due_s = 0.0
+        self._is_shown = False
+        self._waiting_text = ""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.clear()
+
+    def is_due(self) -> bool:
+        """Whether a new text would be seen, and would not make the line flicker."""
+        return self.is_terminal and self._clock() >= self._due_s
+
+    def show(self, text: str) -> None:
+        """Replace the line by as much of this text as fits."""
+        if self.is_terminal:
+            self._due_s, self._is_shown = self._clock() + INTERVAL_S, True
+            write_stderr(CLEAR_LINE + text[: line_width()])
+
+    def describe(self, text: str) -> None:
+        """Set what the command waits for. The next `tick` shows it."""
+        self._waiting_text, self._due_s = text, 0.0
+
+    def tick(self) -> None:
+        """Show what the command waits for, with one more dot if that is due."""
+        if self.is_due():
+            self._waiting_text += "."
+            self.show(self._waiting_text)
+
+    def notice(self, text: str) -> None:
+        """Print a line that stays, in place of this one."""
+        self.clear()
+        warn(text)
+
+    def clear(self) -> None:
+        if self._is_shown:
+            self._is_shown = False
+            write_stderr(CLEAR_LINE)
+
+
+def line_width() -> int:
+    """How long a line on standard error may be so that the next one can replace it."""
+    try:
+        columns = os.get_terminal_size(sys.stderr.fileno()).columns
+    except (OSError, ValueError):
+        columns = 0
+    return (columns or DEFAULT_COLUMNS) - 1
+
+
+def print_message(line: str) -> None:
+    """Print a line on standard error, in place of any progress line."""
+    write_stderr(f"{CLEAR_LINE}{line}\n" if sys.stderr.isatty() else f"{line}\n")
+
+
+def write_stderr(text: str) -> None:
+    """Write to standard error. If its reader has gone, the command continues without messages."""
+    try:
+        click.echo(text, nl=False, err=True)
+    except OSError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())
