@@ -5,11 +5,12 @@
 
 import contextlib
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence, Set
 
+from kcli.brokers.plan import outages
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
-from kcli.client.model import LocalNode, Quorum, Topic
+from kcli.client.model import ConfigResource, LocalNode, Quorum, Topic
 from kcli.cluster import availability, node_settings
 from kcli.errors import Failure, Refused, Unreachable
 
@@ -44,6 +45,23 @@ def describe_topics(nodes: Sequence[LocalNode], first: int | None = None) -> tup
         with contextlib.suppress(Unreachable, Refused), connect([node]) as admin:
             return admin.describe_topics()
     return None
+
+
+def predict_outage(nodes: Sequence[LocalNode], stopped: Set[int]) -> outages.Outage:
+    """What clients would notice if some of these nodes stopped now. Raises Failure."""
+    with connect([node for node in nodes if node.port is not None]) as admin:
+        topics, alive = admin.describe_topics(), {broker.id for broker in admin.describe_cluster().brokers}
+        resources = [ConfigResource("topic", topic.name) for topic in topics]
+        answers = admin.describe_configs(resources, outages.TOPIC_SETTINGS) if topics else {}
+        quorum = admin.describe_quorum()
+    # A topic without settings has been deleted in the meantime.
+    rules = {
+        resource.name: outages.rules_from_settings({setting.name: setting.value for setting in settings})
+        for resource, settings in answers.items()
+        if not isinstance(settings, Refused)
+    }
+    down = {broker for topic in topics for partition in topic.partitions for broker in partition.replicas} - alive
+    return outages.predict_outage(stopped, down, [topic for topic in topics if topic.name in rules], rules, quorum)
 
 
 def unhealthy_reason(nodes: Sequence[LocalNode], committed: int | None) -> tuple[str | None, int | None]:

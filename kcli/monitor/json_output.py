@@ -6,13 +6,13 @@ Names are as the cluster has them: whatever shows them escapes them. Unknown val
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from kcli.brokers.plan.outages import LOST_VOTER_MS, late_voters
 from kcli.client.model import Broker, Partition, Quorum, Reassignment, Topic
 from kcli.client.model.groups import GroupLag
 from kcli.client.model.transactions import ActiveProducer, TransactionListing
 from kcli.command_line import unknown
 from kcli.doctor import render as doctor
 from kcli.doctor.model import Finding
-from kcli.doctor.plan.controllers import late_voters
 from kcli.errors import Failure
 from kcli.groups.render import lag as lag_render
 from kcli.monitor import health_summary, rates, samples, sentences, traffic
@@ -154,7 +154,7 @@ def quorum(quorum: Quorum | None) -> Row | None:
         return None
     leader = next((voter for voter in quorum.voters if voter.id == quorum.leader), None)
     leader_ms = leader.last_caught_up_timestamp_ms if leader else 0
-    late = late_voters(quorum, leader_ms) if leader_ms > 0 else []
+    late = late_voters(quorum, LOST_VOTER_MS) if leader_ms > 0 else []
     return {
         "leader": quorum.leader if quorum.leader >= 0 else None,
         "epoch": quorum.leader_epoch,

@@ -6,7 +6,7 @@ from kcli.cluster import cluster_health
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import NodeFolder
-from kcli.cluster.rolling_restarts import restart_in_turn, timeout_option
+from kcli.cluster.rolling_restarts import restart_in_turn, timeout_option, warn_of_outage
 from kcli.command_line import argparse4j, options
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, report
@@ -60,6 +60,8 @@ def _restart(cluster: LocalCluster, folder: NodeFolder, progress_text: str, time
     try:
         progress.describe(f"{progress_text}waiting until the cluster can do without node {folder.node} ")
         cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, STATUS_COMMAND)
+        progress.clear()
+        warn_of_outage(nodes, {folder.node})
         progress.describe(f"{progress_text}node {folder.node} stops ")
         try:
             local.stop_nodes([folder])

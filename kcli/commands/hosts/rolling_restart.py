@@ -6,7 +6,7 @@ from typing import Any
 
 from kcli.client.model import LocalNode
 from kcli.cluster.cluster_health import describe_quorum, wait_until_healthy
-from kcli.cluster.rolling_restarts import restart_in_turn
+from kcli.cluster.rolling_restarts import restart_in_turn, warn_of_outage
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.hosts.model import Host, HostState
 from kcli.commands.hosts.plan import host_files
@@ -72,6 +72,7 @@ def restart_hosts(
 
     def restart(host: Host, progress_text: str) -> None:
         wait_for_cluster(sessions, nodes, timeout_s, f"{progress_text}waiting until {host.name} can be stopped ")
+        warn_of_outage(nodes, {member.node.id for member in host.members})
         (failure,) = serve(sessions, [host], ["stop", "start"], states).values()
         if failure is not None:
             raise Failure(f"{host.name}: {failure.message}", "See:", command=("hosts", "logs", host.name))

@@ -2,11 +2,10 @@
 
 from collections.abc import Iterator
 
-from kcli.client.model import Quorum, QuorumReplica
+from kcli.brokers.plan.outages import LOST_VOTER_MS, late_voters
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, ClockReading, Duration, Fact, Finding, Snapshot
 
 MAX_CLOCK_DIFFERENCE_MS = 5_000  # more than between synchronized clocks, and less than typical timeouts
-MAX_SILENCE_MS = 30_000  # controllers fetch twice a second
 USE_NTP = "Timeouts, retention and offsets by time depend on clocks: synchronize them with chrony or ntpd."
 DESCRIBE_QUORUM = (("metadata-quorum", "describe", "--replication", "--human-readable"),)
 
@@ -46,7 +45,7 @@ def quorum(snapshot: Snapshot) -> Iterator[Finding]:
         return
     voters = snapshot.quorum.voters
     clock = snapshot.controller_clock  # None before Kafka 3.3
-    late = late_voters(snapshot.quorum, clock.reported_ms) if clock else []
+    late = late_voters(snapshot.quorum, LOST_VOTER_MS) if clock else []
     if late:
         tolerated = (len(voters) - 1) // 2 - len(late)  # more controllers that may fail before the majority is lost
         message = "Down or lagging behind: {late controller}, of {voters}."
@@ -69,17 +68,3 @@ def _no_active_controller(snapshot: Snapshot) -> Finding:
     message = "There is no active controller according to {known broker}; {away broker} cannot be reached from here."
     facts: dict[str, Fact] = {"known": sorted(snapshot.reachable), "away": sorted(snapshot.contact_problems)}
     return Finding("quorum", CRITICAL, message, facts, advice)
-
-
-def late_voters(quorum: Quorum, leader_time_ms: int) -> list[int]:
-    """Voters that have not been up to date for a while, or never since the present leader was elected.
-
-    leader_time_ms  the time by the leader's clock
-    """
-
-    def is_late(voter: QuorumReplica) -> bool:
-        if voter.last_caught_up_timestamp_ms > 0:
-            return leader_time_ms - voter.last_caught_up_timestamp_ms > MAX_SILENCE_MS
-        return voter.log_end_offset < quorum.high_watermark
-
-    return [voter.id for voter in quorum.voters if voter.id != quorum.leader and is_late(voter)]

@@ -1,0 +1,118 @@
+"""The effects of stopping nodes as text, and as data for --output json."""
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator
+
+from kcli.brokers.plan.outages import LOSES_RECORDS, OFFLINE, REFUSES_WRITES, AffectedPartition, Outage
+from kcli.errors import few_lines, few_of
+from kcli.text.tables import columns
+from kcli.text.units import count_of
+
+HEADINGS = ("TOPIC", "PARTITIONS", "EFFECT", "WHY")
+MAX_ROWS = 20
+EFFECT_PHRASES = {
+    LOSES_RECORDS: "may lose records in an unclean election",
+    OFFLINE: "would be offline",
+    REFUSES_WRITES: "would refuse writes with acks=all",
+}
+COORDINATOR_EFFECTS = {
+    "__consumer_offsets": "Some groups could not commit offsets or rebalance",
+    "__transaction_state": "Some transactional producers could not begin or end transactions",
+    "__share_group_state": "Some share groups could not acknowledge records",
+}
+
+
+def node_names(nodes: Collection[int], noun: str = "node") -> str:
+    """Nodes in a sentence: "node 2", or "nodes 2, 3"."""
+    return f"{noun}{'s' if len(nodes) > 1 else ''} {few_of(sorted(nodes), most=MAX_ROWS)}"
+
+
+def summary(outage: Outage) -> str:
+    """All effects in a part of a sentence; empty if there are none."""
+    counts = Counter(row.effect for row in outage.partitions)
+    effects = [f"{count_of(count, 'partition')} {EFFECT_PHRASES[effect]}" for effect, count in counts.items()]
+    if not outage.has_controller:
+        effects.insert(0, "there is no active controller to elect other leaders")
+    elif outage.quorum and not outage.quorum.survives:
+        effects.insert(0, "the quorum would lose its majority")
+    return "; ".join(effects)
+
+
+def text(outage: Outage, subject: str, silent: Collection[int]) -> str:
+    """The answer and its reasons.
+
+    subject  what is to be stopped, such as "broker 2"
+    silent   the brokers that count as down only because they do not answer here
+    """
+    if outage.is_harmless:
+        lines = [f"Yes, {subject} can be stopped: no partition would go offline or refuse writes."]
+    else:
+        lines = [f"No, {subject} cannot be stopped{' now' if outage.can_recover else ''}: {summary(outage)}."]
+    if outage.partitions:
+        lines += ["", *few_lines(_table(outage.partitions).splitlines(), MAX_ROWS + 1), ""]
+    lines += [*_coordinator_lines(outage), *_quorum_lines(outage)]
+    if silent:
+        lines.append(f"Counted as down, because there is no answer from here: {node_names(silent, 'broker')}.")
+    return "\n".join(lines).rstrip("\n") + "\n"
+
+
+def _table(partitions: Collection[AffectedPartition]) -> str:
+    indexes = defaultdict[tuple[str, str, str], list[int]](list)
+    for row in partitions:
+        indexes[row.topic, row.effect, _cause(row)].append(row.partition)
+    rows = [(topic, few_of(ids, ","), effect, cause) for (topic, effect, cause), ids in indexes.items()]
+    return columns(rows, HEADINGS)
+
+
+def _cause(row: AffectedPartition) -> str:
+    if row.can_recover:
+        return f"not in sync on {node_names(row.awaited, 'broker')}"
+    if not row.in_sync and not row.awaited:
+        return "no replica elsewhere"
+    return f"{count_of(len(row.in_sync) + len(row.awaited), 'replica')} left, {row.min_isr} needed"
+
+
+def _coordinator_lines(outage: Outage) -> Iterator[str]:
+    counts = Counter(row.topic for row in outage.partitions)
+    for topic, effect in COORDINATOR_EFFECTS.items():
+        if counts[topic]:
+            yield f"{effect}: their coordinators need {topic}."
+
+
+def _quorum_lines(outage: Outage) -> Iterator[str]:
+    if quorum := outage.quorum:
+        verdict = "The quorum survives" if quorum.survives else "The quorum does not survive"
+        remaining = f"{len(quorum.in_sync)} of {count_of(len(quorum.voters), 'controller')} would be left"
+        yield f"{verdict}: {remaining}, and it needs {quorum.majority}."
+        if quorum.awaited:
+            yield f"Down or lagging behind: {node_names(quorum.awaited, 'controller')}."
+
+
+def data(outage: Outage, silent: Collection[int]) -> object:
+    quorum = outage.quorum
+    return {
+        "nodes": [*outage.nodes],
+        "canStop": outage.is_harmless,
+        "waitingCanHelp": outage.can_recover and not outage.is_harmless,
+        "hasActiveController": outage.has_controller,
+        "quorum": quorum
+        and {
+            "survives": quorum.survives,
+            "voters": [*quorum.voters],
+            "inSync": [*quorum.in_sync],
+            "awaited": [*quorum.awaited],
+        },
+        "partitions": [
+            {
+                "topic": row.topic,
+                "partition": row.partition,
+                "effect": row.effect,
+                "replicas": [*row.replicas],
+                "minIsr": row.min_isr,
+                "inSync": [*row.in_sync],
+                "awaited": [*row.awaited],
+            }
+            for row in outage.partitions
+        ],
+        "silentBrokers": sorted(silent),
+    }

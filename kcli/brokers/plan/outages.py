@@ -1,0 +1,155 @@
+"""What the clients of a cluster would notice if some of its nodes stopped now.
+
+Source: KIP-966 (eligible leader replicas), KAFKA-15583 (min.insync.replicas counts no more than all replicas).
+"""
+
+from collections.abc import Iterable, Mapping, Set
+from typing import NamedTuple
+
+from kcli.client.model import Partition, Quorum, QuorumReplica, Topic
+
+# What happens to a partition. An unclean election keeps it available, without the records that its new leader lacks.
+OFFLINE, LOSES_RECORDS, REFUSES_WRITES = "offline", "loses records", "refuses acks=all"
+EFFECTS = (LOSES_RECORDS, OFFLINE, REFUSES_WRITES)
+TOPIC_SETTINGS = MIN_ISR, UNCLEAN_ELECTION = "min.insync.replicas", "unclean.leader.election.enable"
+# Controllers fetch twice a second. After a longer silence than these, one is taken for lost, or cannot be relied on.
+LOST_VOTER_MS, UNRELIABLE_VOTER_MS = 30_000, 3_000
+
+
+class TopicRules(NamedTuple):
+    """The settings that decide what a topic does when replicas are missing."""
+
+    min_isr: int = 1
+    elects_unclean: bool = False
+
+
+class AffectedPartition(NamedTuple):
+    """A partition that would not work as it should.
+
+    min_isr   how many replicas must be in sync for writes with acks=all
+    in_sync   the replicas that would stay in sync
+    awaited   the replicas that are not stopped, but down or behind
+    """
+
+    topic: str
+    partition: int
+    effect: str
+    replicas: tuple[int, ...]
+    min_isr: int
+    in_sync: tuple[int, ...]
+    awaited: tuple[int, ...]
+
+    @property
+    def can_recover(self) -> bool:
+        """Whether it could do without the stopped brokers once its other replicas have caught up."""
+        return len(self.in_sync) + len(self.awaited) >= self.min_isr
+
+
+class RemainingQuorum(NamedTuple):
+    """The controllers: those that would go on voting, and those that are not stopped, but down or behind."""
+
+    voters: tuple[int, ...]
+    in_sync: tuple[int, ...]
+    awaited: tuple[int, ...]
+
+    @property
+    def majority(self) -> int:
+        return len(self.voters) // 2 + 1
+
+    @property
+    def survives(self) -> bool:
+        return len(self.in_sync) >= self.majority
+
+    @property
+    def can_recover(self) -> bool:
+        return len(self.in_sync) + len(self.awaited) >= self.majority
+
+
+class Outage(NamedTuple):
+    """The effects of stopping nodes.
+
+    quorum          None: the cluster reports none, because it uses ZooKeeper or has no active controller
+    has_controller  without an active controller, no other broker can take over a partition
+    """
+
+    nodes: tuple[int, ...]
+    partitions: tuple[AffectedPartition, ...]
+    quorum: RemainingQuorum | None
+    has_controller: bool = True
+
+    @property
+    def is_harmless(self) -> bool:
+        return self.has_controller and not self.partitions and (self.quorum is None or self.quorum.survives)
+
+    @property
+    def can_recover(self) -> bool:
+        """Whether waiting can make it harmless. If not, the cluster needs more replicas or controllers."""
+        return all(row.can_recover for row in self.partitions) and (self.quorum is None or self.quorum.can_recover)
+
+
+def predict_outage(
+    stopped: Set[int], down: Set[int], topics: Iterable[Topic], rules: Mapping[str, TopicRules], quorum: Quorum | None
+) -> Outage:
+    """The effects of stopping these brokers and controllers together.
+
+    down  the brokers that are not alive or do not answer. One that has just died is still listed as in sync
+    A partition counts as well if it is in trouble already, and one of the stopped brokers is about to mend that.
+    """
+    running = stopped - down
+    affected = [
+        row
+        for topic in topics
+        for partition in topic.partitions
+        if not running.isdisjoint(partition.replicas)
+        and (row := _affected(topic.name, partition, rules[topic.name], stopped, down))
+    ]
+    affected.sort(key=lambda row: (EFFECTS.index(row.effect), row.topic, row.partition))
+    if quorum is None or quorum.leader < 0:
+        return Outage(tuple(sorted(stopped)), tuple(affected), None, has_controller=quorum is None)
+    return Outage(tuple(sorted(stopped)), tuple(affected), _remaining_quorum(quorum, stopped, down))
+
+
+def _affected(
+    topic: str, partition: Partition, rules: TopicRules, stopped: Set[int], down: Set[int]
+) -> AffectedPartition | None:
+    others = [broker for broker in partition.replicas if broker not in stopped]
+    alive = [broker for broker in others if broker not in down]
+    in_sync = tuple(broker for broker in alive if broker in partition.isr)
+    min_isr = min(rules.min_isr, len(partition.replicas))
+    if len(in_sync) >= min_isr:
+        return None
+    if in_sync or any(broker in (partition.elr or ()) for broker in alive):
+        effect = REFUSES_WRITES
+    else:
+        effect = LOSES_RECORDS if alive and rules.elects_unclean else OFFLINE
+    awaited = tuple(broker for broker in others if broker not in in_sync)
+    return AffectedPartition(topic, partition.id, effect, partition.replicas, min_isr, in_sync, awaited)
+
+
+def _remaining_quorum(quorum: Quorum, stopped: Set[int], down: Set[int]) -> RemainingQuorum:
+    voters = sorted(voter.id for voter in quorum.voters)
+    missing = {*late_voters(quorum, UNRELIABLE_VOTER_MS), *down} - {quorum.leader}
+    others = [voter for voter in voters if voter not in stopped]
+    return RemainingQuorum(
+        tuple(voters),
+        tuple(voter for voter in others if voter not in missing),
+        tuple(voter for voter in others if voter in missing),
+    )
+
+
+def late_voters(quorum: Quorum, max_silence_ms: int) -> list[int]:
+    """Voters that have not been up to date for so long, or never since the present leader was elected."""
+    # For itself the leader reports the present time by its own clock; before Kafka 3.3 it reports no times.
+    leader_ms = next((voter.last_caught_up_timestamp_ms for voter in quorum.voters if voter.id == quorum.leader), -1)
+
+    def is_late(voter: QuorumReplica) -> bool:
+        if voter.last_caught_up_timestamp_ms > 0:
+            return leader_ms - voter.last_caught_up_timestamp_ms > max_silence_ms
+        return voter.log_end_offset < quorum.high_watermark
+
+    return [voter.id for voter in quorum.voters if voter.id != quorum.leader and is_late(voter)]
+
+
+def rules_from_settings(settings: Mapping[str, str | None]) -> TopicRules:
+    """The rules of a topic with these effective settings."""
+    return TopicRules(int(settings.get(MIN_ISR) or 1), settings.get(UNCLEAN_ELECTION) == "true")
