@@ -8,7 +8,8 @@ A command declares its options with click, and `Tool` parses them as Kafka does 
     @options.output         # the body returns a Report; this prints it
     def command(admin: Admin, action: str, topic: str | None) -> Report: ...
 
-The names that a declaration needs of `jopt_simple` and `connecting` can be imported from here.
+A body with many options gets them as one NamedTuple (`gathered`). The names that a declaration needs of `jopt_simple`,
+`connecting` and `gathering` can be imported from here.
 """
 
 import contextlib
@@ -33,6 +34,7 @@ from kcli.command_line.connecting import (
     setting_names,
     together,
 )
+from kcli.command_line.gathering import gathered
 from kcli.command_line.jopt_simple import (
     INT,
     LONG,
@@ -68,6 +70,7 @@ __all__ = [
     "connect_to",
     "connection",
     "deprecation_notice",
+    "gathered",
     "group_names",
     "long_name",
     "now_ms",

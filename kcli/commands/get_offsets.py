@@ -1,6 +1,6 @@
 """kcli get-offsets: show the offset of each partition at a position or a time (bin/kafka-get-offsets.sh)."""
 
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -26,6 +26,16 @@ PURPOSE = "An interactive shell for getting topic-partition offsets."
 MAX_LINES = 100  # for failed partitions, a line each
 PREFIX = "Error occurred: "
 PLACES = ", ".join(f"{word} ({number})" for word, number in plan.PLACES.items())
+
+
+class OffsetsRequest(NamedTuple):
+    """The options of `kcli get-offsets`."""
+
+    topic: str | None
+    partitions: str | None
+    topic_partitions: str | None
+    time: str
+    exclude_internal_topics: bool
 
 
 class _Tool(options.Tool):
@@ -63,35 +73,30 @@ def check_options(given: Given) -> None:
 @click.option("--exclude-internal-topics", is_flag=True, help="Leave out Kafka's own topics.")
 @options.connection
 @options.output
-def command(admin: Admin, **given: Any) -> Report:
+@options.gathered(request=OffsetsRequest)
+def command(admin: Admin, request: OffsetsRequest) -> Report:
     """Show the offset of each partition: its end, its start, or that at a time."""
     try:
-        return _get_offsets(admin, **given)
+        return _get_offsets(admin, request)
     except Failure as failure:
         failure.message = PREFIX + failure.message
         raise
 
 
-def _get_offsets(
-    admin: Admin,
-    *,
-    topic: str | None,
-    partitions: str | None,
-    topic_partitions: str | None,
-    time: str,
-    exclude_internal_topics: bool,
-) -> Report:
-    position = plan.parse_time(time, options.now_ms())
-    if topic_partitions is not None:
-        is_requested = plan.rule_filter(topic_partitions, exclude_internal=exclude_internal_topics)
+def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
+    position = plan.parse_time(request.time, options.now_ms())
+    if request.topic_partitions is not None:
+        is_requested = plan.rule_filter(request.topic_partitions, exclude_internal=request.exclude_internal_topics)
     else:
-        is_requested = plan.partition_filter(topic, partitions, exclude_internal=exclude_internal_topics)
-    options.check_timestamp(time, position)
+        is_requested = plan.partition_filter(
+            request.topic, request.partitions, exclude_internal=request.exclude_internal_topics
+        )
+    options.check_timestamp(request.time, position)
     topics = admin.describe_topics()
     keys = [(described.name, partition.id) for described in topics for partition in described.partitions]
     keys = [key for key in keys if is_requested(*key)]
     if not keys:
-        suggestion = did_you_mean(topic, [described.name for described in topics]) if topic else None
+        suggestion = did_you_mean(request.topic, [described.name for described in topics]) if request.topic else None
         raise Setup(
             "Could not match any topic-partitions with the specified filters",
             suggestion or "See which topics exist:",

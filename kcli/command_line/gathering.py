@@ -1,0 +1,39 @@
+"""The options of a command as one typed value, so that mypy checks every use of them.
+
+    class CountRequest(NamedTuple):             # a field for each option, named as click names it
+        topic: str | None
+        exclude_internal: bool
+
+    @options.output
+    @options.gathered(request=CountRequest)     # the last decorator
+    def command(admin: Admin, request: CountRequest) -> Report: ...
+
+The class is a NamedTuple because `dataclasses` would slow down the start of every command.
+"""
+
+import functools
+from collections.abc import Callable
+from typing import Any, NamedTuple, TypeVar
+
+Result = TypeVar("Result")
+# The attribute of a decorated function that has its classes. With it a test compares all fields with their options.
+GATHERED = "gathered_classes"
+
+
+def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], Callable[..., Result]]:
+    """Pass the body an instance of each class, under its keyword, in place of the arguments that its fields name.
+
+    The instances are made in order, so a field of a later class may be the keyword of an earlier one.
+    """
+
+    def decorate(body: Callable[..., Result]) -> Callable[..., Result]:
+        @functools.wraps(body)
+        def with_instances(**arguments: Any) -> Result:
+            for keyword, class_ in classes.items():
+                arguments[keyword] = class_._make([arguments.pop(field) for field in class_._fields])
+            return body(**arguments)
+
+        setattr(with_instances, GATHERED, classes | getattr(body, GATHERED, {}))
+        return with_instances
+
+    return decorate
