@@ -1,7 +1,5 @@
 # An image that stands in for apache/kafka: docs/containers.md. `make containers` follows these lines without an engine.
 FROM python:3.12-slim AS build
-# On ARM, hdrhistogram has to be compiled.
-RUN if [ "$(uname -m)" != x86_64 ]; then apt-get update && apt-get install --yes gcc libc6-dev; fi
 COPY . /src
 RUN python -m venv /opt/kcli \
  && /opt/kcli/bin/pip install --no-cache-dir --disable-pip-version-check -c /src/constraints.txt /src \

@@ -137,7 +137,7 @@ def does_the_main_jobs(program: Path, folder: Path) -> None:
 def oldest_versions() -> list[str]:
     """What kcli needs, each in the oldest version that it takes."""
     needs: list[str] = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
-    return [need.partition(";")[0].replace(">=", "==") for need in needs]
+    return [re.split("[,;]", need)[0].replace(">=", "==") for need in needs]
 
 
 def test_a_wheel_brings_nothing_but_kclis_names(wheel: Path) -> None:

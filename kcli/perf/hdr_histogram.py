@@ -1,37 +1,83 @@
 """Histograms in the form of HdrHistogram's tools: its encoding V2, deflated, in base64.
 
-Four significant digits keep 15 bits of a value, more than measures.py does: what is written comes back exactly. The
-library is bound at first use, since its import is slow.
+A histogram has buckets, each of which covers values twice as large as the one before, with the same number of slots.
+The encoding lists the count of each slot as a zigzag varint; a negative number stands for so many empty slots.
+Four significant digits keep 15 bits of a value, more than `Latencies` does, so what is written comes back exactly.
+
+Source: AbstractHistogram.encodeIntoCompressedByteBuffer of HdrHistogram.
 """
 
+import base64
+import struct
 import zlib
+from collections import Counter
 from collections.abc import Iterable
 
+from kcli_protocol.errors import Rejected
+from kcli_protocol.records.body import put_varint, varint
+
 DIGITS = 4
-LEAST_HIGHEST = 2  # the library has no histogram of less
+MAX_DIGITS = 5
+LOWEST_VALUE = 1
+MIN_HIGHEST_VALUE = 2 * LOWEST_VALUE
+MAX_INFLATED_BYTES = 64 << 20  # more than the counts of any histogram take
+
+_COMPRESSED_COOKIE, _V2_COOKIE = 0x1C849314, 0x1C849313
+# The cookie, and the size of the deflated rest.
+_ENVELOPE = struct.Struct(">II")
+# The cookie, the size of the counts, an index offset, the digits, the lowest and the highest value, and a scale.
+_HEADER = struct.Struct(">IIIIQQd")
 
 
 def encoded(counts: Iterable[tuple[int, int]]) -> str:
-    """`counts`: (value, how many)."""
-    from hdrh.histogram import HdrHistogram
-
-    rows = list(counts)
-    made = HdrHistogram(1, max([LEAST_HIGHEST, *(value for value, _ in rows)]), DIGITS)
-    for value, count in rows:
-        made.record_value(value, count)
-    return str(made.encode().decode())
+    """Encode pairs of a value and how often it occurred."""
+    slot_bits, highest = _slot_bits(DIGITS), MIN_HIGHEST_VALUE
+    slots: Counter[int] = Counter()
+    for value, count in counts:
+        bucket = max(value.bit_length() - slot_bits - 1, 0)
+        slots[(bucket << slot_bits) + (value >> bucket)] += count
+        highest = max(highest, value)
+    payload, next_slot = bytearray(), 0
+    for slot, count in sorted(slots.items()):
+        if empty_slots := slot - next_slot:
+            put_varint(payload, -empty_slots)
+        put_varint(payload, count)
+        next_slot = slot + 1
+    deflated = zlib.compress(_HEADER.pack(_V2_COOKIE, len(payload), 0, DIGITS, LOWEST_VALUE, highest, 1.0) + payload)
+    return base64.b64encode(_ENVELOPE.pack(_COMPRESSED_COOKIE, len(deflated)) + deflated).decode()
 
 
 def decoded(text: str) -> list[tuple[int, int]]:
-    """What `encoded` was given, values rising. Raises ValueError: this is something else."""
-    from hdrh.codec import HdrCookieException, HdrLengthException
-    from hdrh.histogram import HdrHistogram
-
+    """The lowest value and the count of each slot that is not empty, by value. Raises ValueError for other text."""
     try:
-        read = HdrHistogram.decode(text)
-    except (ValueError, zlib.error, HdrCookieException, HdrLengthException) as error:
+        return _counts(_inflated(base64.b64decode(text)))
+    except (ValueError, IndexError, struct.error, zlib.error, Rejected) as error:
         raise ValueError("no histogram") from error
-    return [
-        (read.get_lowest_equivalent_value(step.value_iterated_to), step.count_added_in_this_iter_step)
-        for step in read.get_recorded_iterator()
-    ]
+
+
+def _inflated(data: bytes) -> bytes:
+    if _ENVELOPE.unpack_from(data) != (_COMPRESSED_COOKIE, len(data) - _ENVELOPE.size):
+        raise ValueError("the cookie or the size is wrong")
+    return zlib.decompressobj().decompress(data[_ENVELOPE.size :], MAX_INFLATED_BYTES)
+
+
+def _counts(data: bytes) -> list[tuple[int, int]]:
+    cookie, size, _, digits, lowest, _, _ = _HEADER.unpack_from(data)
+    if cookie != _V2_COOKIE or size != len(data) - _HEADER.size or not 1 <= digits <= MAX_DIGITS or not lowest:
+        raise ValueError("the header is wrong")
+    slot_bits, unit_bits = _slot_bits(digits), lowest.bit_length() - 1
+    counts, slot, position = [], 0, _HEADER.size
+    while position < len(data):
+        count, position = varint(data, position)
+        if count > 0:
+            bucket = max((slot >> slot_bits) - 1, 0)
+            if bucket + slot_bits + unit_bits >= 64:
+                raise ValueError("a value has more than 64 bits")
+            counts.append((slot - (bucket << slot_bits) << bucket + unit_bits, count))
+        slot += max(-count, 1)
+    return counts
+
+
+def _slot_bits(digits: int) -> int:
+    """A bucket has 2 to this power slots, which is enough for so many decimal digits. The first has twice as many."""
+    return int(10**digits - 1).bit_length()

@@ -2,30 +2,26 @@
 
 A key is known by 95 bits of two hashes. The first is Python's own, SipHash with a secret of this process, so that
 nobody can choose keys that collide; the second, the check, is a CRC-32. A cell is two words: the first hash, which is
-never 0, and the number above the check. A key that finds its cell taken goes on in steps that its check determines.
+never 0, and an entry, which has the number above the check. A cell is named by the index of its first word. A key that
+finds its cell taken goes on in steps of an odd number of cells, which its check determines, so it would reach them all.
 
-Nearly every cell that is visited is outside the processor's cache. So each step is taken for many keys at once, by
-NumPy, and the processor waits for their cells at the same time.
+`NumpyKeyTable` is the same table, and is faster.
 """
 
-from collections.abc import Iterator, Sequence
+from array import array
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import compress
 from zlib import crc32
 
-import numpy as np
-from numpy.typing import NDArray
-
-Words = NDArray[np.int64]
-
-_CHECK_BITS = 32
-_CHECK = (1 << _CHECK_BITS) - 1
-_SLICE_WORDS = 1 << 16  # of the table, when all of it is read: copies of more would leave the cache
+CHECK_BITS = 32
+CHECK_MASK = (1 << CHECK_BITS) - 1
 
 
 class KeyTable:
     def __init__(self, full: float) -> None:
-        """full: the share of the cells, below 1, above which their number is doubled"""
+        """The number of cells is doubled when more than the share `full` of them, which is below 1, would be in use."""
         self._full = full
-        self._words: Words = np.zeros(2, np.int64)
+        self._words = array("q", [0, 0])
         self._keys = 0
 
     def __len__(self) -> int:
@@ -34,28 +30,26 @@ class KeyTable:
     def put(self, keys: Sequence[bytes], numbers: Sequence[int]) -> None:
         """Store the number of each key, unless the key has a higher one. No two numbers may be equal."""
         self._make_room(self._keys + len(keys))
-        hashes, checks = _hashed(keys)
-        self._keys += self._store(hashes, _array(numbers) << _CHECK_BITS | checks)
+        entries = [number << CHECK_BITS | check for number, check in zip(numbers, map(crc32, keys), strict=True)]
+        self._keys += self._store(zip([hash(key) | 1 for key in keys], entries, strict=True))
 
     def lacks(self, keys: Sequence[bytes]) -> bytes:
         """For each key 0 if it is in the table, else 1."""
-        hashes, checks = _hashed(keys)
-        lacking, indexes, cells = np.ones(len(keys), np.bool_), np.arange(len(keys)), self._first_cells(hashes)
-        while len(cells):
-            is_found = self._are_in(cells, hashes, checks)
-            lacking[indexes] = ~is_found
-            searching = np.flatnonzero(~is_found & (self._words[cells] != 0))
-            indexes, hashes, checks = indexes[searching], hashes[searching], checks[searching]
-            cells = self._next_cells(cells[searching], checks)
-        return lacking.tobytes()
+        words, last_cell, lacking = self._words, len(self._words) - 2, bytearray()
+        for key in keys:
+            key_hash, check = hash(key) | 1, crc32(key)
+            cell = key_hash & last_cell
+            while (stored_hash := words[cell]) and (stored_hash != key_hash or words[cell + 1] & CHECK_MASK != check):
+                cell = cell + (check | 1) * 2 & last_cell
+            lacking.append(not stored_hash)
+        return bytes(lacking)
 
     def only_numbered(self, values: bytearray) -> bytearray:
         """A copy of `values` with zeros, except at the indexes that are in the table as numbers."""
         numbered_values = bytearray(len(values))
-        source, target = np.frombuffer(values, np.uint8), np.frombuffer(numbered_values, np.uint8)
-        for _, entries in _contents(self._words):
-            numbers = entries >> _CHECK_BITS
-            target[numbers] = source[numbers]
+        for _, entry in _contents(self._words):
+            number = entry >> CHECK_BITS
+            numbered_values[number] = values[number]
         return numbered_values
 
     def _make_room(self, keys: int) -> None:
@@ -63,55 +57,26 @@ class KeyTable:
         while size // 2 * self._full < keys:
             size *= 2
         if size > len(former):
-            self._words = np.zeros(size, np.int64)
-            for hashes, entries in _contents(former):
-                self._store(hashes, entries)
+            self._words = array("q", [0]) * size
+            self._store(_contents(former))
 
-    def _store(self, hashes: Words, entries: Words) -> int:
-        """Write each entry to the cell of its key, and return how many keys are new."""
-        words, cells, new_keys = self._words, self._first_cells(hashes), 0
-        while len(cells):
-            # Several keys may reach one free cell. All write their entry, and the one whose entry stays owns the cell.
-            at_free = np.flatnonzero(words[cells] == 0)
-            words[cells[at_free] + 1] = entries[at_free]
-            owners = at_free[words[cells[at_free] + 1] == entries[at_free]]
-            words[cells[owners]] = hashes[owners]
-            new_keys += len(owners)
-            is_found = self._are_in(cells, hashes, entries)
-            in_place, searching = np.flatnonzero(is_found), np.flatnonzero(~is_found)
-            np.maximum.at(words, cells[in_place] + 1, entries[in_place])
-            hashes, entries = hashes[searching], entries[searching]
-            cells = self._next_cells(cells[searching], entries)
+    def _store(self, cells: Iterable[tuple[int, int]]) -> int:
+        """Write each hash and entry to the cell of its key, and return how many keys are new."""
+        words, last_cell, new_keys = self._words, len(self._words) - 2, 0
+        for key_hash, entry in cells:
+            cell = key_hash & last_cell
+            while stored_hash := words[cell]:
+                if stored_hash == key_hash and not (words[cell + 1] ^ entry) & CHECK_MASK:
+                    words[cell + 1] = max(entry, words[cell + 1])
+                    break
+                cell = cell + (entry & CHECK_MASK | 1) * 2 & last_cell
+            else:
+                words[cell], words[cell + 1] = key_hash, entry
+                new_keys += 1
         return new_keys
 
-    def _are_in(self, cells: Words, hashes: Words, entries: Words) -> NDArray[np.bool_]:
-        """Whether each key is in its cell. Of the entries, only the checks count."""
-        differences = (self._words[cells] ^ hashes) | ((self._words[cells + 1] ^ entries) & _CHECK)
-        return ~differences.astype(np.bool_)
 
-    def _first_cells(self, hashes: Words) -> Words:
-        """Cells are named by the index of their first word."""
-        return hashes & (len(self._words) - 2)
-
-    def _next_cells(self, cells: Words, entries: Words) -> Words:
-        """The step is an odd number of cells, so that a key would reach all of them."""
-        return self._first_cells(cells + (entries & _CHECK | 1) * 2)
-
-
-def _hashed(keys: Sequence[bytes]) -> tuple[Words, Words]:
-    """The first hash of each key, and its check."""
-    return np.fromiter(map(hash, keys), np.int64, len(keys)) | 1, np.fromiter(map(crc32, keys), np.int64, len(keys))
-
-
-def _array(numbers: Sequence[int]) -> Words:
-    if isinstance(numbers, range):
-        return np.arange(numbers.start, numbers.stop, numbers.step, dtype=np.int64)
-    return np.array(numbers, np.int64)
-
-
-def _contents(words: Words) -> Iterator[tuple[Words, Words]]:
-    """The two words of all cells that are in use, in slices."""
-    for start in range(0, len(words), _SLICE_WORDS):
-        part = words[start : start + _SLICE_WORDS]
-        cells = np.flatnonzero(part[::2] != 0) * 2
-        yield part[cells], part[cells + 1]
+def _contents(words: "array[int]") -> Iterator[tuple[int, int]]:
+    """The two words of all cells that are in use."""
+    hashes, entries = memoryview(words)[::2], memoryview(words)[1::2]
+    return zip(filter(None, hashes), compress(entries, hashes), strict=True)

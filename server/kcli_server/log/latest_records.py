@@ -4,8 +4,8 @@ The records of the dirty part are numbered as they are read. A table has the num
 and the other records are marked by their numbers, so that their batches need not be searched a second time. A mark
 takes one byte, and there is room for as many as an eighth of the table's bytes.
 
-While there are few keys, the table is a dictionary. Then it becomes a `KeyTable`, which needs much less memory and
-is faster for many keys, but whose import takes 0.1 s.
+While there are few keys, the table is a dictionary. Then it becomes a `KeyTable`, which needs much less memory.
+If NumPy is installed, it becomes a `NumpyKeyTable`, which is the fastest for many keys, but whose import takes 0.1 s.
 
 Millions of records are processed here, so whole lists are passed from one built-in function to the next.
 """
@@ -15,8 +15,10 @@ from itertools import compress, islice, repeat
 from operator import is_, is_not, mul
 from typing import TYPE_CHECKING, Any
 
+from kcli_server.log.key_table import KeyTable
+
 if TYPE_CHECKING:
-    from kcli_server.log.key_table import KeyTable
+    from kcli_server.log.numpy_key_table import NumpyKeyTable
 
 SUPERSEDED, STAYS, TOMBSTONE = range(3)  # what is known of a record; a tombstone stays, too
 CELL_BYTES = 16
@@ -34,7 +36,7 @@ Keys = Sequence[bytes | None]
 class LatestRecords:
     def __init__(self, buffer_bytes: int) -> None:
         self.marks = bytearray()  # of each record that was added, by its number; valid after `update_marks`
-        self._table: _KeyDictionary | KeyTable = _KeyDictionary()
+        self._table: _KeyDictionary | KeyTable | NumpyKeyTable = _KeyDictionary()
         self._dictionary_bytes = min(buffer_bytes, DICTIONARY_BYTES)
         cells = 1 << max(buffer_bytes // CELL_BYTES, LEAST_CELLS).bit_length() - 1
         self._most_keys = int(cells * FULL)
@@ -126,12 +128,19 @@ class _KeyDictionary:
             numbered_values[number] = values[number]
         return numbered_values
 
-    def as_key_table(self) -> "KeyTable":
-        from kcli_server.log.key_table import KeyTable
-
-        table = KeyTable(FULL)
+    def as_key_table(self) -> "KeyTable | NumpyKeyTable":
+        table = new_key_table()
         table.put(list(self._numbers), list(self._numbers.values()))
         return table
+
+
+def new_key_table() -> "KeyTable | NumpyKeyTable":
+    """An empty table of the fastest kind that this installation has."""
+    try:
+        from kcli_server.log.numpy_key_table import NumpyKeyTable
+    except ImportError:
+        return KeyTable(FULL)
+    return NumpyKeyTable(FULL)
 
 
 def _has_key(keys: Keys) -> bytes:

@@ -27,7 +27,7 @@ from kcli.errors import Failure, Setup
 DISTRIBUTION = "kcli-kafka"
 OWN_PACKAGES = ("kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server")
 EXCLUDED = frozenset({"__pycache__", "bin", "..", "tests", "test"})  # folders of packages that hosts do not need
-WITHOUT_WHEELS = frozenset({"hdrhistogram"})  # on most platforms; it reads and writes files of measured latencies
+OPTIONAL_PACKAGES = ("numpy",)  # brokers use them if they are installed
 REQUIREMENT = re.compile(r"[A-Za-z0-9._-]+")
 COMPRESSION_LEVEL = 1  # a quarter of the size within a second
 
@@ -118,7 +118,7 @@ def _installed_files(packages: Sequence[metadata.Distribution]) -> Iterator[tupl
 def _download(packages: Sequence[metadata.Distribution], platform: str, folder: str) -> None:
     """Download packages for another platform, and unpack them into a folder. Raises Failure."""
     options = host_packages.pip_options(platform)
-    versions = [f"{package.name}=={package.version}" for package in packages if package.name not in WITHOUT_WHEELS]
+    versions = [f"{package.name}=={package.version}" for package in packages]
     pip = [sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--dest", folder]
     result = subprocess.run([*pip, *options, *versions], capture_output=True, text=True, stdin=subprocess.DEVNULL)
     if result.returncode:
@@ -148,9 +148,9 @@ def _source_files(package: str) -> Iterator[tuple[str, str]]:
 
 
 def _needed_packages() -> list[metadata.Distribution]:
-    """The packages that ours depends on, directly or not, if they are installed here."""
+    """The packages that ours depends on, directly or not, and the optional ones, if they are installed here."""
     packages: dict[str, metadata.Distribution] = {}
-    queue = [DISTRIBUTION]
+    queue = [DISTRIBUTION, *OPTIONAL_PACKAGES]
     while queue:
         name = re.sub(r"[-_.]+", "-", queue.pop()).lower()
         if name in packages:

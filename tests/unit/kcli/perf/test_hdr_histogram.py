@@ -36,3 +36,21 @@ def test_a_histogram_with_fewer_digits_is_read_too() -> None:
     theirs.record_value(1_000_000, 3)
     ((value, count),) = hdr_histogram.decoded(theirs.encode().decode())
     assert (round(value, -4), count) == (1_000_000, 3)
+
+
+@pytest.mark.parametrize("counts", [EDGES, [(0, 1), (2, 1), (5, 1)], *map(measured, range(12))])
+def test_the_text_is_the_one_that_the_library_writes(counts: list[tuple[int, int]]) -> None:
+    histogram = HdrHistogram(1, max([2, *(value for value, _ in counts)]), hdr_histogram.DIGITS)
+    for value, count in counts:
+        histogram.record_value(value, count)
+    assert hdr_histogram.encoded(counts) == histogram.encode().decode()
+
+
+@pytest.mark.parametrize("digits", [1, 2, 3, 4, 5])
+@pytest.mark.parametrize("lowest", [1, 1000])
+def test_values_are_those_that_the_library_reads(lowest: int, digits: int) -> None:
+    histogram, values = HdrHistogram(lowest, 10**10, digits), [0, 5_000, 1_234_567, 10**10]
+    for value in values:
+        histogram.record_value(value, 7)
+    expected = [(histogram.get_lowest_equivalent_value(value), 7) for value in values]
+    assert hdr_histogram.decoded(histogram.encode().decode()) == expected
