@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator
 
 from kcli.brokers.plan.outages import LOSES_RECORDS, OFFLINE, REFUSES_WRITES, AffectedPartition, Outage
 from kcli.errors import few_lines, few_of
-from kcli.text.tables import columns
+from kcli.text.tables import table_lines
 from kcli.text.units import count_of
 
 HEADINGS = ("TOPIC", "PARTITIONS", "EFFECT", "WHY")
@@ -49,19 +49,19 @@ def text(outage: Outage, subject: str, silent: Collection[int]) -> str:
     else:
         lines = [f"No, {subject} cannot be stopped{' now' if outage.can_recover else ''}: {summary(outage)}."]
     if outage.partitions:
-        lines += ["", *few_lines(_table(outage.partitions).splitlines(), MAX_ROWS + 1), ""]
+        lines += ["", *few_lines(_table(outage.partitions), MAX_ROWS + 1), ""]
     lines += [*_coordinator_lines(outage), *_quorum_lines(outage)]
     if silent:
         lines.append(f"Counted as down, because there is no answer from here: {node_names(silent, 'broker')}.")
     return "\n".join(lines).rstrip("\n") + "\n"
 
 
-def _table(partitions: Collection[AffectedPartition]) -> str:
+def _table(partitions: Collection[AffectedPartition]) -> list[str]:
     indexes = defaultdict[tuple[str, str, str], list[int]](list)
     for row in partitions:
         indexes[row.topic, row.effect, _cause(row)].append(row.partition)
     rows = [(topic, few_of(ids, ","), effect, cause) for (topic, effect, cause), ids in indexes.items()]
-    return columns(rows, HEADINGS)
+    return table_lines(HEADINGS, rows)
 
 
 def _cause(row: AffectedPartition) -> str:
