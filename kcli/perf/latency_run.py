@@ -71,10 +71,8 @@ class LatencyRun:
             Network(self._connection, network_settings, notice=self._notice) as network,
             Network(self._connection, network_settings, notice=self._notice) as reader_network,
         ):
-            for connection_loop in (
-                network,
-                reader_network,
-            ):  # a broker answers requests in order, so the reader needs its own connection
+            # A broker answers requests in order, so the reader needs its own connection.
+            for connection_loop in (network, reader_network):
                 connection_loop.start()
                 wait_for_topics(connection_loop, [self._topic])
             producer = Producer(network, self._settings, failed=self._on_failed)

@@ -78,10 +78,8 @@ def _child(pipe: Pipe, load: ProducerLoad, connection: Connection, settings: Pro
             pipe.send(("progress", (records, size, elapsed_ms)))
 
     with stop_on_signals():
-        for number in (
-            signal.SIGINT,
-            signal.SIGHUP,
-        ):  # a terminal sends these to all processes, but only the parent handles them
+        # A terminal sends these to all processes, but only the parent handles them.
+        for number in (signal.SIGINT, signal.SIGHUP):
             signal.signal(number, signal.SIG_IGN)
         try:
             unblock_signals()

@@ -106,9 +106,8 @@ class ProduceAndConsumeRun:
         now_ms, sent = self._network.now_ms, 0
         chunk = max(1, min(MAX_CHUNK, self._settings.batch_size // (self._size + RECORD_OVERHEAD)))
         deadline_ms = now_ms() + QUIET_MS
-        while (
-            self._read.records + self._failed < count or producer.has_pending
-        ):  # records may be read before they are acknowledged
+        # Records may be read before they are acknowledged.
+        while self._read.records + self._failed < count or producer.has_pending:
             if self._brokers_failure:
                 raise self._brokers_failure
             elapsed_ms = now_ms() - self._stats.start_ms

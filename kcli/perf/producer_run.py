@@ -173,9 +173,8 @@ class ProducerRun:
             if pace.limited:
                 elapsed = now_ms - self._stats.start_ms
                 due_count = pace.due(elapsed) - sent
-                if (
-                    due_count < count and elapsed < next_ms
-                ):  # responses end a poll early: wait until enough records are due
+                # Responses end a poll early: wait until enough records are due.
+                if due_count < count and elapsed < next_ms:
                     producer.poll(next_ms - elapsed)
                     self._count_acknowledged()
                     continue

@@ -76,13 +76,13 @@ def version_of(data: bytes) -> int:
 
 
 def read_subscription(data: bytes) -> Subscription:
-    """Raises Malformed."""
+    """Decode the subscription of a member, in the version that it names. Raises Malformed."""
     subscription: Subscription = _codec(Subscription, version_of(data))[1](data, _VERSION.size)[0]
     return subscription
 
 
 def read_assignment(data: bytes) -> Assignment:
-    """Raises Malformed. A member that never had partitions has an empty message."""
+    """Decode the assignment of a member, which is empty if it never had partitions. Raises Malformed."""
     if not data:
         return Assignment(())
     assignment: Assignment = _codec(Assignment, version_of(data))[1](data, _VERSION.size)[0]

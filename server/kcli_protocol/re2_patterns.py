@@ -35,7 +35,7 @@ class Regex:
     """A compiled regular expression."""
 
     def __init__(self, text: str) -> None:
-        """Raises ValueError, with the message of RE2/J."""
+        """Compile the pattern. Raises ValueError, with the message of RE2/J."""
         if len(text) > MAX_LENGTH:
             raise ValueError("expression too large")
         options = re2.Options()

@@ -11,7 +11,7 @@ class InvalidSchema(ValueError):
 
 
 def read_schema_file(path: str) -> str:
-    """Raises InvalidSchema."""
+    """Read the text of a schema from a file of limited size. Raises InvalidSchema."""
     import json  # it recognises UTF-16, which Windows' editors write
 
     try:

@@ -29,7 +29,7 @@ def is_set(settings: Mapping[str, str]) -> bool:
 
 
 def create_assertion(settings: Mapping[str, str]) -> str:
-    """Raises SecurityError."""
+    """The client's assertion: the one in its file, or else a newly signed one. Raises SecurityError."""
     if path := settings.get(FILE):
         return file_text(path, FILE).strip()
     key_file = settings.get(KEY_FILE)

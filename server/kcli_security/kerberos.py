@@ -88,7 +88,7 @@ class Server:
     """The server's side of one log-in. key_file: has the key of `principal`"""
 
     def __init__(self, key_file: str, principal: str) -> None:
-        """Raises SecurityError."""
+        """Prepare to accept a client, with the key of `principal` from a keytab file. Raises SecurityError."""
         self._gssapi = _library()
         try:
             name = self._gssapi.Name(principal, self._gssapi.NameType.kerberos_principal)

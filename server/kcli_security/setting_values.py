@@ -9,7 +9,7 @@ MAX_FILE_BYTES = 1 << 20
 
 
 def number(settings: Mapping[str, str], name: str, default: int) -> int:
-    """Raises SecurityError."""
+    """The value of a setting as an integer. Raises SecurityError."""
     try:
         return int(settings.get(name, default))
     except ValueError:

@@ -23,7 +23,7 @@ class WebToken(NamedTuple):
 
 
 def read(text: str) -> WebToken:
-    """Raises ValueError: the text is not such a token."""
+    """Decode a JSON Web Token, without checking its signature. Raises ValueError for other text."""
     parts = text.split(".")
     if len(parts) != 3 or not all(map(_BASE64.fullmatch, parts)):
         raise ValueError("it does not have three parts in base64url")
@@ -39,7 +39,7 @@ def _decoded(text: str) -> bytes:
 
 
 def json_object(text: str | bytes) -> dict[str, Any]:
-    """Raises ValueError: the text is not a JSON object, or nested too deeply."""
+    """Parse a JSON object. Raises ValueError for other text, or if it is nested too deeply."""
     try:
         value = json.loads(text, parse_constant=_no_constant)
     except RecursionError as error:

@@ -123,7 +123,7 @@ class _Options(NamedTuple):
 
 
 def _arguments(arguments: Sequence[str]) -> _Options:
-    """Raises ConfigError."""
+    """Parse the server's command line. Raises ConfigError."""
     rest = list(arguments)
     path, overrides, cuts, ready, wait_for = None, {}, None, None, None
     while rest:
@@ -159,7 +159,7 @@ def _config(path: str, overrides: Mapping[str, str]) -> NodeConfig:
 
 
 def _check_distinct(path: str, folders: Sequence[str]) -> None:
-    """Raises ConfigError if two of these paths are the same directory, for example by a symbolic link."""
+    """Check that no two paths are the same directory, for example by a symbolic link. Raises ConfigError."""
     folder_by_inode: dict[tuple[int, int], str] = {}
     for folder in folders:
         with suppress(OSError):  # a missing or unreadable directory is reported later

@@ -115,7 +115,7 @@ class LogIn:
         return self._session.reserve_turn(frame) if is_served else None
 
     def __call__(self, frame: memoryview) -> Answer:
-        """Raises Disconnect."""
+        """Answer a frame as a step of the log-in, or pass it on if the client is logged in. Raises Disconnect."""
         if self._logged_in_as is not None and self._current is None and not self._starts_again(frame):
             if self._expires_ms and self._clock.now_ms() >= self._expires_ms:
                 raise Disconnect(f"the log-in of {self._client.principal} has expired, and was not repeated")

@@ -144,7 +144,10 @@ class Node:
     # Starting
 
     async def start(self) -> None:
-        """Raises CannotStart, UnusableDirectory, OSError, Rejected; then nothing remains open."""
+        """Start all parts of the node.
+
+        Raises CannotStart, UnusableDirectory, OSError or Rejected; then nothing remains open.
+        """
         try:
             await self._start()
         except BaseException:
@@ -254,9 +257,8 @@ class Node:
             await asyncio.wait((task, self.fatal), return_when=asyncio.FIRST_COMPLETED)
         finally:
             has_ended = task.done() or not task.cancel()  # if the start is cancelled, the step must not go on
-            task.add_done_callback(
-                lambda done: done.cancelled() or done.exception()
-            )  # nothing else reads the exception then
+            # Mark the exception as retrieved, since nothing else may read it.
+            task.add_done_callback(lambda done: done.cancelled() or done.exception())
         if not has_ended:
             raise CannotStart(self.fatal.result())
         task.result()

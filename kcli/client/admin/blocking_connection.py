@@ -57,9 +57,8 @@ class BlockingConnection:
         """Connect within `connect_s`, negotiate within `timeout_s`. Raises Unreachable, Setup."""
         self.address, self._clock, self._sleep = address, ports.clock, ports.sleep
         self._idle_s = _idle_s(settings)
-        self._last_used_s = self._throttled_until_s = (
-            self._clock()
-        )  # the second: when a quota lets the broker read again
+        # The second time is when a quota lets the broker read again.
+        self._last_used_s = self._throttled_until_s = self._clock()
         self._client_id = sockets.client_id(settings)
         self._correlation = 0
         # Only until the broker has answered another request than ApiVersions.

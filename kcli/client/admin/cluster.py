@@ -33,9 +33,8 @@ def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool 
 
 
 def cluster_id(kafka: Routing) -> str | None:
-    return describe_cluster(
-        kafka, controllers=not kafka.supports("Metadata")
-    ).id  # a request that controllers do not support
+    # Controllers do not support Metadata.
+    return describe_cluster(kafka, controllers=not kafka.supports("Metadata")).id
 
 
 def unregister_broker(kafka: Routing, broker: int) -> None:

@@ -23,9 +23,8 @@ def elect_leaders(
         response: ElectLeadersResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
         rows = [(topic.topic, row) for topic in response.replica_election_results for row in topic.partition_result]
-        if any(
-            row.error_code == ErrorCode.NOT_CONTROLLER for _, row in rows
-        ):  # the error of a partition, but it concerns the whole request
+        # This error is in a partition's row, but it concerns the whole request.
+        if any(row.error_code == ErrorCode.NOT_CONTROLLER for _, row in rows):
             raise Refused(ErrorCode.NOT_CONTROLLER)
         return {(name, row.partition_id): response_values.error_of(row) for name, row in rows}
 

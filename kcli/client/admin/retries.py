@@ -27,9 +27,8 @@ RequestKeys = Callable[[int, list[Key]], Mapping[Key, Answer | Refused]]  # send
 FindBrokers = Callable[[list[Key]], Mapping[Key, int | Refused]]  # the broker for each key
 FindResults = Callable[[list[Key]], Mapping[Key, Answer]]
 Split = Callable[[list[Key]], Iterable[list[Key]]]
-RetryTimes = Mapping[
-    int, float | None
-]  # error codes, and for how long they are retried; None: until the call times out
+# Error codes, and for how long they are retried; None means until the call times out.
+RetryTimes = Mapping[int, float | None]
 
 SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.05, 1.0  # before the third and later rounds; the second follows at once
 # An election takes less than a second. After that no replica can lead.
@@ -39,9 +38,8 @@ FAILOVER_S = 10.0
 
 
 class RetryingRequests(BrokerConnections):
-    _given_up: frozenset[Hashable] = (
-        frozenset()
-    )  # keys whose retries have ended: the next call does not wait for them again
+    # The keys whose retries have ended. The next call does not wait for them again.
+    _given_up: frozenset[Hashable] = frozenset()
     _waits_for_quota = True
     _quota_reported = False
 

@@ -45,10 +45,8 @@ LEADER_ERRORS: RetryTimes = {
     ErrorCode.OFFSET_NOT_AVAILABLE: FAILOVER_S,
     ErrorCode.REQUEST_TIMED_OUT: None,
 }
-COORDINATOR_TOPICS = {
-    GROUP: "__consumer_offsets",
-    TRANSACTION: "__transaction_state",
-}  # the leaders of their partitions are the coordinators
+# The leaders of their partitions are the coordinators.
+COORDINATOR_TOPICS = {GROUP: "__consumer_offsets", TRANSACTION: "__transaction_state"}
 COORDINATOR_ERRORS: RetryTimes = {
     ErrorCode.LEADER_NOT_AVAILABLE: ELECTION_S,
     ErrorCode.COORDINATOR_NOT_AVAILABLE: FAILOVER_S,
@@ -66,10 +64,8 @@ CONTROLLER_ERRORS: RetryTimes = {
     ErrorCode.THROTTLING_QUOTA_EXCEEDED: None,
 }
 
-NO_CONTROLLER_ERRORS = (
-    ErrorCode.NOT_CONTROLLER,
-    ErrorCode.REQUEST_TIMED_OUT,
-)  # errors of brokers that find no controller
+# The errors of brokers that find no controller.
+NO_CONTROLLER_ERRORS = (ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT)
 
 MAX_GROUPS = 500  # groups or transactional ids in one request: brokers handle them one by one
 MAX_PARTITIONS = 5_000  # in one request to a leader
@@ -247,9 +243,8 @@ class Routing(RetryingRequests):
         else:
             cluster = self.described_cluster(CONTROLLERS)
             self.remember_cluster(cluster)
-        return (
-            cluster.controller if cluster.controller in self._broker_addresses else None
-        )  # a controller that has left is still reported for a while
+        # A controller that has left is still reported for a while.
+        return cluster.controller if cluster.controller in self._broker_addresses else None
 
     def leaders(self, partitions: Iterable[tuple[str, int]]) -> dict[tuple[str, int], int | Refused]:
         """The leader of each partition. Partitions whose replicas are all offline are not retried."""

@@ -227,6 +227,5 @@ def _is_context(settings: Any) -> bool:
 def _quoted(text: str) -> str:
     import json
 
-    return json.dumps(text, ensure_ascii=False).replace(
-        "\x7f", "\\u007f"
-    )  # with this exception, a JSON text is a TOML text
+    # With this exception, a JSON text is a TOML text.
+    return json.dumps(text, ensure_ascii=False).replace("\x7f", "\\u007f")

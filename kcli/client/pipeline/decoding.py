@@ -83,9 +83,8 @@ def last_header(data: memoryview) -> Header | None:
         if position + LENGTH_END + length > end + HEADER_SIZE:
             break
         last_position, position = position, position + LENGTH_END + length
-    if (
-        position > end and position + MAGIC_AT < len(data) and data[position + MAGIC_AT] < MAGIC
-    ):  # an old message may be shorter than a batch header
+    # An old message may be shorter than a batch header.
+    if position > end and position + MAGIC_AT < len(data) and data[position + MAGIC_AT] < MAGIC:
         raise OldMessageFormat
     return None if last_position < 0 else batch.header(data, last_position)
 

@@ -28,9 +28,8 @@ class IdleConnections:
 
     def __init__(self, limit_ms: float, now: float) -> None:
         self._limit_ms = max(limit_ms, LEAST_MS) if limit_ms >= 0 else float("inf")
-        self._last_requests: dict[
-            TrackedConnection, tuple[int, float]
-        ] = {}  # the last known number of requests, and when it changed
+        # The last known number of requests, and when it changed.
+        self._last_requests: dict[TrackedConnection, tuple[int, float]] = {}
         self.next_ms = now + self._limit_ms / LOOKS  # when to check again
 
     def idle(self, links: Iterable[L], now: float) -> list[L]:

@@ -37,9 +37,10 @@ COMPRESSION_MARGIN = 0.95  # for batches that shrink less than the one before
 MAX_COMPRESSION_RATIO = 16
 NO_ID_YET = -2  # idempotent, but there is no id yet
 
+# After these errors, the batch may be in the log.
 MAY_BE_IN_LOG = frozenset(
     {ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NETWORK_EXCEPTION, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND}
-)  # the batch may be in the log
+)
 RETRIABLE = (
     STALE_METADATA
     | MAY_BE_IN_LOG

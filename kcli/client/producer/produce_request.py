@@ -35,9 +35,8 @@ NO_RESPONSE = ProduceResult(ErrorCode.NETWORK_EXCEPTION, -1, None, ())  # there 
 EXPIRED = ProduceResult(ErrorCode.REQUEST_TIMED_OUT, -1, None, ())  # the batch waited for too long
 
 BatchPieces = tuple[Buffer, ...]  # a record batch in pieces
-BatchesByTopic = Mapping[
-    Topic, Sequence[tuple[int, BatchPieces]]
-]  # (partition, batch); at most one batch for each partition
+# Pairs of a partition and its batch, with at most one batch for each partition.
+BatchesByTopic = Mapping[Topic, Sequence[tuple[int, BatchPieces]]]
 
 
 def encode_request(
@@ -75,9 +74,8 @@ class SingleBatchRequest:
         empty_request = b"".join(
             encode_request(version, acks, timeout_ms, {topic: [(partition, ())]}, transactional_id)
         )
-        batch_end = len(empty_request) - (
-            3 if self._compact else 0
-        )  # tagged fields of the partition, the topic and the request
+        # A compact request ends with the tagged fields of the partition, the topic and the request.
+        batch_end = len(empty_request) - (3 if self._compact else 0)
         self._start, self._end = empty_request[: batch_end - (1 if self._compact else 4)], empty_request[batch_end:]
         self._size, self._prefix = -1, b""
         self._success = _success(version, topic, partition)

@@ -14,11 +14,8 @@ from kcli_protocol.records.compression import TooLarge, decompress
 
 VARINT, FIXED_64, LENGTH, FIXED_32 = 0, 1, 2, 5
 SIZES = {FIXED_64: 8, FIXED_32: 4}
-RESOURCES, SCOPES, METRICS = (
-    1,
-    2,
-    2,
-)  # field numbers: ResourceMetrics in the message, ScopeMetrics in it, Metric in those
+# The field numbers of ResourceMetrics in the message, of ScopeMetrics in those, and of Metric in those.
+RESOURCES, SCOPES, METRICS = (1, 2, 2)
 NAME, GAUGE, SUM = 1, 5, 7
 POINTS, DOUBLE, INTEGER, TAGS = 1, 4, 6, 7
 KEY, VALUE, TEXT, WHOLE = 1, 2, 1, 3

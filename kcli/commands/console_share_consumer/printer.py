@@ -12,9 +12,8 @@ from kcli.errors import Failure
 from kcli.records.consoles.runs import UnprintableRecord
 from kcli.records.render.console import Formatter
 
-Acknowledge = Callable[
-    [TopicPartition, int, int, int], None
-]  # partition, first and last offset, kind of acknowledgement
+# Is called with a partition, the first and the last offset, and the kind of acknowledgement.
+Acknowledge = Callable[[TopicPartition, int, int, int], None]
 
 
 class _PrintedRecord(NamedTuple):

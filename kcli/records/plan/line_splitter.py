@@ -25,9 +25,8 @@ class LineSplitter:
             raise Setup(f"Invalid value {ending} for line.ending: it is lf or crlf")
         self._ending = ending
         self.notice: str | None = None
-        self._start: bytes | None = (
-            b"" if ending != LF else None
-        )  # the first bytes, while they may be part of a byte order mark
+        # The first bytes, while they may be part of a byte order mark.
+        self._start: bytes | None = b"" if ending != LF else None
         self._decoder: codecs.IncrementalDecoder | None = None
         self._has_notified = False  # that a carriage return ends a line
         self._ended_with_return = False  # whether the last piece ended with a \r

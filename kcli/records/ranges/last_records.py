@@ -31,9 +31,8 @@ class LastRecords:
     def __init__(self, requested: int) -> None:
         self._requested = requested
         self._windows: dict[TopicPartition, _Window] = {}
-        self._to_skip: dict[
-            TopicPartition, int
-        ] = {}  # how many records at the start of the first printed batch are too old
+        # How many records at the start of the first printed batch are too old.
+        self._to_skip: dict[TopicPartition, int] = {}
 
     @property
     def counting(self) -> set[TopicPartition]:

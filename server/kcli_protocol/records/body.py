@@ -152,6 +152,7 @@ def put_record(
     headers: Iterable[tuple[str, bytes | None]],
 ) -> None:
     """Append a record, with its length."""
+    # Every number takes one byte, as in most coordinator records.
     if (
         key is not None
         and value is not None
@@ -160,7 +161,7 @@ def put_record(
         and 0 <= offset_delta < 64
         and len(key) < 64
         and len(value) < 64
-    ):  # every number takes one byte, as in most coordinator records
+    ):
         put_varint(out, len(key) + len(value) + RECORD_MIN_BYTES)
         out += bytes((0, timestamp_delta << 1, offset_delta << 1, len(key) << 1))
         out += key

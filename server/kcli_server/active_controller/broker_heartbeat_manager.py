@@ -233,7 +233,7 @@ class BrokerHeartbeatManager:
     async def heartbeat(
         self, request: BrokerHeartbeatRequest, client: ClientConnection | None = None
     ) -> BrokerHeartbeatResponse:
-        """Raises Rejected."""
+        """Decide on a broker's heartbeat, and answer it. Raises Rejected."""
         broker_id = NodeId(request.broker_id)
         caught_up = self._others_caught_up(broker_id)
         state: BrokerState

@@ -26,10 +26,8 @@ class ElectionCounts:
                 continue
             for index in indexes:
                 former_partition, partition = former_topic.partitions.get(index), topic.partitions[index]
-                if former_partition is None or partition.leader in (
-                    NO_LEADER,
-                    former_partition.leader,
-                ):  # the first leader of a new partition is not elected
+                # The first leader of a new partition is not elected.
+                if former_partition is None or partition.leader in (NO_LEADER, former_partition.leader):
                     continue
                 self.leaders += 1
                 if partition.leader not in former_partition.isr:

@@ -192,7 +192,7 @@ class UncleanRecovery:
         return responses
 
     async def _request(self, broker: Broker, keys: Iterable[PartitionKey]) -> LogInfos:
-        """Raises Unreachable."""
+        """Ask a broker about its logs of these partitions. Raises Unreachable."""
         topics: dict[TopicId, list[int]] = {}
         for topic_id, index in keys:
             topics.setdefault(topic_id, []).append(index)
@@ -214,7 +214,7 @@ class UncleanRecovery:
         }
 
     def _peer(self, broker: Broker) -> NodeClient:
-        """Raises Unreachable: its registration has no address."""
+        """The client for a broker's address. Raises Unreachable if its registration has none."""
         end_point = broker.end_point(self._config.inter_broker_listener_name) or next(iter(broker.end_points), None)
         if end_point is None:
             raise Unreachable(f"broker {broker.broker_id} has no address")

@@ -65,7 +65,7 @@ class AccessCheck:
         return result.allowed
 
     def require(self, operation: Operation, resource: Resource, name: str) -> None:
-        """Raises Rejected: the whole request is refused."""
+        """Refuse the whole request unless the client has this right. Raises Rejected."""
         if not self.authorize(operation, resource, name):
             raise Rejected(ERROR_CODES[resource], refusal_message(ERROR_CODES[resource], self.api_key))
 

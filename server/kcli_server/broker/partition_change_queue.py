@@ -39,9 +39,10 @@ def changed_partitions(
                 topic.partitions[index],
             )
             is_new = before_change is None or node not in before_change.replicas
+            # This node leads the partition, or has led it and has to stop.
             changes_leadership = registration.leader == node or (
                 before_change is not None and before_change.leader == node
-            )  # or led it, and has to stop
+            )
             yield topic_id, index, is_new, changes_leadership or node not in registration.replicas
 
 

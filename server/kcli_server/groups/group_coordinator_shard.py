@@ -324,7 +324,10 @@ class GroupCoordinatorShard:
         return decision.build(module.join_group(group, decision, self._settings_of(group), request, caller))
 
     def _classic_protocol_group(self, group_id: str) -> tuple[Group, _ClassicProtocolModule]:
-        """Raises Rejected(UNKNOWN_MEMBER_ID): there is no group with members that use the classic protocol."""
+        """A group whose members may use the classic protocol, and the module that serves them.
+
+        Raises Rejected(UNKNOWN_MEMBER_ID).
+        """
         group = self.groups.get(group_id)
         module = None if group is None else _CLASSIC_PROTOCOL.get(group.group_type)
         if group is None or module is None:
@@ -541,17 +544,17 @@ class GroupCoordinatorShard:
         return response
 
     def describe_consumer_group(self, group_id: str) -> DescribedConsumerGroup:
-        """Raises Rejected(GROUP_ID_NOT_FOUND)."""
+        """Describe a group for ConsumerGroupDescribe. Raises Rejected(GROUP_ID_NOT_FOUND)."""
         return self._require(ConsumerGroup, group_id).describe(self.settings.consumer.assignors)
 
     def describe_share_group(self, group_id: str) -> DescribedShareGroup:
-        """Raises Rejected(GROUP_ID_NOT_FOUND)."""
+        """Describe a group for ShareGroupDescribe. Raises Rejected(GROUP_ID_NOT_FOUND)."""
         return self._require(ShareGroup, group_id).describe()
 
     def describe_streams_group(
         self, group_id: str, *, include_topology_description: bool = False
     ) -> DescribedStreamsGroup:
-        """Raises Rejected(GROUP_ID_NOT_FOUND)."""
+        """Describe a group for StreamsGroupDescribe. Raises Rejected(GROUP_ID_NOT_FOUND)."""
         group = self._require(StreamsGroup, group_id)
         described = group.describe()
         if include_topology_description:
@@ -592,7 +595,7 @@ def _with_consumer_settings(
 
 
 def _check_type(group_class: type[G], group_id: str, group: Group | None) -> G:
-    """Raises Rejected(GROUP_ID_NOT_FOUND): there is no group, or it is of another type."""
+    """Return the group, which must exist and have this type. Raises Rejected(GROUP_ID_NOT_FOUND)."""
     if group is None:
         raise Rejected(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
     if not isinstance(group, group_class):

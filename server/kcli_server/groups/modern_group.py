@@ -71,7 +71,7 @@ class ModernGroup(Generic[M]):
         return self.group_type
 
     def require_member(self, member_id: str) -> M:
-        """Raises Rejected(UNKNOWN_MEMBER_ID)."""
+        """The member with this id. Raises Rejected(UNKNOWN_MEMBER_ID)."""
         member = self.members.get(member_id)
         if member is None:
             message = f"Member {member_id} is not a member of group {self.group_id}."
@@ -79,7 +79,7 @@ class ModernGroup(Generic[M]):
         return member
 
     def check_delete(self) -> None:
-        """Raises Rejected(NON_EMPTY_GROUP)."""
+        """Check that the group has no members, so that it can be deleted. Raises Rejected(NON_EMPTY_GROUP)."""
         if self.members:
             raise Rejected(ErrorCode.NON_EMPTY_GROUP, ErrorCode.NON_EMPTY_GROUP.words)
 
@@ -179,7 +179,9 @@ class ReconcilingGroup(ModernGroup[R]):
         transactional: bool,
         partitions: Iterable[tuple[str, int]] = (),
     ) -> None:
-        """Raises Rejected: UNKNOWN_MEMBER_ID, and `stale_epoch_error`.
+        """Check that a member with this epoch may commit offsets.
+
+        Raises Rejected: UNKNOWN_MEMBER_ID, and `stale_epoch_error`.
 
         A member may commit with an older epoch for partitions that it has had since then.
         """
@@ -196,7 +198,10 @@ class ReconcilingGroup(ModernGroup[R]):
                 raise self.stale_epoch_error(generation, member)
 
     def check_fetch(self, member_id: str | None, member_epoch: int) -> None:
-        """Raises Rejected: UNKNOWN_MEMBER_ID, and `stale_epoch_error`."""
+        """Check that a member which fetches offsets has the current epoch.
+
+        Raises Rejected: UNKNOWN_MEMBER_ID, and `stale_epoch_error`.
+        """
         if member_epoch < 0 and member_id is None:
             return
         member = self.require_member(member_id or "")

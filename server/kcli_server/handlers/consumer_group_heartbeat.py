@@ -47,7 +47,7 @@ async def handle(
 
 
 async def _check_regex(broker: Broker, regex: str) -> None:
-    """Raises Rejected(INVALID_REGULAR_EXPRESSION), in Kafka's words."""
+    """Check the regular expression of a subscription. Raises Rejected(INVALID_REGULAR_EXPRESSION), in Kafka's words."""
     try:
         await broker.regex_matcher.validate(regex)
     except Rejected as refused:

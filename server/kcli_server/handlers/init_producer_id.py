@@ -32,7 +32,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: InitProducerIdReq
 
 
 async def _init(broker: Broker, request: InitProducerIdRequest) -> Producer:
-    """Raises Rejected."""
+    """The id and the epoch for an idempotent or a transactional producer. Raises Rejected."""
     expected = Producer(request.producer_id, request.producer_epoch)
     if (expected.id == NOTHING) != (expected.epoch == NOTHING):
         raise Rejected(ErrorCode.INVALID_REQUEST)

@@ -188,9 +188,8 @@ class Staging:
         try:
             return self._stage(topic, data, examined)
         except (NeedsExamination, MustSync) as e:
-            kept = PartitionProduceData(
-                data.index, bytes(data.records or b"")
-            )  # a copy, because the receive buffer is reused
+            # The records are copied, because the receive buffer is reused.
+            kept = PartitionProduceData(data.index, bytes(data.records or b""))
             need = e.examination if isinstance(e, NeedsExamination) else e.log
             self.delayed.append(DelayedBatch(rows, at, topic, kept, need))
             return PartitionProduceResponse(data.index)
@@ -202,7 +201,7 @@ class Staging:
     def _stage(
         self, topic: str | UUID, data: PartitionProduceData, examined: ExaminedBatch | Rejected | None
     ) -> PartitionProduceResponse:
-        """Raises Rejected, TakesLong, MustSync."""
+        """Check a batch, and stage it for its partition's log. Raises Rejected, NeedsExamination, MustSync."""
         broker = self.broker
         partition = broker.partition(topic, data.index)
         records = data.records if data.records is not None else b""

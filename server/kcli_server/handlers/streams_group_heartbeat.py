@@ -73,7 +73,10 @@ async def _make_topics(broker: Broker, ctx: RequestContext, heartbeat: StreamsHe
 
 
 def _check_names(topology: Topology) -> None:
-    """Raises Rejected(STREAMS_INVALID_TOPOLOGY), in Kafka's words."""
+    """Check that a topology names no internal or invalid topic.
+
+    Raises Rejected(STREAMS_INVALID_TOPOLOGY), in Kafka's words.
+    """
     names = dict.fromkeys(topics_in(topology))
     internal = [name for name in names if name in INTERNAL_TOPICS]
     if internal:

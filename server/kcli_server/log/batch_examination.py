@@ -42,7 +42,7 @@ class ExamineBatch:
     demands: BatchRequirements
 
     def steps(self, disk: Disk) -> Iterator[ExaminedBatch]:
-        """Raises Rejected(INVALID_RECORD)."""
+        """Decompress the batch and check all its records. Raises Rejected(INVALID_RECORD)."""
         head, (keyed, max_record_bytes, codec, level) = batch.header(self.data), self.demands
         try:
             plain = compression.decompress(head.codec, memoryview(self.data)[HEADER_SIZE:])

@@ -124,7 +124,7 @@ class BatchValidator:
             record_validation.check_records(memoryview(data)[HEADER_SIZE:], head, 1)
 
     def _inspect(self, data: Buffer, head: Header, timestamp_ms: int) -> None:
-        """Raises Rejected(INVALID_RECORD), NeedsExamination."""
+        """Check the records of a batch, as far as that is quick. Raises Rejected(INVALID_RECORD), NeedsExamination."""
         count = min(head.count, MAX_RECORDS)
         try:
             plain = compression.decompress(head.codec, memoryview(data)[HEADER_SIZE:], MAX_BYTES)

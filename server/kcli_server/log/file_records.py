@@ -43,7 +43,10 @@ class FileRecords:
         return self._size
 
     def read(self, start: int, size: int) -> bytes:
-        """Raises Rejected: the batches were cut off, their topic was deleted, or the disk failed."""
+        """Read a part of the batches.
+
+        Raises Rejected if they were cut off, their topic was deleted, or the disk failed.
+        """
         with self._log.fence_on_error():
             data = self._file().pread(size, self._position + start)
         if len(data) < size:

@@ -302,9 +302,8 @@ class LogManager:
         try:
             directory.ticked = {log: None for log in directory.ticked if _is_busy(log)}
             due = dict.fromkeys(directory.ticked, False)
-            due |= {
-                log: not self.future_logs.has(log) for log in checked if not log.failed
-            }  # a copy follows its original
+            # A copy follows its original.
+            due |= {log: not self.future_logs.has(log) for log in checked if not log.failed}
             for log, retain in due.items():
                 log.tick(now_ms, timestamp_ms, log.hw, retain=retain)
         except StorageFailed:

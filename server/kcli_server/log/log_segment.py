@@ -139,7 +139,10 @@ class LogSegment:
         return self.stem + suffix + self.mark
 
     def file(self) -> File:
-        """Raises OSError; Rejected: the segment was removed from the log, and its file is closed already."""
+        """The open file of the segment.
+
+        Raises OSError, or Rejected if the segment was removed from the log and its file is closed already.
+        """
         if not self.is_removed:
             return self._files.file(self)
         if self._last_file is None:

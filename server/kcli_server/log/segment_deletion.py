@@ -102,7 +102,7 @@ class SegmentDeletion:
         self._is_syncing = self._is_running = False
 
     def run_next_step(self) -> None:
-        """Raises StorageFailed."""
+        """Rename the next segment's file as deleted, and start a sync of the folder. Raises StorageFailed."""
         log, self._is_running = self._log, True
         while self._segments and not self._is_syncing:
             with log.fence_on_error():

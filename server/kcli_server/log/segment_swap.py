@@ -55,7 +55,7 @@ class SegmentSwap:
         self._steps = [self._decide, self._replace, self._name_indexes, self._name_log]
 
     def begin(self) -> None:
-        """Raises StorageFailed."""
+        """Make this the running swap of its log, and take the first step. Raises StorageFailed."""
         self._log.swap = self
         self._run_next_step()
 

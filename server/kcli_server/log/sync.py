@@ -48,9 +48,8 @@ class UnsyncedFiles:
     def __init__(self, folder: str) -> None:
         self._folder = folder
         self._parent = folder.rpartition("/")[0]
-        self._files_by_offset: list[
-            tuple[int, list[str]]
-        ] = []  # (offset, paths to sync before everything below it is durable)
+        # Pairs of an offset and the paths to sync before everything below it is durable.
+        self._files_by_offset: list[tuple[int, list[str]]] = []
         self._other_files: list[str] = []
         self.next_sync_size = PIECE_BYTES  # once the active segment has this size, `add_grown_segment` is due
         self._folder_changed = False  # whether the folder's entries changed

@@ -67,7 +67,7 @@ class Truncation:
         self._callbacks.append(do)
 
     def run_next_step(self) -> None:
-        """Raises StorageFailed."""
+        """Continue until the truncation ends or has to wait for a sync. Raises StorageFailed."""
         log = self._log
         with log.fence_on_error():
             awaited = next(self._steps, None)

@@ -96,7 +96,10 @@ class ClientMetricsSubscriptions:
     def get_subscription(
         self, image: Image, instance_id: UUID, client: MetricsClient, now_ms: int
     ) -> ClientMetricsSubscription:
-        """Raises Rejected(THROTTLING_QUOTA_EXCEEDED): the client has sent a request too recently."""
+        """The metrics that a client is to send.
+
+        Raises Rejected(THROTTLING_QUOTA_EXCEEDED) if it has sent a request too recently.
+        """
         state = self._update_client(image, instance_id, client, now_ms)
         times_ms = [time_ms for time_ms in (state.requested_ms, state.pushed_ms) if time_ms is not None]
         if not state.must_request and times_ms and now_ms - max(times_ms) < state.subscription.interval_ms:

@@ -81,7 +81,10 @@ class Delta:
         self._next_producer_id: ProducerId | None = base.next_producer_id
 
     def replay(self, record: records.Record) -> None:
-        """Raises InconsistentRecord: it refers to something that does not exist, or aborts a transaction."""
+        """Apply a record to the delta.
+
+        Raises InconsistentRecord if it refers to something that does not exist, or aborts a transaction.
+        """
         _REPLAY[type(record)](self, record)
 
     def image(self, offset: int, epoch: int, timestamp_ms: int) -> Image:

@@ -29,7 +29,10 @@ ANY = object()
 
 
 def describe_client_quotas(image: Image, request: DescribeClientQuotasRequest) -> DescribeClientQuotasResponse:
-    """Raises Rejected: INVALID_REQUEST, UNSUPPORTED_VERSION."""
+    """The quotas of the entities that match the request's filter.
+
+    Raises Rejected: INVALID_REQUEST, UNSUPPORTED_VERSION.
+    """
     components = _filter_components(request)
     entries = []
     for entity, quotas in image.quotas.items():
@@ -74,7 +77,7 @@ def _filter_components(request: DescribeClientQuotasRequest) -> dict[str, object
 
 
 def _component_name(component: ComponentData) -> object:
-    """Raises Rejected."""
+    """The name that a part of the filter matches; None for the default entity, or ANY. Raises Rejected."""
     if component.match_type not in tuple(Match):
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Unknown match type {component.match_type}")
     match_type = Match(component.match_type)

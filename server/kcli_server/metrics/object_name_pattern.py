@@ -20,7 +20,7 @@ class Pattern:
     """Properties match in any order. With `,*`, an object may have further properties."""
 
     def __init__(self, text: str) -> None:
-        """Raises BadPattern."""
+        """Parse a pattern of JMX object names. Raises BadPattern."""
         domain, colon, rest = text.partition(":")
         if not colon and "=" in domain:
             raise BadPattern("Domain part must be specified")

@@ -13,7 +13,7 @@ _LEGAL = re.compile(r"[a-zA-Z0-9._-]+", re.ASCII)
 
 
 def check(name: str) -> None:
-    """Raises Rejected(INVALID_TOPIC_EXCEPTION), with Kafka's message."""
+    """Check that a topic can have this name. Raises Rejected(INVALID_TOPIC_EXCEPTION), with Kafka's message."""
     complaint = None
     if not name:
         complaint = "the empty string is not allowed"

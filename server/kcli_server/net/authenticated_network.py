@@ -39,7 +39,7 @@ class AuthenticatedNetwork:
         return self._network.machine()
 
     async def dial(self, make: Callable[[], P], host: str, port: int, tls: object = None) -> P:
-        """Raises OSError; Unreachable: the other node refuses the log-in."""
+        """Connect to another node, and log in there. Raises OSError, or Unreachable if it refuses the log-in."""
         protocol = await self._network.dial(make, host, port, self._way.tls)
         if self._way.mechanism is not None:
             connection = cast(NodeConnection, protocol)

@@ -53,7 +53,7 @@ class HttpServer:
         self.connections: dict[HttpConnection, None] = {}  # those that are idle longest are first
 
     async def open(self, network: Network, host: str, port: int, tls: Tls | None = None) -> None:
-        """Raises OSError."""
+        """Start to listen at this address. Raises OSError."""
         self._listening = await network.listen(lambda: HttpConnection(self), host, port, tls)
 
     @property

@@ -133,9 +133,8 @@ class NodeClient:
         raises       Unreachable; Rejected(UNSUPPORTED_VERSION): there is no version that both nodes know
         """
         connection = self._connection
-        if (
-            connection is not None and not connection.lost
-        ):  # the usual case; a plain timer is much cheaper than asyncio.timeout
+        # This is the usual case, in which a plain timer is much cheaper than asyncio.timeout.
+        if connection is not None and not connection.lost:
             timer = _ResponseTimer(self, connection, timeout_ms)
             try:
                 return await connection.send_request(api_key, self._version(api_key, max_version), message, again)
@@ -270,7 +269,7 @@ class NodeConnection(asyncio.BufferedProtocol):
         self._reason = "the other end closed the connection"
 
     async def send_request(self, api_key: int, version: int, message: Any, again: RepeatedRequest | None = None) -> Any:
-        """Raises Unreachable."""
+        """Send a request, and wait for its response. Raises Unreachable."""
         if self.lost or self._transport is None:
             raise Unreachable(self._reason)
         if len(self._pending) >= self._limits.requests_in_flight:

@@ -111,7 +111,7 @@ class SendQueue:
             asyncio.get_running_loop().call_soon(self._continue)
 
     def _write_next(self) -> None:
-        """Raises Rejected."""
+        """Write the next portion of the queue, from memory or from a file. Raises Rejected."""
         piece, room = self._pieces[0], PORTION_BYTES
         if not isinstance(piece, IN_MEMORY) and self._is_worth_sending_from_file(piece):
             size = min(len(piece) - self._sent_bytes, SENT_AT_ONCE_BYTES)

@@ -74,9 +74,8 @@ class TlsServer:
     async def _shake_hands(self, accepted: socket.socket, host: str) -> None:
         alerts: list[bytes] = []
         tls.alerts.set(alerts)
-        duplicate = (
-            accepted.dup()
-        )  # the transport closes its own at the first error, and the alerts must be sent after that
+        # The transport closes its own socket at the first error, and the alerts must be sent after that.
+        duplicate = accepted.dup()
         try:
             await self._wait_for_hello(accepted)
             async with asyncio.timeout(HANDSHAKE_SECONDS):

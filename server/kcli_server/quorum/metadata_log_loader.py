@@ -140,7 +140,10 @@ def _read_metadata(
 
 
 def _check_levels(folder: str, image: Image, bootstrap_records: Sequence[Record]) -> None:
-    """Raises UnusableDirectory: a later version has written the latest snapshot, or has formatted the folder."""
+    """Check that no later version has written the latest snapshot, or has formatted the folder.
+
+    Raises UnusableDirectory.
+    """
     formatted = {row.name: row.feature_level for row in bootstrap_records if isinstance(row, FeatureLevelRecord)}
     reason = unsupported_level({METADATA_VERSION: image.metadata_version} if image.features else formatted)
     if reason is not None:
@@ -148,7 +151,7 @@ def _check_levels(folder: str, image: Image, bootstrap_records: Sequence[Record]
 
 
 def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:
-    """Raises UnusableDirectory: a new cluster would start, without the topics that are on this node."""
+    """Check that no new cluster would start on a node that has the topics of another one. Raises UnusableDirectory."""
     folder = logs.any_partition()
     if folder is not None:
         raise UnusableDirectory(

@@ -76,7 +76,7 @@ class Snapshots:
         return self._disk.modified_ms(self._path(id_))
 
     def read(self, id_: SnapshotId) -> Snapshot:
-        """Raises DamagedSnapshot."""
+        """Read the snapshot with this id from its file. Raises DamagedSnapshot."""
         return read(self._disk, self._path(id_))
 
     def write(self, id_: SnapshotId, data: bytes) -> None:

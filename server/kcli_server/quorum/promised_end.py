@@ -31,7 +31,7 @@ class PromisedEnd:
             return NOTHING
 
     def write(self, end: OffsetAndEpoch, *, durably: bool) -> None:
-        """Raises OSError."""
+        """Store the end, durably by replacing the file, or else in place without a sync. Raises OSError."""
         if durably:
             self.close()
             self._disk.replace(self._path, format_end(end))

@@ -20,9 +20,8 @@ class QuorumWarnings:
     def __init__(self, me: ReplicaKey) -> None:
         self._me = me
         self._said: dict[str, str] = {}  # subject -> the last message about it
-        self._seen: dict[
-            NodeId, tuple[ReplicaKey, ...]
-        ] = {}  # the last two replicas that fetched with this id, the latest last
+        # The last two replicas that fetched with this id, the latest last.
+        self._seen: dict[NodeId, tuple[ReplicaKey, ...]] = {}
 
     def led(self, change: control.LeaderChange, configured: Collection[NodeId]) -> None:
         """A leader reports who elected it; `configured` are the voters of controller.quorum.voters."""

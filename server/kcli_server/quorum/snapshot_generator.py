@@ -63,7 +63,7 @@ class SnapshotGenerator:
         self._snapshots.write(id_, data)
 
     def remove(self, id_: SnapshotId) -> None:
-        """Raises OSError."""
+        """Delete the snapshot with this id. Raises OSError."""
         self._snapshots.remove(id_)
 
     def store(self, id_: SnapshotId, position: int, data: Buffer) -> None:

@@ -108,10 +108,8 @@ class PartitionFollower:
         assert hw <= log.leo
         self.epoch, self.hw, self._log = epoch, hw, log
         self.leader_hw = hw  # as last reported by the leader
-        self._reported = (
-            hw,
-            log.log_start_offset,
-        )  # (high watermark, log start) from the response that is being appended
+        # The high watermark and the log start from the response that is being appended.
+        self._reported = (hw, log.log_start_offset)
 
     @property
     def position(self) -> Position:

@@ -43,7 +43,10 @@ _MECHANISMS = (*scram.MECHANISMS, "PLAIN", "OAUTHBEARER")
 
 
 class RegistryAccess:
-    """Raises SecurityError: the listener does not exist, or nobody could log in."""
+    """Decides who a client of the registry is, and what it may do.
+
+    Raises SecurityError if the protecting listener does not exist, or nobody could log in.
+    """
 
     def __init__(self, broker: Broker) -> None:
         self._broker = broker
@@ -68,7 +71,7 @@ class RegistryAccess:
             raise RegistryError(Code.FORBIDDEN, message)
 
     async def principal(self, request: HttpRequest) -> str:
-        """Raises RegistryError: the client has not proved who it is."""
+        """The principal that has sent a request. Raises RegistryError if the client has not proved who it is."""
         listener = self._listener
         if listener is None:
             return f"User:{ANONYMOUS}"
@@ -81,7 +84,7 @@ class RegistryAccess:
             raise RegistryError(Code.UNAUTHORIZED, "Unauthorized") from refusal
 
     def require(self, operation: Operation, principal: str, host: str) -> None:
-        """Raises RegistryError: the ACLs of `_schemas` do not allow it."""
+        """Check that the ACLs of `_schemas` allow the operation. Raises RegistryError."""
         authorizer = self._broker.authorizer
         if authorizer is None or authorizer.authorizer().allows(
             principal, java_address(host), operation, Resource.TOPIC, TOPIC

@@ -31,7 +31,10 @@ class Examiner:
         return finding
 
     async def examine(self, examinations: Sequence[Examination]) -> dict[Examination, Finding]:
-        """Raises RegistryError: it takes too long, or kills the process."""
+        """Make the examinations whose results are not cached, in the worker process.
+
+        Raises RegistryError if that takes too long, or kills the process.
+        """
         findings: dict[Examination, Finding] = {}
         for start in range(0, len(examinations), EXAMINATIONS_PER_JOB):
             portion = examinations[start : start + EXAMINATIONS_PER_JOB]

@@ -69,7 +69,7 @@ class SchemaRegistry:
             return _response(request, 500, {"error_code": 500, "message": "Internal Server Error"})
 
     async def _serve(self, request: HttpRequest) -> object:
-        """Raises RegistryError."""
+        """Check the sender and the form of a request, and carry it out. Raises RegistryError."""
         self.access.check_host(request)
         await _patiently(self._require_ready)
         principal = await self.access.principal(request)

@@ -71,7 +71,7 @@ class PrincipalRules:
     """ssl.principal.mapping.rules: the first rule whose pattern matches the whole subject determines the name."""
 
     def __init__(self, text: str) -> None:
-        """Raises SecurityError."""
+        """Parse the value of ssl.principal.mapping.rules. Raises SecurityError."""
         self._rules: list[tuple[Any, str, str]] = []  # pattern (None: the subject as it is), replacement, case
         at = 0
         while at < len(text):

@@ -13,7 +13,9 @@ SUBJECT, ALTERNATIVES = "ssl.allow.dn.changes", "ssl.allow.san.changes"
 
 
 def check(old: str, new: str, settings: Mapping[str, str]) -> None:
-    """Raises SecurityError, with Kafka's messages.
+    """Check that a new certificate has the names of the old one, unless the settings permit others.
+
+    Raises SecurityError, with Kafka's messages.
 
     old, new  certificate chains in PEM, the listener's own certificate first
     """

@@ -232,9 +232,8 @@ def settings_of(texts: Texts, listener: Listener) -> dict[str, str]:
     prefix = f"{PREFIX}{listener.name.lower()}."
     common = {name: text for name, text in texts.items() if not name.startswith(PREFIX)}
     common.pop("sasl.jaas.config", None)  # a node only uses those with a mechanism's name
-    if listener.protocol.startswith(
-        "SASL"
-    ):  # with SASL, certificates are only requested if the listener's own setting says so
+    # With SASL, certificates are only requested if the listener's own setting says so.
+    if listener.protocol.startswith("SASL"):
         common.pop("ssl.client.auth", None)
     return common | {name.removeprefix(prefix): text for name, text in texts.items() if name.startswith(prefix)}
 

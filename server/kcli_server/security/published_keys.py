@@ -45,7 +45,7 @@ class KeySetAddress:
         self._tls = tls.client_context(trust) if parts.scheme == "https" else None
 
     def read(self) -> KeySet:
-        """Raises SecurityError."""
+        """Read the key set from its URL. Raises SecurityError."""
         try:
             return KeySet(self._text())
         except (OSError, ValueError, http_exchange.RequestFailed) as error:

@@ -357,7 +357,10 @@ class RecordDeliveries:
         type_: int,
         limits: ShareGroupLimits,
     ) -> None:
-        """Raises Rejected(INVALID_RECORD_STATE)."""
+        """Acknowledge a range of records, all of which this member must have acquired.
+
+        Raises Rejected(INVALID_RECORD_STATE).
+        """
         first, last = offsets
         index = self._batch_index(first)
         while index < len(self._batches) and self._batches[index].first_offset <= last:

@@ -214,12 +214,15 @@ class ShareCoordinatorShard:
         return Decision(tuple(TYPES.entry(SnapshotKey(*key), None) for key in keys), None)
 
     def _check_exists(self, key: SharePartitionKey) -> None:
-        """Raises Rejected(UNKNOWN_TOPIC_OR_PARTITION)."""
+        """Check that the cluster has the partition. Raises Rejected(UNKNOWN_TOPIC_OR_PARTITION)."""
         if not self._exists(key.topic_id, key.partition):
             raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 
     def _require_state(self, key: SharePartitionKey, leader_epoch: int, operation: str) -> StoredShareState:
-        """Raises Rejected: INVALID_REQUEST, FENCED_LEADER_EPOCH."""
+        """The state of an initialized share partition, unless a later leader has used it.
+
+        Raises Rejected: INVALID_REQUEST, FENCED_LEADER_EPOCH.
+        """
         stored = self.states.get(key)
         if stored is None:
             message = f"{operation} operation on uninitialized share partition not allowed."

@@ -59,7 +59,7 @@ class ShareSessionCache:
         return iter(list(self._sessions.values()))
 
     def require_session(self, group_id: str, member_id: str) -> ShareSession:
-        """Raises Rejected(SHARE_SESSION_NOT_FOUND)."""
+        """The share session of a member. Raises Rejected(SHARE_SESSION_NOT_FOUND)."""
         session = self._sessions.get((group_id, member_id))
         if session is None:
             raise Rejected(ErrorCode.SHARE_SESSION_NOT_FOUND)

@@ -66,7 +66,10 @@ class TransactionStateManager:
         """This new state of a transactional id has been replayed."""
 
     def require_transaction(self, transactional_id: str) -> TransactionMetadata:
-        """Raises Rejected: INVALID_REQUEST (an empty id), INVALID_PRODUCER_ID_MAPPING (an unknown id)."""
+        """The state of a transactional id.
+
+        Raises Rejected: INVALID_REQUEST (an empty id), INVALID_PRODUCER_ID_MAPPING (an unknown id).
+        """
         if not transactional_id:
             raise Rejected(ErrorCode.INVALID_REQUEST)
         txn = self.transactions.get(transactional_id)

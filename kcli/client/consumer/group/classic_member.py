@@ -86,10 +86,8 @@ class ClassicMember:
         self._partition_counts: dict[str, int] | None = None
         self._assignments: dict[str, bytes] = {}
         self._assignor = settings.assignors[0]
-        self._previous: tuple[frozenset[TopicPartition], int] = (
-            frozenset(),
-            -1,
-        )  # the former partitions, and their generation
+        # The former partitions, and their generation.
+        self._previous: tuple[frozenset[TopicPartition], int] = (frozenset(), -1)
         self._generation = -1
 
     @property

@@ -13,9 +13,8 @@ from kcli.client.consumer.group.member_metadata import read_assignment
 from kcli.client.model import TopicPartition
 
 LEAVE_MS = 5_000  # how long leaving waits for the end of a rebalance
-REBALANCING = frozenset(
-    {Phase.JOINING, Phase.ASSIGNING, Phase.SYNCING}
-)  # between generations: the coordinator accepts no commit
+# In these phases between generations, the coordinator accepts no commit.
+REBALANCING = frozenset({Phase.JOINING, Phase.ASSIGNING, Phase.SYNCING})
 
 
 class CooperativeMember(ClassicMember):

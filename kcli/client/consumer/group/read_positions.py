@@ -18,12 +18,10 @@ class ReadPositions:
     def __init__(self) -> None:
         self._batches: deque[FetchedBatch] = deque()  # fetched, not returned yet
         self._records: deque[tuple[TopicPartition, Record]] = deque()  # of a batch that was returned in part
-        self._firsts: dict[
-            TopicPartition, int
-        ] = {}  # partition -> the first record that has not been processed, if there is one
-        self._ends: dict[
-            TopicPartition, int
-        ] = {}  # partition -> the offset after the last returned record, for the same partitions
+        # The offset of the first record that has not been processed, for each partition that has one.
+        self._firsts: dict[TopicPartition, int] = {}
+        # The offset after the last returned record, for the same partitions.
+        self._ends: dict[TopicPartition, int] = {}
 
     def add(self, blocks: Iterable[FetchedBatch]) -> None:
         """Add batches from the fetcher, in order."""

@@ -57,9 +57,8 @@ class DeliveredRecords(NamedTuple):
     records: Sequence[DeliveredRecord]
 
 
-OnAcknowledged = Callable[
-    [TopicPartition, Sequence[Acknowledgement], int], None
-]  # which acknowledgements have been answered, and with which error
+# Is called with the acknowledgements that have been answered, and their error code.
+OnAcknowledged = Callable[[TopicPartition, Sequence[Acknowledgement], int], None]
 
 
 class ShareReader:
@@ -79,9 +78,8 @@ class ShareReader:
         self._member = ShareMember(settings.group, settings.backoff_ms)
         self._sessions: dict[int, ShareSession] = {}
         self._connections: dict[int, BrokerConnection] = {}  # the connections of the sessions
-        self._sessions_by_partition: dict[
-            TopicIdPartition, ShareSession
-        ] = {}  # the session that has the acquired records of a partition
+        # The session that has the acquired records of a partition.
+        self._sessions_by_partition: dict[TopicIdPartition, ShareSession] = {}
         self._rows: list[DeliveredRecords] = []
         self._failure: Failure | None = None
         self._refreshed_ms = network.now_ms()

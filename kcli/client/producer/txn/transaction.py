@@ -247,9 +247,8 @@ class Transaction:
         if error in ABORTABLE and self.phase in (Phase.OPEN, Phase.COMMITTING):
             self.fail(Refused(error))
             return []
-        if (
-            error in ABORTABLE and self.phase is Phase.ABORTING
-        ):  # the coordinator does not know the transaction, or has ended it
+        # The coordinator does not know the transaction, or has ended it.
+        if error in ABORTABLE and self.phase is Phase.ABORTING:
             self._finish()
             self.phase = Phase.STARTING
             return self._continue(now_ms)

@@ -20,9 +20,8 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.metadata.image import Image, Topic
 from kcli_server.ports import Clock
 
-TakeBatch = Callable[
-    [Buffer, int, batch.Header], None
-]  # called with a buffer, a batch's position in it, and its header
+# Is called with a buffer, a batch's position in it, and its header.
+TakeBatch = Callable[[Buffer, int, batch.Header], None]
 
 SLICE_MS = 20  # the longest time between two turns of the event loop
 FETCH, LIST_OFFSETS = 1, 2

@@ -229,7 +229,10 @@ class CoordinatorShard(Generic[C]):
         self.check_active()
 
     def check_active(self) -> None:
-        """Raises Rejected: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS."""
+        """Check that the shard is loaded and not closed.
+
+        Raises Rejected: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS.
+        """
         if self.state is ShardState.CLOSED:
             raise Rejected(ErrorCode.NOT_COORDINATOR)
         if self.state is not ShardState.ACTIVE:

@@ -90,7 +90,7 @@ def group_settings(config: NodeConfig) -> GroupSettings:
 
 
 def _assignors(config: NodeConfig) -> tuple[str, ...]:
-    """Raises ConfigError: this server has no assignor of such a name."""
+    """The configured assignors of consumer groups. Raises ConfigError for an unknown name."""
     names = config.words("group.consumer.assignors")
     unknown = [name for name in names if name not in ASSIGNORS]
     if unknown:
@@ -225,20 +225,21 @@ def apply_topic_changes(
 
 
 def check_share_protocol(image: Image) -> None:
-    """Raises Rejected(UNSUPPORTED_VERSION): share groups are not enabled in the cluster."""
+    """Check that share groups are enabled in the cluster. Raises Rejected(UNSUPPORTED_VERSION)."""
     if not image.feature(SHARE_VERSION):
         raise Rejected(ErrorCode.UNSUPPORTED_VERSION)
 
 
 def check_consumer_protocol(config: NodeConfig, image: Image) -> None:
-    """Raises Rejected(UNSUPPORTED_VERSION): the protocol of KIP-848 is not enabled in the cluster, or on
-    this broker.
+    """Check that the protocol of KIP-848 is enabled in the cluster and on this broker.
+
+    Raises Rejected(UNSUPPORTED_VERSION).
     """
     if not image.feature(GROUP_VERSION) or "consumer" not in config.words("group.coordinator.rebalance.protocols"):
         raise Rejected(ErrorCode.UNSUPPORTED_VERSION)
 
 
 def check_streams_protocol(config: NodeConfig, image: Image) -> None:
-    """Raises Rejected(UNSUPPORTED_VERSION): streams groups are not enabled in the cluster, or on this broker."""
+    """Check that streams groups are enabled in the cluster and on this broker. Raises Rejected(UNSUPPORTED_VERSION)."""
     if not image.feature(STREAMS_VERSION) or "streams" not in config.words("group.coordinator.rebalance.protocols"):
         raise Rejected(ErrorCode.UNSUPPORTED_VERSION)

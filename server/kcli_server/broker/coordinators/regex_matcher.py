@@ -41,7 +41,10 @@ class RegexMatcher:
         self._names: list[str] = []  # of all topics, in the order in which they were created
 
     async def validate(self, regex: str) -> None:
-        """Raises Rejected(INVALID_REGULAR_EXPRESSION), with the reason as its message."""
+        """Check that a regular expression compiles.
+
+        Raises Rejected(INVALID_REGULAR_EXPRESSION), with the reason as its message.
+        """
         if regex not in self._cache:
             await self._work.run(RegexMatch(regex, ()))
             self._remember(regex, KnownMatches(0, frozenset()))

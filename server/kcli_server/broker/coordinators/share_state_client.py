@@ -88,7 +88,7 @@ class ShareStateClient:
         return result
 
     async def write(self, key: SharePartitionKey, row: _W.PartitionData) -> None:
-        """Raises Rejected: the state may not be written."""
+        """Have the share coordinator store the state of a share partition. Raises Rejected if that may have failed."""
         _raise_first_error(await self._request(WRITE, {key: row}))
 
     async def delete(self, keys: Iterable[SharePartitionKey]) -> Mapping[SharePartitionKey, _D.PartitionResult]:
@@ -157,7 +157,7 @@ class ShareStateClient:
 
 
 def _raise_first_error(answers: Mapping[SharePartitionKey, Any]) -> None:
-    """Raises Rejected, if any row has an error."""
+    """Raise the error of the first row that has one, as Rejected."""
     for row in answers.values():
         if row.error_code:
             raise Rejected(ErrorCode(row.error_code), row.error_message)

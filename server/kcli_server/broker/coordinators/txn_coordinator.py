@@ -81,7 +81,10 @@ class TxnCoordinator:
     # requests
 
     async def init_producer_id(self, wanted: init_producer_id.ProducerInit) -> Producer:
-        """Raises Rejected like init_producer_id.init_producer_id, or if there is no new producer id."""
+        """Give a transactional id its producer id and a new epoch.
+
+        Raises Rejected like init_producer_id.init_producer_id, or if there is no new producer id.
+        """
         id_ = wanted.transactional_id
 
         async def ask() -> Producer:
@@ -95,7 +98,10 @@ class TxnCoordinator:
         return await self._patiently(id_, ask, PATIENCE_MS)
 
     async def end(self, wanted: end_transaction.TransactionEnd) -> Producer:
-        """Raises Rejected like the functions of `end_transaction`, or if there is no new producer id."""
+        """Commit or abort a transaction.
+
+        Raises Rejected like the functions of `end_transaction`, or if there is no new producer id.
+        """
         return await self._with_new_id(
             wanted.transactional_id,
             lambda core, now, new_id: end_transaction.end_transaction(core, now, wanted, new_id),
@@ -155,7 +161,10 @@ class TxnCoordinator:
     async def verify(
         self, transactional_id: str, producer: Producer, partitions: Collection[TopicPartition]
     ) -> Mapping[TopicPartition, ErrorCode]:
-        """Raises Rejected like the functions of `add_partitions`."""
+        """Check for each partition whether it is in the producer's transaction.
+
+        Raises Rejected like the functions of `add_partitions`.
+        """
         shard = self._shard(transactional_id)
         return await shard.decide(
             lambda core, now: Decision(
@@ -164,7 +173,7 @@ class TxnCoordinator:
         )
 
     async def describe(self, transactional_id: str) -> TransactionMetadata:
-        """Raises Rejected: INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND."""
+        """The state of a transactional id. Raises Rejected: INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND."""
         found = await self._shard(transactional_id).decide(
             lambda core, now: Decision((), core.transactions.get(transactional_id))
         )

@@ -122,7 +122,10 @@ class TxnMarkerWriter:
         written.append(WrittenMarker(row, partition, partition.leader_epoch, appended.last_offset + 1))
 
     def _find_replica(self, topic: str, index: int) -> Partition:
-        """Raises Rejected: UNKNOWN_TOPIC_OR_PARTITION (no replica here), KAFKA_STORAGE_ERROR (its disk failed)."""
+        """This broker's replica of a partition.
+
+        Raises Rejected: UNKNOWN_TOPIC_OR_PARTITION (no replica here), KAFKA_STORAGE_ERROR (its disk failed).
+        """
         try:
             return self._find(topic, index)
         except Rejected as e:

@@ -41,9 +41,8 @@ FORWARDED_MS = 30_000  # timeout of a forwarded request, unless the client allow
 RETRY_FOR_MS = 15_000  # how long attempts are repeated, unless the caller says otherwise
 HEARTBEATS = (REGISTER_BROKER, BROKER_HEARTBEAT, REGISTER_CONTROLLER)
 LONG_REQUESTS = (ENVELOPE, CREATE_TOPICS)
-FORWARD_CONNECTIONS = tuple(
-    f"forwarding-{number}" for number in range(4)
-)  # connections for requests that may take long
+# The connections for requests that may take long.
+FORWARD_CONNECTIONS = tuple(f"forwarding-{number}" for number in range(4))
 NO_CONTROLLER = (ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.BROKER_NOT_AVAILABLE)
 
 Local = Mapping[int, Callable[[Any], Any]]

@@ -38,9 +38,8 @@ class DelayedProduce(AfterWrite[ProduceResponse | Awaitable[ProduceResponse]]):
         for row, partition, leader_epoch, next_offset in self.staged:
             if partition.log.failed:
                 _fail(row, ErrorCode.KAFKA_STORAGE_ERROR)
-            elif (
-                self.acks == ALL and partition.leader_epoch != leader_epoch
-            ):  # another leader may have overwritten them
+            elif self.acks == ALL and partition.leader_epoch != leader_epoch:
+                # Another leader may have overwritten the records.
                 _fail(row, ErrorCode.NOT_LEADER_OR_FOLLOWER)
             elif self.acks == ALL and partition.hw < next_offset:
                 waits.append((partition.high_watermark_waiters, next_offset))

@@ -87,9 +87,8 @@ class Partition:
         self.partition_epoch = -1
         self.in_sync = False  # according to the metadata
         self.polls: dict[FetchWaiter, None] = {}
-        self.idle_followers: dict[
-            NodeId, IdleState
-        ] = {}  # their fetches leave this partition out until something happens
+        # The fetches of these followers leave this partition out until something happens.
+        self.idle_followers: dict[NodeId, IdleState] = {}
         self.high_watermark_waiters = OffsetWaiters()
         self.log_start_waiters = OffsetWaiters()  # for the log start offset of all replicas
         self._host = host

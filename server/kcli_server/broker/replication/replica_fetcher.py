@@ -228,9 +228,8 @@ class ReplicaFetcher:
                 await self._has_partitions.wait()
                 continue
             try:
-                await self._handle_response(
-                    await self._fetch()
-                )  # no variable may keep the response: its buffer is reused
+                # No variable may keep the response: its buffer is reused.
+                await self._handle_response(await self._fetch())
             except (Unreachable, Rejected) as e:
                 self._session.reset()
                 self._warn_if_unreachable(str(e))
@@ -284,7 +283,10 @@ class ReplicaFetcher:
         self._last_answer_ms, self._failed_requests = self._clock.now_ms(), 0
 
     async def _handle_response(self, response: FetchResponse) -> None:
-        """Raises Rejected: the leader refused the whole request, for a reason other than its session."""
+        """Process the leader's response for each partition.
+
+        Raises Rejected if the leader refused the whole request, for a reason other than its session.
+        """
         if not self._session.on_response(response):
             code = ErrorCode(response.error_code)
             if code not in (ErrorCode.FETCH_SESSION_ID_NOT_FOUND, ErrorCode.INVALID_FETCH_SESSION_EPOCH):

@@ -55,9 +55,8 @@ async def change(
             remaining.append(resource)
         except Rejected as refused:
             answers[key] = refused.code, refused.message
-    batch_size = (
-        FORWARDED_AT_ONCE if len(counts) == len(request.resources) else len(remaining)
-    )  # it has to see duplicates together
+    # The controller has to see duplicates together.
+    batch_size = FORWARDED_AT_ONCE if len(counts) == len(request.resources) else len(remaining)
     for start in range(0, len(remaining), batch_size):
         response = await others(replace(request, resources=remaining[start : start + batch_size]))
         for row in response.responses:

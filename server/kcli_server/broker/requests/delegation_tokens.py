@@ -10,7 +10,7 @@ from kcli_server.request_context import ANONYMOUS, RequestContext
 
 
 def check(ctx: RequestContext) -> None:
-    """Raises Rejected: the client is not authenticated, or it is authenticated by a token itself."""
+    """Check that the client is authenticated, and not by a token itself. Raises Rejected."""
     if ctx.principal == ANONYMOUS or ctx.client.authenticated_by_token:
         raise Rejected(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
 

@@ -69,7 +69,7 @@ def acknowledge(
 def _acknowledge_partition(
     broker: Broker, request: Any, partition: Partition, batches: Sequence[Acknowledgement]
 ) -> Result:
-    """Raises Rejected."""
+    """Apply a member's acknowledgements to a partition that this broker leads. Raises Rejected."""
     try:
         partition.require_leader()
         share_partition = broker.share_partitions.get(request.group_id, (partition.topic_id, partition.index))
@@ -91,7 +91,10 @@ async def wait_until_written(results: Mapping[TopicIdPartition, Result]) -> dict
 
 
 def _checked(batches: Sequence[Any], max_type: int, *, renews: bool) -> list[Acknowledgement]:
-    """Raises Rejected(INVALID_REQUEST)."""
+    """The acknowledgements of a request, whose ranges must be in order and have valid types.
+
+    Raises Rejected(INVALID_REQUEST).
+    """
     last = -1
     for batch in batches:
         types = batch.acknowledge_types or ()

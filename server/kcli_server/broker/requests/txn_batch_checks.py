@@ -92,7 +92,9 @@ class TxnBatchChecks:
             places[place].refused = _client_error(code, self._support)
 
     def check(self, partition: Partition, head: Header) -> None:
-        """Raises Rejected: the coordinator's error; INVALID_TXN_STATE: the transaction has ended meanwhile;
+        """Check that a transactional batch may be appended now.
+
+        Raises Rejected: the coordinator's error; INVALID_TXN_STATE: the transaction has ended meanwhile;
         NOT_LEADER_OR_FOLLOWER: this broker does not lead the partition any more.
         """
         partition.require_leader()

@@ -24,6 +24,6 @@ def configured_authorizer(config: NodeConfig, image: Callable[[], Image]) -> Req
 
 
 def require_authorizer(authorizer: RequestAuthorizer | None, message: str = "No Authorizer is configured.") -> None:
-    """Raises Rejected: without an authorizer, ACLs have no effect."""
+    """Check that there is an authorizer, without which ACLs have no effect. Raises Rejected."""
     if authorizer is None:
         raise Rejected(ErrorCode.SECURITY_DISABLED, message)

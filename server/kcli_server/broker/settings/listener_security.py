@@ -32,7 +32,10 @@ BETWEEN_BROKERS, TO_CONTROLLERS = "sasl.mechanism.inter.broker.protocol", "sasl.
 
 
 class ListenerSecurity:
-    """Raises SecurityError: a setting, or a store that it names, cannot be used."""
+    """The TLS contexts and the rules of access of a node's listeners.
+
+    Raises SecurityError if a setting, or a store that it names, cannot be used.
+    """
 
     def __init__(self, config: NodeConfig, network: Network) -> None:
         self._config, self._network = config, network
@@ -107,7 +110,10 @@ class ListenerSecurity:
                 self._new_context(listener, settings)
 
     def _new_context(self, listener: Listener, settings: Mapping[str, str]) -> tls.ServerContext:
-        """Raises SecurityError: a store that cannot be read, or a certificate with other names than the present one."""
+        """A listener's TLS context with changed settings.
+
+        Raises SecurityError if a store cannot be read, or the certificate has other names than the present one.
+        """
         security_settings = settings_of({**self._config.static, **settings}, listener)
         context = tls.server_context(security_settings)
         certificate_renewal.check(self._contexts[listener.name].chain, context.chain, security_settings)

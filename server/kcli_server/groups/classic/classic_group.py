@@ -252,7 +252,10 @@ class ClassicGroup:
     # checks
 
     def check_member(self, member_id: str, instance_id: str | None) -> None:
-        """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
+        """Check that the group has this member, and that the instance id is its own.
+
+        Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+        """
         if instance_id is not None:
             owner_id = self.static_members.get(instance_id)
             if owner_id is None:
@@ -271,7 +274,9 @@ class ClassicGroup:
         transactional: bool,
         partitions: Iterable[tuple[str, int]] = (),
     ) -> None:
-        """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS.
+        """Check that a member of this generation may commit offsets now.
+
+        Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS.
 
         While the group is empty, a commit needs no generation: it comes from a tool, or a consumer that assigns itself.
         """
@@ -290,12 +295,12 @@ class ClassicGroup:
         """Any client may read the offsets of a classic group."""
 
     def check_delete(self) -> None:
-        """Raises Rejected(NON_EMPTY_GROUP)."""
+        """Check that the group has no members, so that it can be deleted. Raises Rejected(NON_EMPTY_GROUP)."""
         if not self.is_empty:
             raise Rejected(ErrorCode.NON_EMPTY_GROUP)
 
     def check_offset_delete(self) -> None:
-        """Raises Rejected(NON_EMPTY_GROUP): the group has members whose subscriptions cannot be read."""
+        """Check that the subscriptions of all members can be read. Raises Rejected(NON_EMPTY_GROUP)."""
         if not self.is_empty and self.protocol_type != CONSUMER_PROTOCOL:
             raise Rejected(ErrorCode.NON_EMPTY_GROUP)
 

@@ -203,7 +203,10 @@ def _sync_success(group: ClassicGroup, assignment: bytes) -> SyncGroupResponse:
 def heartbeat(
     group: ClassicGroup, decision: DecisionBuilder, settings: GroupSettings, request: HeartbeatRequest
 ) -> ErrorCode:
-    """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION."""
+    """Restart a member's session, and answer whether it has to join again.
+
+    Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION.
+    """
     group.check_member(request.member_id, request.group_instance_id)
     if request.generation_id != group.generation:
         raise Rejected(ErrorCode.ILLEGAL_GENERATION)

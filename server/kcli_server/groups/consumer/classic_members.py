@@ -90,7 +90,10 @@ def join_group(
 
 
 def sync_group(group: ConsumerGroup, decision: DecisionBuilder, request: SyncGroupRequest) -> SyncGroupResponse:
-    """Raises Rejected: as `_require_classic_member`; INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS."""
+    """Give a classic member its assignment.
+
+    Raises Rejected as `_require_classic_member` does, and with INCONSISTENT_GROUP_PROTOCOL or REBALANCE_IN_PROGRESS.
+    """
     member, metadata = _require_classic_member(group, request)
     protocol = metadata.supported_protocols[0]
     if request.protocol_type not in (None, CONSUMER_PROTOCOL) or request.protocol_name not in (None, protocol.name):
@@ -110,7 +113,10 @@ def sync_group(group: ConsumerGroup, decision: DecisionBuilder, request: SyncGro
 def heartbeat(
     group: ConsumerGroup, decision: DecisionBuilder, settings: GroupSettings, request: HeartbeatRequest
 ) -> ErrorCode:
-    """Raises Rejected: as `_require_classic_member`."""
+    """Restart a classic member's session, and answer whether it has to join again.
+
+    Raises Rejected as `_require_classic_member` does.
+    """
     member, metadata = _require_classic_member(group, request)
     decision.set_timer((SESSION, group.group_id, member.member_id), metadata.session_timeout_ms)
     target_epoch = group.target_epoch
@@ -155,7 +161,10 @@ def leave_group(
 def _require_classic_member(
     group: ConsumerGroup, request: SyncGroupRequest | HeartbeatRequest
 ) -> tuple[ConsumerGroupMember, ClassicMember]:
-    """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION."""
+    """The sender of a request, which must use the classic protocol and know its epoch.
+
+    Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION.
+    """
     member = group.require_sender(request.member_id, request.group_instance_id)
     if member.classic_metadata is None:
         raise Rejected(ErrorCode.UNKNOWN_MEMBER_ID)

@@ -127,7 +127,10 @@ def _updated_member(
 
 
 def _leave(update: ConsumerGroupUpdate, request: ConsumerGroupHeartbeatRequest) -> ConsumerGroupHeartbeatResponse:
-    """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
+    """Remove a member, or record the absence of a static one.
+
+    Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+    """
     member = update.group.require_sender(request.member_id, request.instance_id)
     if request.member_epoch == STATIC_LEAVE_EPOCH:
         update.record_absence(member)

@@ -81,7 +81,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
     # members
 
     def check_max_size(self) -> None:
-        """Raises Rejected(GROUP_MAX_SIZE_REACHED)."""
+        """Check that the group has room for another member. Raises Rejected(GROUP_MAX_SIZE_REACHED)."""
         max_size = self.settings.consumer.max_size
         if len(self.group.members) >= max_size:
             message = f"The consumer group has reached its maximum capacity of {max_size} members."

@@ -86,7 +86,10 @@ def _upgrade_error(group_id: str, reason: str) -> Rejected:
 def _upgrade_member(
     group: ClassicGroup, member: ClassicGroupMember, topics: Mapping[str, Topic]
 ) -> ConsumerGroupMember:
-    """Raises Malformed; Rejected(GROUP_ID_NOT_FOUND): its assignor stores data that would be lost."""
+    """Convert a member of a classic group to one of a consumer group.
+
+    Raises Malformed, or Rejected(GROUP_ID_NOT_FOUND) if its assignor stores data that would be lost.
+    """
     # A new member may lack the group's protocol. All its protocols have the same topics.
     metadata = member.metadata(group.protocol) or member.protocols[0][1]
     subscription = consumer_protocol.read_subscription(metadata)

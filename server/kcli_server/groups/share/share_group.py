@@ -99,15 +99,15 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
         transactional: bool,
         partitions: Iterable[tuple[str, int]] = (),
     ) -> None:
-        """Raises Rejected(GROUP_ID_NOT_FOUND)."""
+        """Refuse with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
         raise self._no_offsets()
 
     def check_fetch(self, member_id: str | None, member_epoch: int) -> None:
-        """Raises Rejected(GROUP_ID_NOT_FOUND)."""
+        """Refuse with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
         raise self._no_offsets()
 
     def check_offset_delete(self) -> None:
-        """Raises Rejected(GROUP_ID_NOT_FOUND)."""
+        """Refuse with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
         raise self._no_offsets()
 
     # topics

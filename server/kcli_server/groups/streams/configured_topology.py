@@ -58,7 +58,10 @@ class _MismatchedTopics(Exception):
 
 
 def configure(topology: records.TopologyValue, existing: PartitionCountOf) -> ConfiguredTopology:
-    """Raises Rejected(STREAMS_INVALID_TOPOLOGY): no topics could ever fit this topology."""
+    """Fit a topology to the topics that exist.
+
+    Raises Rejected(STREAMS_INVALID_TOPOLOGY) if no topics could ever fit it.
+    """
     subtopologies = sorted(topology.subtopologies, key=lambda subtopology: subtopology.subtopology_id)
     sources = {name for subtopology in subtopologies for name in subtopology.source_topics}
     missing_sources = sorted(name for name in sources if existing(name) is None)
@@ -176,7 +179,10 @@ def _apply_copartitioning(
 
 
 def _task_count(subtopology: records.Subtopology, sizes: PartitionCounts, existing: PartitionCountOf) -> int:
-    """Raises Rejected(STREAMS_INVALID_TOPOLOGY)."""
+    """The number of a subtopology's tasks: the partitions of its largest input.
+
+    Raises Rejected(STREAMS_INVALID_TOPOLOGY).
+    """
     input_sizes = [existing(name) or sizes.get(name, 0) for name in input_topics(subtopology)]
     if not input_sizes:
         raise _invalid_topology(f"No source topics found for subtopology {subtopology.subtopology_id}")
@@ -186,7 +192,10 @@ def _task_count(subtopology: records.Subtopology, sizes: PartitionCounts, existi
 def _missing_internal_topics(
     subtopologies: Iterable[records.Subtopology], sizes: PartitionCounts, existing: PartitionCountOf
 ) -> list[CreatableTopic]:
-    """Raises _MismatchedTopics: a topic exists with another number of partitions."""
+    """The internal topics that have to be created.
+
+    Raises _MismatchedTopics if one exists with another number of partitions.
+    """
     internal_topics = {
         topic.name: topic
         for subtopology in subtopologies

@@ -109,7 +109,10 @@ def heartbeat(
 
 
 def _leave(update: StreamsGroupUpdate, request: messages.StreamsGroupHeartbeatRequest) -> StreamsHeartbeatResult:
-    """Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
+    """Remove a member, or record the absence of a static one.
+
+    Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+    """
     member = update.group.require_sender(request.member_id, request.instance_id)
     if request.member_epoch == STATIC_LEAVE_EPOCH:
         update.record_absence(member)
@@ -162,7 +165,10 @@ def _requesting_member(
 
 
 def _joining_member(update: StreamsGroupUpdate, member_id: str, instance_id: str | None) -> StreamsGroupMember:
-    """Raises Rejected: GROUP_MAX_SIZE_REACHED, UNRELEASED_INSTANCE_ID."""
+    """The member that joins: a known one, a new one, or the successor of a static one.
+
+    Raises Rejected: GROUP_MAX_SIZE_REACHED, UNRELEASED_INSTANCE_ID.
+    """
     group = update.group
     owner_id = None if instance_id is None else group.static_members.get(instance_id)
     if owner_id is not None and owner_id != member_id:
@@ -199,7 +205,7 @@ def _updated_member(
 
 
 def _check_tasks(configured: ConfiguredTopology, owned: Iterable[TaskCopy]) -> None:
-    """Raises Rejected(INVALID_REQUEST): the topology does not have such tasks."""
+    """Check that the topology has the tasks that a member owns. Raises Rejected(INVALID_REQUEST)."""
     for _, (subtopology, index) in owned if configured.is_ready else ():
         count = configured.task_counts.get(subtopology)
         if count is None:

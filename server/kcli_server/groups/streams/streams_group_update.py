@@ -48,7 +48,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
     # members
 
     def check_max_size(self) -> None:
-        """Raises Rejected(GROUP_MAX_SIZE_REACHED)."""
+        """Check that the group has room for another member. Raises Rejected(GROUP_MAX_SIZE_REACHED)."""
         max_size = self.settings.max_size
         if len(self.group.members) >= max_size:
             message = f"The streams group has reached its maximum capacity of {max_size} members."

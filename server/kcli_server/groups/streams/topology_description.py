@@ -58,7 +58,10 @@ def pause_ms(requests: int) -> int:
 
 
 def check_description(description: TopologyDescription) -> None:
-    """Raises Rejected(INVALID_REQUEST), in Kafka's words."""
+    """Check the types of the nodes in the description of a topology.
+
+    Raises Rejected(INVALID_REQUEST), in Kafka's words.
+    """
     nodes = [node for subtopology in description.subtopologies for node in subtopology.nodes]
     nodes += [node for store in description.global_stores for node in (store.source, store.processor)]
     unknown = next((node.node_type for node in nodes if node.node_type not in list(NodeType)), None)

@@ -37,7 +37,7 @@ class AclFilter:
     permission: int
 
     def check(self) -> None:
-        """Raises Rejected: the filter has an unknown code."""
+        """Check that all codes of the filter are known. Raises Rejected."""
         for code, enum in (
             (self.resource, Resource),
             (self.pattern, Pattern),
@@ -74,7 +74,7 @@ def matching_acls(image: Image, acl_filter: AclFilter) -> Iterator[AccessControl
 
 
 def check_acl_count(request: CreateAclsRequest) -> None:
-    """Raises Rejected: the request contains too many ACLs."""
+    """Check that a request does not create too many ACLs. Raises Rejected."""
     if len(request.creations) > MAX_RECORDS_A_REQUEST:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"At most {MAX_RECORDS_A_REQUEST} ACLs can be created at once")
 
@@ -185,7 +185,7 @@ def _acl_record(creation: AclCreation) -> AccessControlEntryRecord:
 
 
 def _check_host(host: str, metadata_version: int) -> None:
-    """Raises Rejected."""
+    """Check that the host of an ACL is not empty, and is a range only if the cluster supports that. Raises Rejected."""
     if not host:
         raise Rejected(ErrorCode.INVALID_REQUEST, "Host pattern cannot be null or empty")
     if not is_range(host):

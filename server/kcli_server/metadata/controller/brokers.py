@@ -94,7 +94,7 @@ def register_broker(
 def _check_registration(
     image: Image, request: BrokerRegistrationRequest, cluster_id: str, *, session_alive: bool
 ) -> None:
-    """Raises Rejected."""
+    """Check that a broker belongs to this cluster, and may register now. Raises Rejected."""
     if request.cluster_id != cluster_id:
         raise Rejected(
             ErrorCode.INCONSISTENT_CLUSTER_ID,
@@ -139,7 +139,7 @@ def _has_its_replicas(image: Image, former: Broker | None, request: BrokerRegist
 
 
 def _check_features(image: Image, features: Mapping[str, tuple[int, int]]) -> None:
-    """Raises Rejected."""
+    """Check that a broker supports the cluster's level of each feature. Raises Rejected."""
     if METADATA_VERSION not in features:
         raise Rejected(ErrorCode.INVALID_REGISTRATION, "Request features do not contain 'metadata.version'")
     for name, level in image.features.items():
@@ -153,7 +153,7 @@ def _check_features(image: Image, features: Mapping[str, tuple[int, int]]) -> No
 
 
 def _check_directories(image: Image, request: BrokerRegistrationRequest) -> None:
-    """Raises Rejected."""
+    """Check the ids of the log directories with which a broker registers. Raises Rejected."""
     if image.metadata_version < DIRECTORIES_SINCE:
         return
     directories = set(request.log_dirs)

@@ -97,7 +97,7 @@ def _quota_types(entity: Entity) -> QuotaTypes:
 
 
 def _check_value(quota_types: QuotaTypes, op: OpData) -> None:
-    """Raises Rejected."""
+    """Check that a quota is known, and that its value is a positive number of its type. Raises Rejected."""
     if op.key not in quota_types:
         raise _invalid_request(f"Invalid configuration key {op.key}")
     if not isfinite(op.value):

@@ -107,7 +107,7 @@ def _alter_resources(
 
 
 def _refuse_nulls(names: Iterable[str]) -> None:
-    """Raises Rejected: there are names of settings whose value is null."""
+    """Refuse the request if there are any of these settings, whose values are null. Raises Rejected."""
     listed = ", ".join(names)
     if listed:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Null value not supported for : {listed}")
@@ -194,7 +194,7 @@ def _find_setting(resource_type: int, name: str) -> Setting | None:
 def _alter_resource(
     image: Image, static: StaticSettings, type_: int, name: str, changes: Changes
 ) -> tuple[Record, ...]:
-    """Raises Rejected."""
+    """Check the changes to the settings of one resource, and return their records. Raises Rejected."""
     _check_resource(image, type_, name)
     _check_min_insync(image, type_, name, changes)
     if type_ == ResourceType.BROKER and changes.get(CORDONED) is not None and image.metadata_version < CORDONED_SINCE:
@@ -288,7 +288,7 @@ def _check_resource(image: Image, type_: int, name: str) -> None:
 
 
 def _check_node(image: Image, name: str) -> None:
-    """Raises Rejected."""
+    """Check the id of the node whose settings are to change. Raises Rejected."""
     try:
         node_id = int(name)
     except ValueError:

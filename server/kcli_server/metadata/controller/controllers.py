@@ -21,7 +21,7 @@ from kcli_server.model.features import CONTROLLER_REGISTRATION_SINCE, CONTROLLER
 def register_controller(
     image: Image, request: ControllerRegistrationRequest
 ) -> ControllerResult[ControllerRegistrationResponse]:
-    """Raises Rejected(UNSUPPORTED_VERSION)."""
+    """Record the registration of a controller. Raises Rejected(UNSUPPORTED_VERSION)."""
     if image.metadata_version < CONTROLLER_REGISTRATION_SINCE:
         raise Rejected(
             ErrorCode.UNSUPPORTED_VERSION,
@@ -40,7 +40,10 @@ def register_controller(
 def unregister_controller(
     image: Image, request: UnregisterControllerRequest, *, active_id: NodeId
 ) -> ControllerResult[UnregisterControllerResponse]:
-    """Raises Rejected: CONTROLLER_ID_NOT_REGISTERED, INVALID_REQUEST, UNSUPPORTED_VERSION."""
+    """Remove the registration of a controller that is not the active one.
+
+    Raises Rejected: CONTROLLER_ID_NOT_REGISTERED, INVALID_REQUEST, UNSUPPORTED_VERSION.
+    """
     controller_id = NodeId(request.controller_id)
     if controller_id == active_id:
         raise Rejected(ErrorCode.INVALID_REQUEST, "Controller cannot unregister itself while it is active.")

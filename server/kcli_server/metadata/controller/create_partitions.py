@@ -56,7 +56,7 @@ def add_partitions(
 def _new_partition_records(
     image: Image, request: CreatePartitionsTopic, random_below: RandomBelow
 ) -> tuple[PartitionRecord, ...]:
-    """Raises Rejected."""
+    """The records of the partitions that are added to a topic. Raises Rejected."""
     topic = image.topics.get(request.name)
     if topic is None:
         raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)

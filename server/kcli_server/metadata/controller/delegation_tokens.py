@@ -27,7 +27,7 @@ class TokenLifetimes(NamedTuple):
     expiry_ms: int
 
     def key(self) -> str:
-        """Raises Rejected(DELEGATION_TOKEN_AUTH_DISABLED)."""
+        """The secret with which tokens are signed. Raises Rejected(DELEGATION_TOKEN_AUTH_DISABLED)."""
         if self.secret is None:
             raise Rejected(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
         return self.secret
@@ -103,7 +103,10 @@ def remove_expired_tokens(image: Image, now_ms: int) -> ControllerResult[bool]:
 
 
 def _require_token(image: Image, lifetimes: TokenLifetimes, principal: str, hmac: bytes) -> DelegationTokenRecord:
-    """Raises Rejected: DELEGATION_TOKEN_NOT_FOUND, DELEGATION_TOKEN_OWNER_MISMATCH."""
+    """The token with this HMAC, which the principal must own or be allowed to renew.
+
+    Raises Rejected: DELEGATION_TOKEN_NOT_FOUND, DELEGATION_TOKEN_OWNER_MISMATCH.
+    """
     record = find_token(image, lifetimes.key(), hmac)
     if record is None:
         raise Rejected(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
@@ -113,7 +116,7 @@ def _require_token(image: Image, lifetimes: TokenLifetimes, principal: str, hmac
 
 
 def _check_not_expired(record: DelegationTokenRecord, now_ms: int) -> None:
-    """Raises Rejected(DELEGATION_TOKEN_EXPIRED)."""
+    """Check that a token is still valid. Raises Rejected(DELEGATION_TOKEN_EXPIRED)."""
     if min(record.max_timestamp, record.expiration_timestamp) < now_ms:
         raise Rejected(ErrorCode.DELEGATION_TOKEN_EXPIRED)
 

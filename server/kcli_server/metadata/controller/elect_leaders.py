@@ -75,7 +75,7 @@ def elect_leaders(
 
 
 def _election_type(request: ElectLeadersRequest) -> Election:
-    """Raises Rejected."""
+    """The kind of election that a request asks for. Raises Rejected."""
     election = ELECTION_TYPES.get(request.election_type)
     if election is None:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Unknown election type {request.election_type}")
@@ -108,7 +108,7 @@ def _requested_partitions(image: Image, request: ElectLeadersRequest) -> Iterato
 def _elect(
     image: Image, name: str, index: int, election: Election, rules: ElectionRules | None
 ) -> PartitionChangeRecord:
-    """Raises Rejected."""
+    """The record that gives one partition a new leader. Raises Rejected."""
     topic = image.topics.get(name)
     if topic is None or rules is None:
         raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"No such topic as {name}")

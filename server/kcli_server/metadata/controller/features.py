@@ -160,7 +160,10 @@ def _range_error(node: str, levels: tuple[int, int] | None, level: int) -> Itera
 
 
 def _check_metadata_downgrade(current: int, level: int, *, is_unsafe: bool) -> None:
-    """Raises Rejected(INVALID_UPDATE_VERSION)."""
+    """Check that no level which the downgrade gives up has changed the format of the metadata.
+
+    Raises Rejected(INVALID_UPDATE_VERSION).
+    """
     if not any(version in CHANGED_METADATA for version in range(level + 1, current + 1)):
         return
     reason = (

@@ -25,7 +25,10 @@ Replicas = tuple[NodeId, ...]
 def place_partitions(
     image: Image, topic_id: TopicId, first_index: int, count: int, replication_factor: int, random_below: RandomBelow
 ) -> tuple[PartitionRecord, ...]:
-    """Raises Rejected(INVALID_REPLICATION_FACTOR)."""
+    """Choose the brokers of new partitions, and return the records of these partitions.
+
+    Raises Rejected(INVALID_REPLICATION_FACTOR).
+    """
     try:
         replica_lists = place_replicas(usable_brokers(image), count, replication_factor, random_below)
     except Rejected as error:

@@ -151,7 +151,7 @@ def is_reassigning(partition: Partition) -> bool:
 
 
 def _check_replication_factor(partition: Partition, replicas: Sequence[int]) -> None:
-    """Raises Rejected(INVALID_REPLICATION_FACTOR)."""
+    """Check that a reassignment keeps the replication factor. Raises Rejected(INVALID_REPLICATION_FACTOR)."""
     factor = len({*partition.replicas} - {*partition.removing_replicas})
     if factor != len(replicas):
         raise Rejected(

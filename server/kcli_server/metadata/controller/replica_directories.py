@@ -64,7 +64,7 @@ def assign_directories(
 def _assign_directory(
     image: Image, static: StaticSettings, broker_id: NodeId, directory: UUID, topic_id: TopicId, index: int
 ) -> Sequence[PartitionChangeRecord]:
-    """Raises Rejected."""
+    """The records that note in which directory a broker has its replica of a partition. Raises Rejected."""
     topic = image.topic_of(topic_id)
     if topic is None:
         raise Rejected(ErrorCode.UNKNOWN_TOPIC_ID)

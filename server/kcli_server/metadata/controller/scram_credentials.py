@@ -66,7 +66,7 @@ def alter_scram_credentials(
 
 
 def _credential_record(image: Image, change: Change) -> Record:
-    """Raises Rejected."""
+    """Check the update or deletion of a credential, and return its record. Raises Rejected."""
     if not change.name:
         raise Rejected(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Username must not be empty")
     algorithm = ALGORITHMS.get(change.mechanism)

@@ -119,7 +119,7 @@ def check_new_topic_name(image: Image, name: str, colliding_topic: str | None) -
 
 
 def _config_records(image: Image, static: StaticSettings, topic: CreatableTopic) -> tuple[Record, ...]:
-    """Raises Rejected."""
+    """Check the settings of a new topic, and return their records. Raises Rejected."""
     null_names = [config.name for config in topic.configs if config.value is None]
     if null_names:
         raise Rejected(ErrorCode.INVALID_CONFIG, f"Null value not supported for topic configs: {','.join(null_names)}")
@@ -135,7 +135,10 @@ def _partition_records(
     random_below: RandomBelow,
     max_partitions: int,
 ) -> tuple[PartitionRecord, ...]:
-    """Raises Rejected."""
+    """The records of a new topic's partitions, on the brokers that the request names or on chosen ones.
+
+    Raises Rejected.
+    """
     if len(topic.assignments) > max_partitions:
         raise Rejected(ErrorCode.POLICY_VIOLATION, TOO_MANY)
     if topic.assignments:

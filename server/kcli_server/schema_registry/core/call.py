@@ -51,7 +51,7 @@ class Call:
     max_schema_bytes: int = MAX_INT
 
     def findings(self, examinations: Sequence[Examination]) -> list[Finding]:
-        """Raises NeedsExamination."""
+        """The result of each examination. Raises NeedsExamination with those that have not been made yet."""
         findings = {examination: self.known_finding(examination) for examination in examinations}
         if missing := [examination for examination, finding in findings.items() if finding is None]:
             raise NeedsExamination(missing)
@@ -71,7 +71,7 @@ class Call:
 
     @property
     def version(self) -> int:
-        """Raises RegistryError."""
+        """The version in the request's path: a number from 1 on, or LATEST. Raises RegistryError."""
         text = self.path["version"]
         number = LATEST if text.strip().lower() == "latest" else parse_int(text)
         if number is None or (number < 1 and number != LATEST):

@@ -20,7 +20,7 @@ class Metadata:
 
     @classmethod
     def read(cls, fields: Fields | None) -> "Metadata | None":
-        """Raises Malformed."""
+        """Read the metadata of a schema from its JSON fields. Raises Malformed."""
         if fields is None:
             return None
         tags = fields.child("tags") or Fields({}, "tags")
@@ -91,7 +91,7 @@ class RuleSet:
 
     @classmethod
     def read(cls, fields: Fields | None) -> "RuleSet | None":
-        """Raises Malformed."""
+        """Read the rules of a schema from their JSON fields. Raises Malformed."""
         if fields is None:
             return None
         rules = {phase: [Rule.read(rule) for rule in fields.children(phase)] for phase in _MODES_BY_PHASE}
@@ -112,7 +112,7 @@ class RuleSet:
         return any(rule.texts["type"] == rule_type for rules in self.rules.values() for rule in rules)
 
     def check_valid(self) -> None:
-        """Raises RegistryError."""
+        """Check that each rule has a name of its own, a type, and a mode that fits its phase. Raises RegistryError."""
         names = set[str]()
         for phase, modes in _MODES_BY_PHASE.items():
             for rule in self.rules[phase]:

@@ -19,7 +19,7 @@ def invalid_schema(schema_type: str, reason: str) -> RegistryError:
 
 
 def referenced_version(state: RegistryState, subject: str, reference: Reference, *, deleted: bool) -> Version:
-    """Raises RegistryError."""
+    """The version that a reference in a schema of `subject` names. Raises RegistryError."""
     target = reference.target(subject)
     version = state.version(*target, deleted=deleted)
     if version is None:
@@ -29,7 +29,10 @@ def referenced_version(state: RegistryState, subject: str, reference: Reference,
 
 
 def source_of(state: RegistryState, subject: str, schema: Schema) -> Source:
-    """Raises RegistryError: its type is unknown, or a schema that it refers to is missing."""
+    """A schema with all that it refers to, directly or not.
+
+    Raises RegistryError if its type is unknown, or one of them is missing.
+    """
     if schema.type not in TYPES:
         raise RegistryError(Code.INVALID_SCHEMA, f"Invalid schema type {schema.type}")
     imports, visited_names = list[tuple[str, str]](), set[str]()
@@ -49,7 +52,7 @@ def source_of(state: RegistryState, subject: str, schema: Schema) -> Source:
 
 
 def rewrite(call: Call, source: Source, style: Style) -> str:
-    """Raises RegistryError: the schema is invalid; NeedsExamination."""
+    """The text of a schema in this style. Raises NeedsExamination, or RegistryError if the schema is invalid."""
     (finding,) = call.findings([Rewrite(source, style)])
     if finding.error is not None:
         raise invalid_schema(source.type, finding.error)

@@ -132,7 +132,10 @@ class RegistryState:
             self._other_spellings.setdefault(own_key, {})[entry.key] = None
 
     def _with_free_id(self, version: Version) -> Version:
-        """Raises ValueError: another version has its id, and another text. A version itself may be written again."""
+        """Return the version, unless another version has its id with another text.
+
+        Raises ValueError then. A version itself may be written again.
+        """
         owners = self._by_id.get((version.context, version.id), {})
         if owners and version.key not in owners:
             subject, number = next(iter(owners))

@@ -50,6 +50,6 @@ def has_prefix(subject: str, prefix: str) -> bool:
 
 
 def check_valid(subject: str) -> None:
-    """Raises RegistryError."""
+    """Check that a subject has no control characters and no reserved name. Raises RegistryError."""
     if _CONTROL_CHARACTERS.search(subject) or split(subject)[1] in _RESERVED:
         raise RegistryError(Code.INVALID_SUBJECT, f"The specified subject '{subject}' is not a valid.")

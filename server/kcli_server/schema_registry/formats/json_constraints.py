@@ -83,7 +83,7 @@ class Constraint:
         return value if isinstance(value, Decimal) else None
 
     def check_references(self) -> None:
-        """Raises InvalidSchema: the target of a `$ref` that can be reached from here is missing."""
+        """Check that each `$ref` that can be reached from here has its target. Raises InvalidSchema."""
         visited, pending = {self}, [self]
         while pending:
             for child in pending.pop()._children():
@@ -150,7 +150,7 @@ class _Scope:
 
 
 def load(source: Source) -> Constraint:
-    """Raises InvalidSchema, as the methods of the constraints."""
+    """Parse a JSON schema with its imports. Raises InvalidSchema, as the methods of the constraints do."""
     document = json_text.with_shared_definitions(json_text.parse(source.text, Decimal))
     imports = {name: json_text.with_shared_definitions(json_text.parse(text, Decimal)) for name, text in source.imports}
     try:
