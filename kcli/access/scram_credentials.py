@@ -11,7 +11,7 @@ SALT_BYTES = 24
 
 
 def new_credential(mechanism: str, iterations: int, password: str) -> NewScram:
-    """Raises Failure: the password is empty, or not text."""
+    """Hash a password with a new salt. Raises Failure if the password is empty, or not text."""
     salt = secrets.token_bytes(SALT_BYTES)
     salted = hashlib.pbkdf2_hmac(SCRAM[mechanism], new_password(password), salt, iterations)
     return NewScram(mechanism, iterations, salt, salted)

@@ -24,7 +24,7 @@ class LocalCluster:
     """Call methods that change something inside `locked()`."""
 
     def __init__(self, path: str) -> None:
-        """Raises Failure: server.properties could not name this folder."""
+        """Name the cluster in this folder. Raises Failure if server.properties could not contain its path."""
         self.path = os.path.abspath(path)
         _check_path(self.path)
 
@@ -190,7 +190,7 @@ class LocalCluster:
 
 
 def _check_path(path: str) -> None:
-    """Raises Failure: log.dirs in server.properties cannot contain such a path."""
+    """Check that log.dirs in server.properties can contain this path. Raises Failure."""
     problem = "a comma" if "," in path else "a control character" if any(ord(char) < 32 for char in path) else None
     try:
         path.encode()

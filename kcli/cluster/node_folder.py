@@ -166,7 +166,10 @@ class NodeFolder:
         return True
 
     def _process(self) -> Process | None:
-        """Raises Failure: the node runs, and its process is not visible from here."""
+        """The node's process, if it has one.
+
+        Raises Failure if the node runs, and its process is not visible from here.
+        """
         record = process_record.read_record(self._process_record)
         if record and record.is_visible:
             return record.process

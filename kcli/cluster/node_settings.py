@@ -341,7 +341,7 @@ def registry_urls(nodes: Sequence[Node]) -> dict[int, str]:
 
 
 def check_counts(nodes: Sequence[Node], brokers: int | None, controllers: int | None) -> None:
-    """Raises Failure: an existing cluster cannot get these numbers of nodes, as only brokers can be added."""
+    """Check that an existing cluster can get these numbers of nodes: only brokers can be added. Raises Failure."""
     current_brokers = sum(BROKER in node.roles for node in nodes)
     if brokers is not None and brokers < current_brokers:
         raise Failure(
@@ -357,7 +357,7 @@ def check_counts(nodes: Sequence[Node], brokers: int | None, controllers: int | 
 
 
 def check_removable(nodes: Sequence[Node], ids: Collection[int]) -> None:
-    """Raises Failure: the cluster cannot do without these nodes."""
+    """Check that the cluster can do without these nodes. Raises Failure."""
     for node in nodes:
         if node.id in ids and CONTROLLER in node.roles:
             raise Failure(

@@ -82,7 +82,7 @@ def _handle_startup_event(waiting: dict[StartingServer, NodeFolder], progress: P
 
 
 def _check_majority(folder: NodeFolder) -> None:
-    """Raises Failure: a node waits for a majority of the controllers, and too few of them run."""
+    """Check that a majority of the controllers runs, for which a starting node waits. Raises Failure."""
     cluster = _cluster_of(folder)
     controllers = [other for other in cluster.folders() if node_settings.CONTROLLER in read_node(other).roles]
     missing = [str(other.node) for other in controllers if other.state().status not in (RUNNING, STOPPING)]
@@ -95,7 +95,7 @@ def _check_majority(folder: NodeFolder) -> None:
 
 
 def _check_identity(folder: NodeFolder) -> None:
-    """Raises PortTaken: a server other than this node answers at the node's port."""
+    """Check that no other server answers at the node's port. Raises PortTaken."""
     node = read_node(folder)
     if node.port is None:
         return
@@ -128,7 +128,7 @@ def kill_nodes(folders: Sequence[NodeFolder]) -> None:
 
 
 def check_ports(nodes: Sequence[LocalNode], cluster: LocalCluster, patience_s: float = 0) -> None:
-    """Raises PortTaken: a port that a node needs is in use, and still is after `patience_s`."""
+    """Wait up to `patience_s` until the ports that the nodes need are free. Raises PortTaken."""
     deadline = time.monotonic() + patience_s
     for node in nodes:
         while problem := port_conflict(node):
@@ -145,7 +145,7 @@ def _cluster_of(folder: NodeFolder) -> LocalCluster:
 
 
 def check_names(nodes: Sequence[LocalNode]) -> None:
-    """Raises Failure: an advertised host name does not resolve, so that brokers could not connect to one another."""
+    """Check that the advertised host names resolve, so that brokers can connect to one another. Raises Failure."""
     if sum(node.port is not None for node in nodes) > 1:
         for name in {node.advertised for node in nodes if node.advertised}:
             ports.resolve_host(name)
@@ -181,7 +181,7 @@ def dir_option(cluster: LocalCluster) -> str:
 
 
 def read_node(folder: NodeFolder) -> LocalNode:
-    """Raises Failure: its settings are not in the form that kcli cluster writes."""
+    """Read a node from its settings. Raises Failure if they are not in the form that kcli cluster writes."""
     try:
         return node_settings.node_of(folder.load_settings())
     except (KeyError, ValueError) as error:

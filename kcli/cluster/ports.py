@@ -204,7 +204,7 @@ def _response(host: str, port: int, login: Mapping[str, str], request: bytes) ->
 
 
 def _connect(host: str, port: int, login: Mapping[str, str]) -> socket.socket:
-    """Raises OSError, Failure."""
+    """Connect to a node, and log in if the cluster is secured. Raises OSError, Failure."""
     if not login:
         return socket.create_connection((host, port), RESPONSE_S)
     from kcli.client.transport import sockets  # only for secured clusters

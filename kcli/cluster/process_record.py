@@ -42,7 +42,7 @@ def create_record(process: Process, folder: str, log_start: int) -> ProcessRecor
 
 
 def write_record(path: str, record: ProcessRecord) -> None:
-    """Raises Failure."""
+    """Write the file that says which process a node has. Raises Failure."""
     lines = [
         f"{record.process.pid} {record.process.started}",
         f"{FOLDER} {record.folder}",

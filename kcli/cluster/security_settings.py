@@ -69,7 +69,7 @@ def authority_of(settings: Mapping[str, str]) -> str:
 
 
 def check_user(name: str) -> None:
-    """Raises Failure: no user can have this name."""
+    """Check that a new user can have this name. Raises Failure."""
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._@-]*", name):
         raise Failure(f"'{name}' is no name for a user.", "A name consists of letters, digits, and . _ @ -")
     if name in (NODE, ADMIN):

@@ -230,7 +230,7 @@ class _Typed(NamedTuple):
         return self.controllers if self.servers is None else self.servers
 
     def connection(self) -> Connection:
-        """Raises Setup."""
+        """The connection to the brokers or the controllers that the options name. Raises Setup."""
         only_controllers = self.servers is None and self.controllers is not None
         return options.connect_to(self.address, self.config, self.properties, controllers=only_controllers)
 

@@ -197,7 +197,10 @@ def connect_to(
 
 
 def _wait_for_names(connection: Connection) -> None:
-    """Raises Failure: the time-out is invalid, or no name of a bootstrap server is known by then."""
+    """Wait until the name of a bootstrap server resolves, if the settings ask for that.
+
+    Raises Failure if the time-out is invalid, or has passed.
+    """
     from kcli.client.pipeline.client_settings import LONG as LONG_BITS  # few calls have this setting
     from kcli.client.pipeline.client_settings import TypedSettings
     from kcli.client.transport import bootstrap_names

@@ -150,7 +150,7 @@ def command_of_class(words: Sequence[str]) -> list[str]:
 
 
 def refuse_unsupported_script(typed: str, name: str) -> None:
-    """Raises Usage: `typed` is a script of Kafka for which kcli has no command.
+    """Refuse `typed` if it is a script of Kafka for which kcli has no command. Raises Usage.
 
     name  the script's name without `kafka-` and `.sh`
     """

@@ -120,7 +120,7 @@ def _offsets_in_topic(
 
 
 def _partitions(admin: Admin, name: str, only: int | None) -> list[TopicPartition]:
-    """Raises Failure: the topic or the partition does not exist."""
+    """All partitions of a topic, or only one. Raises Failure if the topic or the partition does not exist."""
     keys = [(name, partition.id) for topic in admin.describe_topics([name]) for partition in topic.partitions]
     if not keys:
         raise Failure(f"Topic '{name}' does not exist", did_you_mean(name, (row.name for row in admin.list_topics())))

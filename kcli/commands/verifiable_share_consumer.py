@@ -114,7 +114,7 @@ class _ShareRun(VerifiableRun):
         self._reader: ShareReader | None = None
 
     def _set_offset_reset(self, connection: Connection) -> None:
-        """Raises Failure."""
+        """Set share.auto.offset.reset of the group. Raises Failure."""
         if self._offset_reset not in RESETS:
             raise Failure(
                 f"Unsupported strategy for ShareGroup: {self._offset_reset}", f"Choose from {', '.join(RESETS)}."

@@ -90,7 +90,7 @@ def load_yaml(path: str, schema: str) -> Any:
 
 
 def read_bytes(path: str, most: int, advice: str) -> bytes:
-    """Raises Setup: the file cannot be read, or is too large."""
+    """Read a file of at most `most` bytes. Raises Setup if it cannot be read, or is larger."""
     try:
         with open(path, "rb") as file:
             data = file.read(most + 1)
@@ -119,7 +119,7 @@ def _not_text(data: bytes, error: UnicodeDecodeError) -> ValueError:
 
 
 def check(value: Any, schema: str, named: str, sound_item: Callable[[Any], bool] | None = None) -> None:
-    """Raises Setup: the value does not match schemas/`schema`.schema.json."""
+    """Check that a value matches schemas/`schema`.schema.json. Raises Setup."""
     import jsonschema  # takes 60 ms
 
     validator_type = jsonschema.Draft202012Validator
@@ -141,7 +141,7 @@ def check(value: Any, schema: str, named: str, sound_item: Callable[[Any], bool]
 
 
 def _value(text: bytes) -> Any:
-    """Raises ValueError."""
+    """Parse JSON in UTF-8, UTF-16 or UTF-32. Raises ValueError."""
     try:
         document = text.decode(json.detect_encoding(text))
     except UnicodeDecodeError as error:

@@ -31,7 +31,7 @@ class Extent(NamedTuple):
     depth: int
 
     def check(self, line: int | None = None) -> None:
-        """Raises InvalidYaml: it is too large."""
+        """Check the number of values, the characters and the depth against their limits. Raises InvalidYaml."""
         if self.values > MAX_VALUES:
             raise InvalidYaml(f"it has more than {MAX_VALUES} values", line)
         if self.characters > MAX_CHARACTERS:
@@ -72,7 +72,7 @@ class _Loader(yaml.SafeLoader):
 
 
 def read_yaml(text: str) -> Any:
-    """Raises InvalidYaml."""
+    """Parse a YAML text of limited size into plain values. Raises InvalidYaml."""
     try:
         value = yaml.load(text, _Loader)
         _check_size(value)
@@ -94,7 +94,10 @@ def value_of(node: Any) -> Any:
 
 
 def _check_size(value: Any) -> None:
-    """Raises InvalidYaml: a value is too large, counting each use of an alias, or contains itself."""
+    """Check that a value does not contain itself and is not too large, counting each use of an alias.
+
+    Raises InvalidYaml.
+    """
     extents: dict[int, Extent] = {}
     in_progress: set[int] = set()
 

@@ -32,7 +32,7 @@ STREAMS = GroupKind("streams", STREAMS_TYPE, plan.STREAMS_STATES, 89)
 
 @contextmanager
 def explain_unsupported(kind: GroupKind) -> Iterator[None]:
-    """Raises Setup if brokers do not support a request: then the cluster has no groups of this kind."""
+    """Turn UNSUPPORTED_VERSION into a Setup error which says that the cluster has no groups of this kind."""
     try:
         yield
     except Refused as refused:

@@ -67,14 +67,14 @@ class SegmentBatch(NamedTuple):
 
     @property
     def last_offset(self) -> int:
-        """Raises Unreadable."""
+        """The offset of the last record, in any message format. Raises UnreadableBatch."""
         if self.magic >= MAGIC:
             return self.head().last_offset
         offset: int = _OFFSET(self.chunk, self.at)[0]
         return offset
 
     def head(self) -> Header:
-        """Raises Unreadable: the file ends within the header."""
+        """The header of the batch. Raises UnreadableBatch if the file ends within it."""
         if len(self.chunk) - self.at < HEADER_SIZE:
             raise UnreadableBatch(f"Expected to read {HEADER_SIZE} bytes, but reached end of file")
         return header(self.chunk, self.at)
@@ -107,7 +107,7 @@ def _int(number: int) -> int:
 
 
 def codec_name(attributes: int) -> str:
-    """Raises Unreadable."""
+    """The name of the compression in the attributes of a batch. Raises UnreadableBatch."""
     codec = attributes & CODEC_MASK
     if codec >= len(CODECS):
         raise UnreadableBatch(f"Unknown compression type id: {codec}")

@@ -85,7 +85,10 @@ def decompressed_records(batch: SegmentBatch, head: Header) -> bytes:
 
 
 def decompress_in_kafkas_words(codec: int, data: memoryview, before: str) -> bytes:
-    """Raises UnreadableBatch with Kafka's message if it has one, after the text `before`."""
+    """Decompress the records of a batch.
+
+    Raises UnreadableBatch with Kafka's message if it has one, after the text `before`.
+    """
     try:
         return decoding.decompress_records(codec, data)
     except Failure as failure:

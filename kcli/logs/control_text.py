@@ -9,7 +9,7 @@ SEPARATORS = {LEADER_CHANGE: ": "}
 
 
 def control_text(record: DumpedRecord) -> str:
-    """Raises Failure: it cannot be read."""
+    """A control record as Kafka's tool prints it. Raises Failure if it cannot be read."""
     type_number, name, data = control_records.read_control_record(record.key, record.value)
     if data is None:
         return f" controlType: {name}({type_number})"

@@ -57,7 +57,7 @@ class Comparison(NamedTuple):
 
 
 def compare_replicas(first_replica: Sequence[Segment], second_replica: Sequence[Segment]) -> Comparison:
-    """Raises Failure: a file cannot be read."""
+    """Compare two replicas batch by batch, up to their first difference. Raises Failure if a file cannot be read."""
     start = same_until = max(first_replica[0].base, second_replica[0].base)
     ends = _end(first_replica), _end(second_replica)
     for first, second in zip_longest(batches_from(first_replica, start), batches_from(second_replica, start)):

@@ -17,7 +17,7 @@ NONE = -1
 
 
 def record_objects(batch: SegmentBatch, path: str, contents: ContentFormat) -> Iterator[dict[str, Any]]:
-    """Raises DamagedFile after the records before the invalid one."""
+    """Yield a JSON object for each record of a batch. Raises DamagedFile after the records before the invalid one."""
     try:
         if batch.magic < MAGIC:
             message = old_messages.read_message(bytes(batch.whole))

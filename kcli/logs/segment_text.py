@@ -182,7 +182,7 @@ def _contents_text(characters: str, key: int, key_end: int, value: int, value_en
 
 
 def _utf8(text: bytes) -> bytes:
-    """Raises UnicodeDecodeError: Java would print some of the bytes differently."""
+    """Return the bytes if they are UTF-8. Raises UnicodeDecodeError for others, which Java prints differently."""
     if not text.isascii():
         text.decode()
     return text

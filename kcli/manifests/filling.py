@@ -17,7 +17,7 @@ from kcli.report import Report
 
 
 class Filling:
-    """Raises Setup: the files have mistakes."""
+    """The manifest that a new cluster is to get. Raises Setup if the files have mistakes."""
 
     def __init__(self, paths: Sequence[str]) -> None:
         self._paths, self._manifest = paths, files.load(paths)

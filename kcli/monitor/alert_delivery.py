@@ -75,7 +75,10 @@ class AlertDelivery:
 
 
 def _run_program(program: Sequence[str], document: bytes) -> None:
-    """Raises Undelivered. Processes that a successful program leaves in the background keep running."""
+    """Run a program with the alert as its input.
+
+    Raises Undelivered. Processes that a successful program leaves in the background keep running.
+    """
     with tempfile.TemporaryFile() as errors:  # a pipe would stay open as long as a background process runs
         try:
             process = subprocess.Popen(

@@ -45,7 +45,7 @@ class Access(NamedTuple):
     key: str | None = None
 
     def editor(self, request: Request) -> Editor:
-        """Raises ChangesNotAllowed, with what the user can do."""
+        """Who makes the change that a request asks for. Raises ChangesNotAllowed, with what the user can do."""
         user: User | None = request.scope.get("user")
         if not self.allows_changes:
             raise ChangesNotAllowed("This monitor does not allow changes", "Start it with --allow-changes.")

@@ -121,7 +121,7 @@ class ClusterQueries:
         return limited(letter_events(self._cluster, fields), self._letter_reads, refusal)
 
     def require_topic(self, name: str) -> None:
-        """Raises NotFound, unless the cluster has this topic now; it may be newer than the last poll."""
+        """Check that the cluster has this topic now; it may be newer than the last poll. Raises NotFound."""
         with self._admin() as admin:
             if not LEGAL.fullmatch(name) or not admin.describe_topics([name]):
                 raise NotFound(f"There is no topic {name}")

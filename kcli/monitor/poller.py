@@ -41,7 +41,7 @@ class Poller:
         self._pieces: dict[TopicPartition, tuple[tuple[int, ...], list[LogPiece]]] = {}
 
     def poll(self) -> Poll:
-        """Raises Unreachable, Refused: the cluster as a whole does not answer."""
+        """Read the state of the cluster. Raises Unreachable or Refused if the cluster as a whole does not answer."""
         with self._admin.within(REQUEST_TIMEOUT_MS):
             return self._poll(self._admin, {})
 

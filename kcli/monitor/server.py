@@ -156,7 +156,10 @@ def _access(passwords: Passwords | None, *, allow_changes: bool) -> Access:
 
 
 def _load_passwords(address: ListenAddress) -> Passwords | None:
-    """Raises Setup: other machines can connect, but there is no password, or no TLS to protect it."""
+    """Read the passwords of the page, if it has any.
+
+    Raises Setup if other machines can connect, but there is no password, or no TLS to protect it.
+    """
     if not is_loopback(address.host) and not (address.password_file and address.certificate):
         raise Setup(
             f"Other machines can connect to {address.host}: that requires a password and TLS",

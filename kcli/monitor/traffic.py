@@ -38,7 +38,7 @@ class TrafficRates(NamedTuple):
 
 
 def parse_counters(page: str, clock_ms: int) -> TrafficCounters:
-    """Raises ValueError: the text is not a page of metrics, or has no traffic counters."""
+    """Read the traffic counters from a page of metrics. Raises ValueError for a text that has none."""
     bytes_by_metric: dict[str, dict[str, float]] = {BYTES_IN: {}, BYTES_OUT: {}}
     requests, delays = 0.0, list[float]()
     for sample in (sample for family in text_string_to_metric_families(page) for sample in family.samples):

@@ -20,7 +20,7 @@ def create_default_topic(connection: Connection) -> None:
 
 
 def create_if_missing(connection: Connection, topic: NewTopic, before_creation: Callable[[], None]) -> None:
-    """Raises Failure."""
+    """Create a topic unless it exists. Raises Failure."""
     with options.open_admin(connection) as admin:
         if any(existing.name == topic.name for existing in admin.list_topics()):
             return

@@ -122,7 +122,7 @@ class _ProcessMessages:
         self._printed_notices: set[str] = set()
 
     def collect(self) -> None:
-        """Raises Failure: a process could not start, or ended early."""
+        """Take the reports of all processes until they end. Raises Failure if one could not start, or ended early."""
         while self._open:
             for pipe in wait(self._open):
                 assert isinstance(pipe, Pipe), "nothing else is waited for"

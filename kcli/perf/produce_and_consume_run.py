@@ -73,7 +73,10 @@ class ProduceAndConsumeRun:
         self._brokers_failure: Failure | None = None
 
     def run(self, count: int, throughput: float) -> ProduceAndConsumeResult:
-        """Raises Failure if it cannot start; later errors are in the result."""
+        """Write `count` records while reading them back.
+
+        Raises Failure if it cannot start; later errors are in the result.
+        """
         stopped: BaseException | None = None
         network_settings = NetworkSettings.of(self._connection.settings)
         with (

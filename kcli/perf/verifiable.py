@@ -62,7 +62,7 @@ class VerifiableRun(ABC):
 
     @abstractmethod
     def _read(self, connection: Connection, network: Network, stop: DeferredStop) -> None:
-        """Raises Stopped, Failure, OSError."""
+        """Consume records until the run ends. Raises Stopped, Failure, OSError."""
 
     @abstractmethod
     def _leave(self) -> None:

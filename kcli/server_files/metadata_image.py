@@ -127,7 +127,7 @@ class _Reading:
         self._unsaid: set[NodeId] = set()
 
     def found(self, path: str) -> LoadedImage:
-        """Raises Failure: there was nothing."""
+        """The image of all that was read, without an open transaction. Raises Failure if there was no metadata."""
         if self._invalid_records:
             more = f" ({len(self._invalid_records) - 1} more records as well)" if self._invalid_records[1:] else ""
             self.troubles.append(f"{self._invalid_records[0]}{more}")

@@ -119,7 +119,7 @@ def _host(text: str) -> tuple[str, str]:
 
 
 def check_quorum(*, is_controller: bool, static: bool, standalone: bool, voters: bool, no_voters: bool) -> None:
-    """Raises Failure: the options for the quorum do not match the configuration."""
+    """Check that the options for the quorum match the configuration. Raises Failure."""
     if standalone and not is_controller:
         raise Failure("You can only use --standalone on a controller.")
     if static and (standalone or voters):
@@ -138,7 +138,7 @@ def kind_of(directory: str, metadata_directory: str, node: int, voters: Sequence
 
 
 def check_formatted(directories: Iterable[LogDir], cluster_id: str, node: int) -> None:
-    """Raises Failure: a formatted directory belongs to another node or cluster."""
+    """Check that no formatted directory belongs to another node or cluster. Raises Failure."""
     owners: dict[str, str] = {}
     for directory in directories:
         if directory.kind == "broken":

@@ -22,7 +22,7 @@ class LongFraction(float):
 
 
 def loads(text: bytes) -> JsonValue:
-    """Raises ValueError."""
+    """Parse JSON without rounding long numbers. Raises ValueError."""
     value: JsonValue = orjson.loads(text)  # also the stricter of the two parsers
     if _LONG_NUMBER.search(text):
         try:

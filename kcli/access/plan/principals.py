@@ -4,7 +4,7 @@ from kcli.errors import Failure
 
 
 def parse_principal(text: str) -> str:
-    """Raises Failure: the principal has no type."""
+    """A principal without blanks around it. Raises Failure if it has no type."""
     text = text.strip()
     if ":" not in text:
         message = f"expected a string in format principalType:principalName but got {text}"

@@ -207,7 +207,7 @@ def _text(data: bytes, errors: str = "strict") -> str:
 
 
 def _toml(text: str) -> dict[str, Any]:
-    """Raises ValueError."""
+    """Parse a TOML text. Raises ValueError."""
     import tomllib  # most users do not have this file
 
     try:

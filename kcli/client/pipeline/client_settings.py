@@ -120,7 +120,7 @@ class NetworkSettings(NamedTuple):
 
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:
-        """Raises Failure."""
+        """Read the settings for connections and retries. Raises Failure."""
         properties, d = TypedSettings(texts), cls()
         read = properties.number
         request = read("request.timeout.ms", d.request_timeout_ms)
@@ -234,7 +234,10 @@ def _check_allocation_strategy(texts: Mapping[str, str]) -> None:
 
 
 def _preferred_rack(properties: TypedSettings) -> str | None:
-    """Raises Failure: the partitioner is to prefer the client's rack, and the client has none."""
+    """The rack that the partitioner is to prefer, if any.
+
+    Raises Failure if it should prefer the client's rack, and the client has none.
+    """
     if not properties.flag("partitioner.rack.aware", False):
         return None
     if rack := properties.texts.get("client.rack", "").strip():
@@ -243,7 +246,7 @@ def _preferred_rack(properties: TypedSettings) -> str | None:
 
 
 def _transactional_id(properties: TypedSettings, idempotence: bool) -> str | None:
-    """Raises Failure: other settings do not allow transactions."""
+    """The transactional id, if there is one. Raises Failure if other settings do not allow transactions."""
     name = properties.texts.get("transactional.id")
     if name is None:
         return None
@@ -289,7 +292,7 @@ class FetchSettings(NamedTuple):
 
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:
-        """Raises Failure."""
+        """Read the settings for fetching. Raises Failure."""
         refuse_unsupported(texts)
         properties, d = TypedSettings(texts), cls()
         isolation = properties.choice("isolation.level", "read_uncommitted", ("read_committed", "read_uncommitted"))

@@ -23,7 +23,9 @@ from kcli_server.system_ports import SystemClock, SystemRng
 
 
 class StoppedNode:
-    """Raises Failure, OSError, Rejected. Call `close` or `logs.release` at the end.
+    """The logs of a node that does not run, opened in this process.
+
+    Raises Failure, OSError, Rejected. Call `close` or `logs.release` at the end.
 
     metadata_end  the offset after its last metadata record, and that record's epoch
     """
@@ -91,7 +93,7 @@ class StoppedNode:
                 self.logs.set_aside(log.topic, log.partition)
 
     def check_online(self) -> None:
-        """Raises Failure: an operation on one of its directories has failed."""
+        """Check that no operation on one of the node's directories has failed. Raises Failure."""
         for directory in (self.logs.metadata_dir, *self.logs.dirs):
             if directory.offline is not None:
                 raise Failure(f"Cannot write {directory.path}: {directory.offline}.")

@@ -19,7 +19,7 @@ JOURNAL = journal.journal_of_changes("acls")
 
 
 def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
-    """Raises Refused."""
+    """Create the ACLs that do not exist yet. Raises Refused."""
     patterns = dict.fromkeys(acl.pattern for acl in requested)
     existing = {acl for pattern in patterns for acl in admin.describe_acls(pattern)}
     old = [acl for acl in requested if acl in existing]
@@ -54,7 +54,7 @@ def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
 
 
 def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool) -> Report:
-    """Raises Failure: it has to ask, and there is no terminal."""
+    """Delete ACLs, after a question for each resource. Raises Failure if there is no terminal to ask at."""
     if not dry_run and not force:
         subject = confirmation.Subject(admin)
         requested = {

@@ -9,7 +9,7 @@ from kcli.errors import Setup
 
 
 def check(name: str | None, *, alter: bool, delete: bool, generated: bool, interval: str | None) -> None:
-    """Raises Setup: there is no name, or two; the interval is not a number."""
+    """Check that a change has exactly one name, and that the interval is a number. Raises Setup."""
     if alter and (name is None) != generated:
         raise Setup("One of --name or --generate-name must be specified with --alter.")
     if delete and name is None:

@@ -38,7 +38,10 @@ def rolling_restart(timeout_s: int, path: str | None) -> Report:
 
 
 def _in_restart_order(cluster: LocalCluster) -> list[NodeFolder]:
-    """Raises Failure: a node does not run, so that a restart of another one would leave two nodes down."""
+    """The nodes in the order of their restarts.
+
+    Raises Failure if one does not run, so that a restart of another one would leave two nodes down.
+    """
     folders = cluster.folders()
     for folder in folders:
         if not folder.is_alive:

@@ -128,7 +128,7 @@ def command(admin: Admin, controllers: bool, action: str, every: bool, **given: 
 
 
 def _check_addresses(entities: ConfigEntities) -> None:
-    """Raises Setup: the name of an IP entity is neither an address nor a known host."""
+    """Check that the name of each IP entity is an address or a known host. Raises Setup."""
     for name in filter(None, entities.names if entities.types == ("ips",) else ()):
         try:
             socket.getaddrinfo(name, None)

@@ -84,7 +84,10 @@ def parse_entities(typed: Sequence[tuple[str, str]]) -> ConfigEntities:
 
 
 def check_describe(entities: ConfigEntities, *, default: bool) -> None:
-    """Raises Setup: this type has no defaults, or needs a name. default: whether --entity-default was given"""
+    """Check that these entities can be described.
+
+    Raises Setup if their type has no defaults, or needs a name. `default` is whether --entity-default was given.
+    """
     kind = entities.types[0]
     if kind in ("brokers", "broker-loggers"):
         check_broker(kind, entities.names)
@@ -105,7 +108,7 @@ def check_describe(entities: ConfigEntities, *, default: bool) -> None:
 
 
 def check_alter(entities: ConfigEntities, *, add: bool, file: bool, delete: bool) -> None:
-    """Raises Setup: no entity is named, or no change."""
+    """Check that an entity and a change are named. Raises Setup."""
     kind = entities.types[0]
     if kind in ("brokers", "broker-loggers"):
         check_broker(kind, entities.names)
@@ -127,7 +130,7 @@ def check_alter(entities: ConfigEntities, *, add: bool, file: bool, delete: bool
 
 
 def check_broker(kind: str, names: Iterable[str]) -> None:
-    """Raises Setup: an id is not a number."""
+    """Check that the ids of brokers are numbers. Raises Setup."""
     for name in filter(None, names):
         if not re.fullmatch(r"[+-]?[0-9]{1,10}", name):
             raise Setup(f"The entity name for {kind} must be a valid integer broker id, but it is: {name}")
@@ -152,7 +155,7 @@ def parse_settings(text: str) -> dict[str, str]:
 
 
 def check_names(names: Iterable[str]) -> None:
-    """Raises Setup: the name of a new setting has a character that none can have."""
+    """Check that the names of new settings have only legal characters. Raises Setup."""
     for name in names:
         if not re.fullmatch(r"[$a-zA-Z0-9._-]*", name):
             raise Setup(f"Invalid character found for config key: {name}")
@@ -171,7 +174,7 @@ def changes(new: Mapping[str, str], deleted: Iterable[str]) -> tuple[SettingChan
 
 
 def unknown_loggers(settings: Iterable[Setting], names: Iterable[str]) -> None:
-    """Raises Setup: the broker has no such logger."""
+    """Check that the broker has all these loggers. Raises Setup."""
     loggers = {setting.name for setting in settings}
     if unknown := [name for name in names if name not in loggers]:
         raise Setup(f"Invalid broker logger(s): {','.join(unknown)}")

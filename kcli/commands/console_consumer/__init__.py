@@ -84,7 +84,7 @@ def check_options(given: Given) -> None:
 
 
 def _check_offsets(first: int | None, end: int | None) -> None:
-    """Raises Setup: --from-offset and --until-offset are no range."""
+    """Check that --from-offset and --until-offset are a range. Raises Setup."""
     for option, offset in (("--from-offset", first), ("--until-offset", end)):
         if offset is not None and offset < 0:
             raise Setup(f"{option} {offset} is not an offset", f"For the last records: --offset {offset}")

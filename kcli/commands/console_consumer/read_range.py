@@ -26,7 +26,7 @@ KEY_PARTITION_WAIT_MS = 1_000.0  # for the offsets of a key's partition, before 
 
 
 class ReadRange:
-    """Raises Setup for an invalid time.
+    """Where the consumer starts and stops in each partition. Raises Setup for an invalid time.
 
     until_end     whether to stop at the end of the log as it was at the start
     until_time    stop there before the first record of this time or later

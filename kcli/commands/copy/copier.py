@@ -83,7 +83,7 @@ class Copier:
         self.deleted_copies: list[OffsetRange] | None = None
 
     def run(self) -> None:
-        """Raises Failure, Stopped."""
+        """Finish an interrupted round, and copy all remaining records. Raises Failure, Stopped."""
         try:
             if self.state.round:
                 self._finish_interrupted(self.state.round)
@@ -274,7 +274,7 @@ class Copier:
         return comparison
 
     def _check_partition_counts(self) -> None:
-        """Raises Failure: records would be missed."""
+        """Check that no source topic has got new partitions, whose records would be missed. Raises Failure."""
         for route in self._task.routes.values():
             count = len(self._source.network.topology.topics[route.source].leaders)
             if count > route.source_partitions:

@@ -86,7 +86,7 @@ class SchemaCheck:
         self._same: set[SchemaUse] = set()
 
     def check(self, uses: Iterable[SchemaUse]) -> None:
-        """Raises SchemasDiffer, Failure."""
+        """Check that these schema ids mean the same in the registry of the target. Raises SchemasDiffer, Failure."""
         differences = []
         for use in uses:
             if use in self._same:

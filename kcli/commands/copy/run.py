@@ -87,7 +87,7 @@ class CopyRun:
             plan.refuse_loops(self._sources.topics, self._targets.topics)
 
     def run(self) -> Report:
-        """Raises Failure: nothing was copied."""
+        """Plan the copy, and carry it out. Raises Failure if nothing was copied."""
         request = self._request
         creations = self._plan_creations()
         run_journal = None if creations else self._open_journal()
@@ -139,7 +139,10 @@ class CopyRun:
     def _check_unchanged(
         self, read: Mapping[TopicPartition, LogPosition], written: Mapping[TopicPartition, LogPosition]
     ) -> None:
-        """Raises Failure: a cluster or a topic was replaced, or a log has lost records before these positions."""
+        """Check that no cluster or topic was replaced, and no log has lost records before these positions.
+
+        Raises Failure.
+        """
         try:
             self._source.check_unchanged(read)
         except LogTruncated as truncation:

@@ -73,7 +73,7 @@ def shell_commands(given: Mapping[str, str], read: Callable[[str], str | None]) 
 
 
 def _commands(given: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
-    """Raises Failure."""
+    """Check the container's variables, and yield the shell commands that they call for. Raises Failure."""
     roles, advertised = given.get("KAFKA_PROCESS_ROLES"), given.get("KAFKA_ADVERTISED_LISTENERS", "")
     _refuse_bitnami(given)
     if roles:

@@ -14,7 +14,7 @@ from kcli.errors import SUCCESS, Failure, Usage
 
 
 def require_terminal() -> None:
-    """Raises Usage: there is no terminal to ask the user."""
+    """Check that there is a terminal at which the user can be asked. Raises Usage."""
     if not sys.stdin.isatty():
         raise Usage("--fix asks before it runs a command, but there is no terminal.", "Add --yes, or leave out --fix.")
 

@@ -125,7 +125,7 @@ def disable(admin: Admin, feature: Sequence[str], unsafe: bool, dry_run: bool, *
 def _requested_levels(
     action: str, release_version: str | None, metadata: str | None, feature: Sequence[str]
 ) -> dict[str, int]:
-    """Raises Failure."""
+    """The level of each feature that the options ask for. Raises Failure."""
     from kcli.server_files import features
 
     if release_version is not None:

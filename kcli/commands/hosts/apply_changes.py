@@ -131,7 +131,9 @@ def plan_changes(
 def _check_features(
     sessions: Sessions, states: Mapping[str, HostState], changes: Mapping[str, HostChange], copied: Collection[str]
 ) -> None:
-    """Raises Failure: a node would not start, since its program does not support the features of the cluster.
+    """Check that the program of the nodes supports the features of the cluster, or they would not start.
+
+    Raises Failure.
 
     copied  the programs that can be copied to hosts. The features of Apache Kafka are only known once it is there
     """
@@ -256,7 +258,7 @@ def _restart(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, Hos
 
 
 def _raise_failures(results: Mapping[str, object], advice: str) -> None:
-    """Raises Failure if a host has failed."""
+    """Raise one Failure with the errors of all hosts that have failed, if any."""
     _, failures = parallel.split_failures(results)
     if failures:
         raise Failure("\n".join(failure_lines(failures)), advice)

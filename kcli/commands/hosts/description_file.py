@@ -45,7 +45,7 @@ def hosts_argument(function: Function) -> Function:
 
 
 def read_cluster(path: str) -> HostsCluster:
-    """Raises Failure."""
+    """Read the description of a cluster from its file. Raises Failure."""
     return parse_description(read_document(path))
 
 

@@ -26,7 +26,7 @@ class Sessions:
         self._by_host: dict[str, Session] = {}
 
     def on(self, host: Host) -> Session:
-        """Raises Failure: there is no ssh on this machine."""
+        """The session on a host, opened at first use. Raises Failure if there is no ssh on this machine."""
         if host.name not in self._by_host:
             self._by_host[host.name] = Session(host.ssh)
         return self._by_host[host.name]
@@ -37,7 +37,7 @@ class Sessions:
         return parallel.on_each_host([*by_name], lambda name: work(by_name[name]), activity)
 
     def state(self, host: Host) -> HostState:
-        """Raises Failure: the host does not answer."""
+        """Ask a host for its state. Raises Failure if it does not answer."""
         cluster = self.cluster
         sent_ms = _now_ms()
         response = self.on(host).request(

@@ -78,7 +78,7 @@ def stop(names: Sequence[str], yes: bool, path: str) -> Report:
 
 
 def _check_stop(cluster: HostsCluster, hosts: Sequence[Host], running: set[str]) -> None:
-    """Raises Failure: the cluster cannot do without these hosts now."""
+    """Check that the cluster can do without these hosts now. Raises Failure."""
     check_stop(cluster, [host.name for host in hosts], running)
     if not any(host.name in running for host in hosts):
         return

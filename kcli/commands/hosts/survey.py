@@ -27,7 +27,7 @@ class Survey(NamedTuple):
 
 
 def survey(sessions: Sessions) -> Survey:
-    """Raises Failure: a node would not start with its settings."""
+    """Collect the state and the problems of each host. Raises Failure if a node would not start with its settings."""
     cluster = sessions.cluster
     _check_settings(cluster)
     states, silent = sessions.states(cluster.hosts)

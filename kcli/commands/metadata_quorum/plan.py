@@ -48,7 +48,7 @@ def check_describe(*, status: bool, replication: bool, human_readable: bool) -> 
 
 
 def leader(quorum: Quorum) -> QuorumReplica:
-    """Raises Failure: the quorum has no leader among its voters."""
+    """The voter that leads the quorum. Raises Failure if there is none."""
     for voter in quorum.voters:
         if voter.id == quorum.leader:
             return voter

@@ -39,7 +39,7 @@ class Session:
         return self.run(syntax.split(line))
 
     def run(self, words: Sequence[str]) -> Answer:
-        """Raises Exit."""
+        """Run one command of the shell. Raises Exit if it ends the session."""
         words = list(words)
         while words and not words[-1]:
             words.pop()

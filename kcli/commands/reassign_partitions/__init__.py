@@ -143,7 +143,7 @@ def command(admin: Admin, action: str, controllers: bool, **given: Any) -> Repor
 
 
 def _parse_timeout(text: str | None) -> int | None:
-    """Raises Failure: like Kafka's tool, after the connection has been opened."""
+    """Parse --timeout. Like Kafka's tool, it raises Failure only after the connection has been opened."""
     try:
         return None if text is None else options.LONG(text)
     except ValueError as error:

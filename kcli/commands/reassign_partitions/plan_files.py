@@ -45,7 +45,7 @@ def read_document(
 
 
 def write_plan(path: str, plan: ReassignmentPlan) -> None:
-    """Raises Failure."""
+    """Write a reassignment plan to a file. Raises Failure."""
     try:
         with open(path, "w", encoding="utf-8") as file:
             file.write(render.plan_file(plan))

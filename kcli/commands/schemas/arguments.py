@@ -156,7 +156,7 @@ def active_versions(registry: Readable, subject: str) -> list[int]:
 
 @contextmanager
 def explaining(registry: Readable, subject: str) -> Iterator[None]:
-    """Raises Failure with what exists, if a request fails because the subject or its version does not."""
+    """Turn the error for a missing subject or version into a Failure that says what exists."""
     try:
         yield
     except RegistryRefused as refusal:

@@ -34,7 +34,7 @@ class Deletion(NamedTuple):
 
 
 def parse_version(option: str, text: str | None) -> int | str | None:
-    """Raises Usage."""
+    """Parse a version, which is a number from 1 on or LATEST. Raises Usage."""
     if text is None or text.lower() == LATEST:
         return text and LATEST
     if not _VERSION.fullmatch(text):
@@ -96,7 +96,7 @@ def did_you_mean(subject: str, subjects: Collection[str]) -> str | None:
 
 
 def version_before(subject: str, versions: Sequence[int], version: int) -> int:
-    """Raises Setup: there is none."""
+    """The latest version that is older than `version`. Raises Setup if there is none."""
     earlier = [number for number in versions if number < version]
     if not earlier:
         raise Setup(f"{subject} has no version before {version}", "To compare it with a file, name the file.")

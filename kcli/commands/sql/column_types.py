@@ -255,7 +255,10 @@ class TypeChooser:
         return self._json(path) if observed == JSON else observed
 
     def _json(self, path: Path) -> str:
-        """Raises Failure: the statement would compare numbers inside it as texts."""
+        """The column type for a value that stays JSON.
+
+        Raises Failure if the statement would compare numbers inside it as texts.
+        """
         names = self._names(path)
         for reference in sorted(self._typing.usage.compared):
             for size in range(1, len(reference)):

@@ -32,7 +32,7 @@ class RecordColumns:
         }
 
     def add(self, batch: FetchedBatch) -> None:
-        """Raises Corrupt."""
+        """Append the records of a batch to the columns. Raises Corrupt."""
         data = bytes(batch.decompressed())
         try:
             records = list(fast_reader.records(data, batch.head)) if batch.is_whole else batch.records()

@@ -158,7 +158,7 @@ def _delete_again(admin: Admin, change: Change, *, dry_run: bool, yes: bool) -> 
 
 
 def _require_empty(admin: Admin, topics: Sequence[Topic]) -> None:
-    """Raises Failure: a topic has records, or that is unknown."""
+    """Check that these topics are known to have no records. Raises Failure."""
     keys = [(topic.name, partition.id) for topic in topics for partition in topic.partitions]
     starts, ends = (admin.list_offsets(dict.fromkeys(keys, place)) for place in (EARLIEST, LATEST))
     for key in keys:

@@ -23,7 +23,7 @@ class ControlRecord(NamedTuple):
 
 
 def read_control_record(key: bytes | None, value: bytes | None) -> ControlRecord:
-    """Raises Failure."""
+    """Decode the type and the content of a control record. Raises Failure."""
     if key is None or len(key) < _KEY.size:
         size = len(key or b"")
         details = f"Must have at least {_KEY.size} bytes, but found only {size}"

@@ -24,7 +24,7 @@ class TypedRecord(NamedTuple):
 
 
 def read_typed_record(value: bytes, types: Types) -> TypedRecord:
-    """Raises Failure."""
+    """Decode a record that begins with its frame version, type and version. Raises Failure."""
     frame, position = _number(value, 0, "frame version")
     if frame == 0:
         raise Failure(

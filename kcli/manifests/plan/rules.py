@@ -29,7 +29,7 @@ class Rule(NamedTuple):
 
 
 def parse_rule(field: str, text: str, catalog: Catalog) -> Rule:
-    """Raises ValueError."""
+    """Parse the condition that a rule has for one field. Raises ValueError."""
     match = CONDITION.fullmatch(text)
     assert match, "every text has this form"
     comparison = "==" if match[1] in (None, "=") else match[1]

@@ -44,7 +44,7 @@ class _Found(NamedTuple):
 
 
 class RecordSearch:
-    """Raises Failure: the selection is wrong.
+    """A search for the records that the page has selected. Raises Failure if the selection is wrong.
 
     leaderless  partitions that are left out, so that they do not hold up the others
     single      whether only the first record is needed, and all of it however large it is

@@ -238,7 +238,7 @@ def _allowed_brokers(layout: ReplicaLayout, rule: PlacementRule) -> list[int]:
 
 
 def _check_brokers(layout: ReplicaLayout, brokers: Iterable[int]) -> None:
-    """Raises Failure: a broker is neither alive nor has replicas."""
+    """Check that each broker is alive or has replicas. Raises Failure."""
     with_replicas = {broker for replicas in layout.partitions.values() for broker in replicas}
     unknown = sorted({*brokers} - layout.brokers.keys() - with_replicas)
     if unknown:

@@ -22,7 +22,7 @@ KNOWN_PROPERTIES = (*FORMATTER_PROPERTIES, PRINT_IDS, ID_SEPARATOR, PROTO_NAMES)
 
 
 def create_formatter(given: Mapping[str, Any], connection: Connection) -> DecodingFormatter:
-    """Raises Usage, Setup."""
+    """The formatter that a console consumer's options ask for. Raises Usage, Setup."""
     texts = _properties(given)
     given = {**given, "value_schema": given["schema"] or given["value_schema"]}
     connection = format_options.take_registry_settings(connection, texts)

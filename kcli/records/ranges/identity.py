@@ -20,7 +20,10 @@ class ClusterIdentity:
         self._topic_ids: dict[str, UUID] = {}
 
     def check(self, metadata: MetadataResponse) -> None:
-        """Raises Replaced. Brokers before Kafka 2.8 have no topic ids."""
+        """Check that the cluster and its topics still have the same ids.
+
+        Raises Replaced. Brokers before Kafka 2.8 have no topic ids.
+        """
         self._cluster_id = self._cluster_id or metadata.cluster_id
         if metadata.cluster_id and metadata.cluster_id != self._cluster_id:
             raise Replaced(

@@ -97,7 +97,7 @@ class RangeSource:
         return {key: LogPosition(offsets[key], leader.epoch if leader else NO_EPOCH) for key, leader in leaders.items()}
 
     def check_positions(self, positions: Mapping[TopicPartition, LogPosition]) -> None:
-        """Raises LogTruncated: a log has lost records before its position."""
+        """Check that no log has lost records before its position. Raises LogTruncated."""
         # The leaders refuse this look-up until the metadata has their epochs.
         ends = self.log_positions(self.offsets(dict.fromkeys(positions, LATEST), committed=False))
         epochs = {key: former.epoch for key, former in positions.items() if ends[key].epoch > former.epoch != NO_EPOCH}

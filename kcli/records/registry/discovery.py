@@ -65,7 +65,10 @@ def _client(settings: Mapping[str, str]) -> "RegistryClient":
 
 
 def require_registry(connection: Connection) -> "RegistryClient":
-    """Raises Setup: the cluster has no known registry; Unreachable: it is a local one, and down."""
+    """The client for the cluster's registry.
+
+    Raises Setup if none is known, or Unreachable if the cluster is a local one, and down.
+    """
     registry = find_registry(connection)
     if registry is None:
         advice = HOW_TO_NAME_ONE

@@ -95,7 +95,7 @@ class SchemaFolder:
         self.schemas.setdefault((schema.context, schema_id), schema)
 
     def save(self) -> None:
-        """Raises Failure."""
+        """Write the index of the folder's subjects, versions and schemas. Raises Failure."""
         with_subject = {
             (context_of(row.subject), name) for row in self.versions.values() for name in (row.id, row.guid)
         }
@@ -162,7 +162,7 @@ class FolderReader:
         return sorted({subject for subject, _ in self._folder.versions})
 
     def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
-        """Raises RegistryRefused: there is no such subject."""
+        """The numbers of a subject's versions, in order. Raises RegistryRefused if there is no such subject."""
         self.version(subject)
         return sorted(number for name, number in self._folder.versions if name == subject)
 

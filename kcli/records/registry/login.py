@@ -35,7 +35,7 @@ _OAUTH_SETTINGS = {  # with the names under which the brokers' login has them
 
 
 class RegistryLogin:
-    """Raises Setup: a setting is missing or invalid.
+    """How to reach a schema registry, and log in there. Raises Setup if a setting is missing or invalid.
 
     urls       of the instances of one registry, without names and passwords
     timeout_s  for one request with its complete response
@@ -65,7 +65,7 @@ class RegistryLogin:
             raise _as_setup(error) from error
 
     def tls_context(self) -> ssl.SSLContext:
-        """Raises Setup."""
+        """The TLS context that the registry's own ssl settings describe. Raises Setup."""
         try:
             return tls.client_context(librdkafka.to_kafka_settings(self._tls_settings))
         except SecurityError as error:

@@ -36,7 +36,10 @@ Part = Callable[[str, int, Record], bytes]
 
 
 class Template(Formatter):
-    """Raises Setup: the text has an unknown placeholder, or an escape that is no byte."""
+    """Prints records by a text with placeholders.
+
+    Raises Setup if the text has an unknown placeholder, or an escape that is no byte.
+    """
 
     def __init__(self, text: str) -> None:
         self._pieces: list[bytes | Part] = []

@@ -55,7 +55,10 @@ class Arrived:
 
 
 def producer_settings(settings: Mapping[str, str]) -> ProducerSettings:
-    """Raises Failure: with these settings, records could be lost or written twice."""
+    """The settings of an idempotent producer.
+
+    Raises Failure for settings with which records could be lost or written twice.
+    """
     result = ProducerSettings.of(settings)
     if not result.idempotence:
         raise Setup(
@@ -111,7 +114,7 @@ class TargetWriter:
         self._producer.continue_at(key, arrived.next_number)
 
     def read_back(self, starts: Mapping[TopicPartition, WriteStart]) -> dict[TopicPartition, Arrived]:
-        """Raises Failure."""
+        """Read the target from these positions on, to find which records have arrived. Raises Failure."""
         ends = self._cluster.offsets(dict.fromkeys(starts, LATEST))
         for key, start in starts.items():
             if ends[key] < start.offset:

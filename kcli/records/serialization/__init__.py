@@ -62,9 +62,9 @@ class Codec(Protocol):
     """Converts between bytes without a frame and JSON values."""
 
     def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
-        """Raises Undecodable."""
+        """The JSON value that a payload stands for. Raises Undecodable."""
         ...
 
     def encode(self, value: JsonValue) -> bytes:
-        """Raises InvalidValue."""
+        """The payload for a JSON value. Raises InvalidValue."""
         ...

@@ -25,7 +25,7 @@ MAX_COMPILED_RECURSIVE_BYTES = 1_000
 
 
 class AvroCodec:
-    """Raises InvalidSchema.
+    """Converts between Avro's binary encoding and JSON values. Raises InvalidSchema.
 
     references  the texts of schemas whose types it uses, each after those that it uses
     is_framed   for Confluent's serializers, which write a value of the schema "bytes" without its length

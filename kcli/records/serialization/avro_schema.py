@@ -40,7 +40,10 @@ _BYTES_AS_CHARACTERS = Conversion(lambda data: data.decode("latin-1"), _latin_by
 
 
 class AvroSchema:
-    """Raises InvalidSchema. references: the texts of schemas whose types it uses, each after those that it uses
+    """A parsed Avro schema.
+
+    Raises InvalidSchema. `references` has the texts of the schemas whose types it uses, each after those that it uses
+    itself.
 
     root          the type of a whole value
     is_recursive  whether a record can contain one of its own type

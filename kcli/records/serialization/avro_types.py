@@ -50,7 +50,7 @@ class AvroType:
         raise NotImplementedError
 
     def from_json(self, value: JsonValue, choices: Choices) -> object:
-        """Raises InvalidValue."""
+        """Convert a JSON value to what fastavro writes for this type. Raises InvalidValue."""
         raise NotImplementedError
 
 

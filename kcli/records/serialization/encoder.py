@@ -69,7 +69,7 @@ class Encoder(NamedTuple):
         )
 
     def encode(self, value: JsonValue) -> bytes:
-        """Raises InvalidValue."""
+        """The bytes of a key or a value, after the prefix that names its schema. Raises InvalidValue."""
         return self.prefix + self.codec.encode(value)
 
     def encode_text(self, text: bytes) -> bytes:
@@ -166,7 +166,7 @@ def _protobuf_encoder(messages: "ProtobufSchema", message_type: str | None, sche
 
 
 def find_schema(source: SchemaSource, name: str, message_type: str | None, subject: str = "") -> FoundSchema:
-    """Raises Setup, RegistryRefused, RegistryUnreachable.
+    """Fetch the schema with which records are to be written. Raises Setup, RegistryRefused, RegistryUnreachable.
 
     name          SUBJECT, SUBJECT@VERSION, or an id
     message_type  the name of a Protobuf message; None: the first of its file

@@ -34,7 +34,7 @@ class JsonCodec:
 
 
 class JsonSchemaCodec(JsonCodec):
-    """Raises InvalidSchema.
+    """A JSON codec that checks each value against a schema before it is written. Raises InvalidSchema.
 
     referenced_text  the schema at the address of a `$ref`; None: there is none. Nothing is fetched from the network.
     """

@@ -35,7 +35,7 @@ def from_float(number: float) -> float | str:
 
 
 def to_double(value: JsonValue) -> float:
-    """Raises InvalidValue."""
+    """Convert a JSON number, or the name of one that is not finite. Raises InvalidValue."""
     if isinstance(value, str) and value in NOT_FINITE:
         return NOT_FINITE[value]
     if isinstance(value, bool) or not isinstance(value, int | float):
@@ -47,7 +47,7 @@ def to_double(value: JsonValue) -> float:
 
 
 def to_float(value: JsonValue) -> float:
-    """Raises InvalidValue."""
+    """Convert a JSON number that fits into 32 bits. Raises InvalidValue."""
     number = to_double(value)
     try:
         struct.pack(">f", number)
@@ -57,7 +57,7 @@ def to_float(value: JsonValue) -> float:
 
 
 def to_integer(value: JsonValue, bits: int) -> int:
-    """Raises InvalidValue."""
+    """Convert a whole JSON number that fits into so many bits with its sign. Raises InvalidValue."""
     if type(value) is not int:
         refuse("a whole number", value)
     if not -(1 << bits - 1) <= value < 1 << bits - 1:
@@ -70,7 +70,7 @@ def from_bytes(data: bytes) -> str:
 
 
 def to_bytes(value: JsonValue) -> bytes:
-    """Raises InvalidValue."""
+    """Convert a JSON string in base64. Raises InvalidValue."""
     if not isinstance(value, str):
         refuse("bytes in base64", value)
     try:
@@ -80,7 +80,7 @@ def to_bytes(value: JsonValue) -> bytes:
 
 
 def to_uuid(value: JsonValue) -> uuid.UUID:
-    """Raises InvalidValue."""
+    """Convert a JSON string that is a UUID. Raises InvalidValue."""
     try:
         return uuid.UUID(value if isinstance(value, str) else "")
     except ValueError:

@@ -78,7 +78,7 @@ class ProtobufSchema:
         self._codecs: dict[str, ProtobufCodec] = {}
 
     def codec_at(self, indexes: Indexes) -> ProtobufCodec:
-        """Raises Undecodable."""
+        """The codec for the message that a record names by its indexes. Raises Undecodable."""
         name = self._names.get(indexes) or self._names_by_descriptor.get(indexes)
         if name is None:
             raise Undecodable(f"its schema has no message at the indexes {list(indexes)}")

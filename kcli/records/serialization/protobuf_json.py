@@ -271,7 +271,7 @@ def _fill_any(packed: Any, value: dict[str, JsonValue]) -> None:
 
 
 def serialize(message: Message) -> bytes:
-    """Raises InvalidValue: required fields are missing."""
+    """Encode a message, always to the same bytes. Raises InvalidValue if required fields are missing."""
     try:
         return message.SerializeToString(deterministic=True)
     except EncodeError as error:

@@ -41,7 +41,7 @@ class GroupSettings(NamedTuple):
 
     @classmethod
     def of(cls, texts: Mapping[str, str], group: str) -> Self:
-        """Raises Failure: an invalid setting, or an unsupported one."""
+        """Read the settings of a group member. Raises Failure for an invalid or unsupported one."""
         properties, d = TypedSettings(texts), cls(group)
         protocol = texts.get("group.protocol", CLASSIC).strip().lower()
         if protocol not in (CLASSIC, CONSUMER):
@@ -78,7 +78,7 @@ class GroupSettings(NamedTuple):
 
 
 def _assignors(classes: str | None) -> tuple[str, ...]:
-    """Raises Failure: none of them is supported."""
+    """The supported assignors among these Java classes. Raises Failure if there is none."""
     if classes is None:
         return DEFAULT_ASSIGNORS
     names = [name.strip().removeprefix(PACKAGE) for name in classes.split(",")]

@@ -58,7 +58,7 @@ def encode_subscription(subscription: MemberSubscription, assignor: str = "range
 
 
 def read_subscription(data: bytes, assignor: str = "range") -> MemberSubscription:
-    """Raises Failure."""
+    """Decode a member's subscription, with the partitions that it had before. Raises Failure."""
     try:
         subscription = consumer_protocol.read_subscription(data)
         topics = tuple(subscription.topics)
@@ -85,7 +85,7 @@ def encode_assignment(keys: Iterable[TopicPartition]) -> bytes:
 
 
 def read_assignment(data: bytes) -> list[TopicPartition]:
-    """Raises Failure."""
+    """Decode the partitions that the group leader has assigned. Raises Failure."""
     try:
         return _keys(consumer_protocol.read_assignment(data).assigned_partitions)
     except Malformed as error:

@@ -29,7 +29,7 @@ class ShareSettings(NamedTuple):
 
     @classmethod
     def of(cls, texts: Mapping[str, str], group: str) -> Self:
-        """Raises Failure: an invalid setting, or one that share consumers do not have."""
+        """Read the settings of a share consumer. Raises Failure for an invalid one, or one that it does not have."""
         refuse_unsupported(texts)
         for name in NOT_HERE:
             if name in texts:

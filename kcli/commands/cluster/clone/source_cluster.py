@@ -33,7 +33,7 @@ class Selection(NamedTuple):
 
 
 def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) -> Selection:
-    """Raises Failure: a topic or a group that the user has named does not exist."""
+    """Choose the topics and groups to clone. Raises Failure if one that the user has named does not exist."""
     # The offsets are read before the ends of the partitions, so that none is beyond its end.
     groups = _committed_offsets(admin, list(dict.fromkeys((*clone.groups, *request.groups))))
     of_groups = sorted({topic for group in request.groups for topic, _ in groups[group]})

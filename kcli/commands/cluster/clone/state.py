@@ -51,7 +51,7 @@ def _is_newer(data: object) -> bool:
 
 
 def save(cluster: LocalCluster, clone: Clone) -> None:
-    """Raises Failure."""
+    """Write the state of a clone into its cluster's folder. Raises Failure."""
     data = {
         "version": VERSION,
         "source": {

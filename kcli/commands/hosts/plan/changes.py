@@ -95,7 +95,7 @@ def parse_version(program: str) -> tuple[int, ...]:
 
 
 def check_metadata_version(output: str, level: int, program: str) -> None:
-    """Raises Failure: a program does not support the metadata.version of the cluster.
+    """Check that a program supports the metadata.version of the cluster. Raises Failure.
 
     output  of the program's version-mapping
     """
@@ -108,7 +108,7 @@ def check_metadata_version(output: str, level: int, program: str) -> None:
 
 
 def check_no_downgrade(changes: Mapping[str, HostChange]) -> None:
-    """Raises Failure: a host would get an older version than it has. Only `upgrade --to` may do that."""
+    """Check that no host would get an older version than it has. Raises Failure. Only `upgrade --to` may go back."""
     for name, change in changes.items():
         new, old = parse_version(change.program), parse_version(change.former or "")
         if new and new < old:
@@ -121,7 +121,7 @@ def check_no_downgrade(changes: Mapping[str, HostChange]) -> None:
 
 
 def check_disk_space(cluster: HostsCluster, changes: Mapping[str, HostChange], states: Mapping[str, HostState]) -> None:
-    """Raises Failure: a host has not enough disk space for the program."""
+    """Check that each host that gets the program has enough disk space for it. Raises Failure."""
     checks.require_no_problems(
         {
             name: [checks.too_little_space(cluster, states[name])]

@@ -170,7 +170,7 @@ def unreachable(
 
 
 def require_no_problems(problems: Mapping[str, Sequence[str]]) -> None:
-    """Raises Failure: a host has problems, so that no host may be changed. problems: by host"""
+    """Raise Failure with the problems of each host, if there are any: then no host may be changed."""
     if hosts := [name for name, lines in problems.items() if lines]:
         lines = [f"{name}: {line}" for name in hosts for line in problems[name]]
         advice = f"Nothing has been changed. Correct this on {few_of(hosts)}, then:"
@@ -178,7 +178,10 @@ def require_no_problems(problems: Mapping[str, Sequence[str]]) -> None:
 
 
 def check_dynamic(cluster: HostsCluster, states: Mapping[str, HostState]) -> None:
-    """Raises Failure: the list of controllers cannot move to the metadata log, since no node runs."""
+    """Check that the list of controllers does not have to move to the metadata log, for which a node must run.
+
+    Raises Failure.
+    """
     for host in cluster.hosts:
         if VOTERS in parse_to_dict(states[host.name].files.get(host.members[0].properties) or ""):
             raise Failure(
@@ -187,7 +190,7 @@ def check_dynamic(cluster: HostsCluster, states: Mapping[str, HostState]) -> Non
 
 
 def check_first_voters(cluster: HostsCluster, states: Mapping[str, HostState], first_voters: Mapping[int, str]) -> None:
-    """Raises Failure: a host was formatted for other controllers than the new cluster will have."""
+    """Check that no host was formatted for other controllers than the new cluster will have. Raises Failure."""
     problems: dict[str, list[str]] = {}
     for host in cluster.voters if first_voters else ():
         controller, state = host.members[0], states[host.name]

@@ -157,7 +157,7 @@ def _nodes(name: str, host: Mapping[str, Any], port: int, controller_port: int) 
 
 
 def _check(nodes_of: Mapping[str, Sequence[LocalNode]]) -> None:
-    """Raises Failure: ids or addresses are repeated, or a role is missing."""
+    """Check that no id or address is repeated, and no role is missing. Raises Failure."""
     by_id, by_address = dict[int, str](), dict[str, str]()
     for name, nodes in nodes_of.items():
         for node in nodes:
@@ -209,7 +209,7 @@ def choose_hosts(cluster: HostsCluster, names: Sequence[str]) -> tuple[Host, ...
 
 
 def check_stop(cluster: HostsCluster, stopping: Collection[str], running: Collection[str]) -> None:
-    """Raises Failure: several hosts would stop, or too few controllers would be left. running: hosts whose nodes run"""
+    """Check that at most one of the running hosts stops, and enough controllers are left. Raises Failure."""
     stopping = {name for name in stopping if name in running}
     if len(stopping) > 1:
         raise Failure(
@@ -226,7 +226,7 @@ def check_stop(cluster: HostsCluster, stopping: Collection[str], running: Collec
 
 
 def check_rolling_restart(cluster: HostsCluster, names: Collection[str]) -> None:
-    """Raises Failure: there is no majority of controllers while one of these hosts restarts."""
+    """Check that a majority of the controllers is left while each of these hosts restarts. Raises Failure."""
     if len(cluster.voters) < node_settings.MAX_CONTROLLERS and any(host.name in names for host in cluster.voters):
         raise Failure(
             f"The cluster has {count_of(len(cluster.voters), 'controller')}: without one there is no majority.",

@@ -111,7 +111,7 @@ def describe_nodes(
 
 
 def _check_ids(nodes: Sequence[_Node]) -> None:
-    """Raises Failure: two files are of one node."""
+    """Check that no two files are of one node. Raises Failure."""
     by_id: dict[int, _Node] = {}
     for node in nodes:
         other = by_id.setdefault(node.id, node)
@@ -130,7 +130,7 @@ def _repeated(file: File) -> list[str]:
 
 
 def _node(file: File, settings: Mapping[str, str], notes: list[str]) -> _Node:
-    """Raises Failure: a description cannot have such a node."""
+    """The node that a properties file configures. Raises Failure if a description cannot have such a node."""
     node_id = settings.get("node.id") or settings.get("broker.id") or ""
     if not (node_id.isascii() and node_id.isdigit()):
         raise Failure(

@@ -42,7 +42,7 @@ class Process:
     """A running ssh command. Its standard error is collected in a file."""
 
     def __init__(self, host: str, command: str) -> None:
-        """Raises Setup: ssh is not installed."""
+        """Start ssh with a command for the host. Raises Setup if ssh is not installed."""
         if (ssh := shutil.which("ssh")) is None:
             raise Setup("ssh is not installed on this machine.", "Install the OpenSSH client (openssh-client).")
         self.host = host

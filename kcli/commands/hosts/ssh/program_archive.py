@@ -49,7 +49,7 @@ class Program(NamedTuple):
     below: str = ""
 
     def pack(self, file: IO[bytes]) -> None:
-        """Raises Failure: pip cannot download a package."""
+        """Write the program as a compressed archive. Raises Failure if pip cannot download a package."""
         with tarfile.open(fileobj=file, mode="w:gz", compresslevel=COMPRESSION_LEVEL) as archive:
             for name, path in self.own_files:
                 archive.add(os.path.realpath(path), name, recursive=False)
@@ -78,7 +78,7 @@ class Archive(NamedTuple):
 
 
 def open_archive(path: str) -> Archive:
-    """Raises Failure: it is no archive of Apache Kafka."""
+    """Find the folder in an archive of Apache Kafka. Raises Failure for any other file."""
     try:
         with tarfile.open(path, "r:gz") as archive:
             first = next(iter(archive))

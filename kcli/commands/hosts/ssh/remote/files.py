@@ -89,7 +89,7 @@ class Attachment:
         self._remaining = length
 
     def read(self, size: int) -> bytes:
-        """Raises EOFError: the session has ended."""
+        """Read the next bytes from the standard input. Raises EOFError if the session has ended."""
         data = sys.stdin.buffer.read(min(size, self._remaining))
         if not data and self._remaining:
             raise EOFError
@@ -135,7 +135,7 @@ def _unpack_whole(request: Request, attachment: Attachment) -> None:
 
 
 def _make_folder(path: str) -> None:
-    """Raises Refusal: there is a file with this name."""
+    """Create a folder with its parents. Raises Refusal if there is a file with this name."""
     if os.path.lexists(path) and not os.path.isdir(path):
         raise Refusal(f"{path} is a file, not a folder.")
     with _writing(path):

@@ -100,7 +100,7 @@ def _has_unit(unit: str | None) -> bool:
 
 
 def _stop(home: str, unit: str | None) -> None:
-    """Raises Refusal: a node does not end, although it was killed."""
+    """Stop the nodes of a host, by force if necessary. Raises Refusal if one does not end even then."""
     if _has_unit(unit):
         _run(["systemctl", "stop", str(unit)])
     if (keeper := processes.keeper(home)) is not None and not _end([keeper], signal.SIGTERM, STOP_S):
@@ -118,7 +118,7 @@ def _end(pids: list[int], number: int, seconds: float) -> bool:
 
 
 def _kill(pids: list[int]) -> None:
-    """Raises Refusal: the system cannot end a process, usually because it waits for a disk."""
+    """Kill processes. Raises Refusal if one does not end, usually because it waits for a disk."""
     if not _end(pids, signal.SIGKILL, KILL_S):
         left = next(pid for pid in pids if not has_ended(pid))
         raise Refusal(f"Process {left} does not end, though it was killed: does a disk hang?")
