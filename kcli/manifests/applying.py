@@ -17,10 +17,11 @@ from kcli.manifests import files, journal, preview, render
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.execution import Execution, Result
 from kcli.manifests.journal import Recorder, Task
+from kcli.manifests.kinds.kind import Credentials
 from kcli.manifests.model import USERS, Edits, Manifest, Plan, Resource
-from kcli.manifests.plan import diff, names, pruning
+from kcli.manifests.notation import names
+from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Login
-from kcli.manifests.requests import Credentials
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.output import is_text_output
 from kcli.report import Report

@@ -13,9 +13,11 @@ from kcli.client.admin import Admin
 from kcli.client.model.offsets import LATEST
 from kcli.command_line.progress import print_message
 from kcli.errors import FAILED, SUCCESS, Failure, few_lines
-from kcli.manifests import journal, render, replicas, requests
+from kcli.manifests import journal, render, replicas
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.journal import Recorder
+from kcli.manifests.kinds import KINDS
+from kcli.manifests.kinds.kind import Batch, Credentials, Refusals
 from kcli.manifests.model import Change, Edits, Plan, State, Step
 from kcli.manifests.plan import diff, undo
 from kcli.reassignments.batches import ApplyOptions
@@ -44,7 +46,7 @@ class Execution:
         self._made = list[Change]()
         self._stop_requests = StopRequests()
 
-    def run(self, credentials: requests.Credentials, expected: Edits) -> Result:
+    def run(self, credentials: Credentials, expected: Edits) -> Result:
         """expected: what has to be in the cluster at the end, besides the results of the plan's changes"""
         failures, exit_code, outcome = tuple[str, ...](), SUCCESS, journal.STOPPED
         try:
@@ -69,7 +71,7 @@ class Execution:
         self._recorder.confirm((), self._plan.seen)
         replicas.clear_throttles(self._admin, undo.moved_topics(self._recorder.record))
 
-    def _apply(self, batch: Sequence[Change], credentials: requests.Credentials, progress: str) -> None:
+    def _apply(self, batch: Sequence[Change], credentials: Credentials, progress: str) -> None:
         """Raises Failure, Stopped."""
         state = read_state(self._admin, [change.resource for change in batch])
         changes, conflicts = diff.still_to_do(batch, self._plan.seen, state)
@@ -80,11 +82,10 @@ class Execution:
             return
         print_message(progress)
         self._recorder.intend(changes, state)
-        refusals = (
-            self._move(changes)
-            if changes[0].step in replicas.STEPS
-            else requests.send(self._admin, changes, credentials)
-        )
+        if changes[0].step in replicas.STEPS:
+            refusals = self._move(changes)
+        else:
+            refusals = KINDS[changes[0].resource.section].send(self._admin, Batch(changes, credentials))
         accepted = _without(changes, [change for change, _ in refusals])
         self._made += accepted
         self._recorder.confirm(accepted, state)
@@ -99,7 +100,7 @@ class Execution:
         counts = count_records_before(self._admin, dict.fromkeys(empty, LATEST)) if empty else {}
         return [f"topic {name} was empty, and may have records now" for name in empty if counts.get(name) != 0]
 
-    def _move(self, changes: Sequence[Change]) -> requests.Refusals:
+    def _move(self, changes: Sequence[Change]) -> Refusals:
         report = replicas.move(self._admin, changes, self._options)
         if report.exit_code > FAILED:
             raise Stopped(report.exit_code)

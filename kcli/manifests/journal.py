@@ -15,8 +15,10 @@ from typing import Any, NamedTuple
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.files.journal import Document, Journal
-from kcli.manifests.model import SECTIONS, Change, Manifest, Resource, State
-from kcli.manifests.plan import undo, values
+from kcli.manifests.kinds import KINDS
+from kcli.manifests.model import Change, Manifest, Resource, State
+from kcli.manifests.notation import values
+from kcli.manifests.plan import undo
 from kcli.manifests.plan.undo import Record
 
 SCHEMA = "journal-manifest"
@@ -81,7 +83,7 @@ def _is_valid(document: Any) -> bool:
 def _is_valid_row(row: object) -> bool:
     match row:
         case [str(section), str(), str(), str() | None, str() | None]:
-            return section in SECTIONS
+            return section in KINDS
     return False
 
 

@@ -1,15 +1,7 @@
 """Manifests: what files say that a cluster should have, what it has, and the changes between the two.
 
-Both sides are a `State`: for each resource its fields, with exact values as text.
-
-section   name                        fields
-topics    the topic                   id (only in a cluster), partitions, replicas, and its own settings
-acls      a principal: User:billing   a sentence for each ACL, "read orders.*", with the value GRANTED
-users     the user                    its SCRAM mechanisms, with the number of iterations
-quotas    the entity: client-id=web   Kafka's names of quotas
-groups    the group                   its own settings
-brokers   an id, or ALL_BROKERS       its dynamic settings
-features  empty                       the level of each feature
+Both sides are a `State`: for each resource its fields, with exact values as text. The file of each kind in `kinds` says
+what its names and fields are.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -18,7 +10,6 @@ from typing import NamedTuple
 
 TOPICS, ACLS, USERS, QUOTAS = "topics", "acls", "users", "quotas"
 GROUPS, BROKERS, FEATURES = "groups", "brokers", "features"
-SECTIONS = (TOPICS, ACLS, USERS, QUOTAS, GROUPS, BROKERS, FEATURES)
 ID, PARTITIONS, REPLICAS = "id", "partitions", "replicas"
 GRANTED = "granted"
 UNSPECIFIED = ""  # the id of a topic that is yet to be created; iterations that a file does not name
@@ -35,6 +26,8 @@ Values = Mapping[str, str]
 State = Mapping[Resource, Values]
 Edit = Mapping[str, str | None]  # None: the field is not set
 Edits = Mapping[Resource, Edit]
+# The keys that lead from the top of a document to a value.
+Path = tuple[str, ...]
 
 
 class Node(NamedTuple):

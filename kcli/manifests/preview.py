@@ -11,10 +11,13 @@ from kcli.client.model import ConfigResource
 from kcli.client.model.offsets import LATEST
 from kcli.command_line.options import now_ms
 from kcli.errors import Failure, Refused
-from kcli.manifests import activity, render, replicas, requests
-from kcli.manifests.cluster_state import config_resource, moves_in_progress
+from kcli.manifests import activity, render, replicas
+from kcli.manifests.kinds import KINDS, config_resource, title
+from kcli.manifests.kinds.kind import Batch, Refusals
+from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import ACLS, REPLICAS, TOPICS, Change, Cost, Plan, Resource, State, Step
-from kcli.manifests.plan import access, costs, diff, values
+from kcli.manifests.notation import values
+from kcli.manifests.plan import access, costs, diff
 from kcli.manifests.plan.access import Use
 from kcli.manifests.settings_catalog import catalog
 from kcli.reassignments.plan.preview import copy_warnings, preview
@@ -40,9 +43,10 @@ def with_validation(admin: Admin, plan: Plan) -> tuple[Plan, bool]:
     """The plan with what the cluster would refuse, and whether a newer state of the cluster may be the reason."""
     if plan.refusals:
         return plan, False
-    refusals = requests.Refusals()
-    for _, changes in groupby(plan.changes, key=lambda change: change.step):
-        refusals += requests.validate(admin, [*changes])
+    refusals = Refusals()
+    for (section, step), changes in groupby(plan.changes, key=lambda change: (change.resource.section, change.step)):
+        if step in KINDS[section].validated_steps:
+            refusals += KINDS[section].send(admin, Batch([*changes], {}, validate_only=True))
     lines = tuple(render.refusals(refusals))
     return plan._replace(refusals=lines), any(refused.code in OUTDATED for _, refused in refusals)
 
@@ -135,7 +139,7 @@ class _Preview:
         growing -= {change.resource for change in self._changes(*replicas.STEPS)}  # these wait for their moves
         moving = {Resource(TOPICS, topic) for topic, _ in moves_in_progress(self._admin)} if growing else set()
         self._refusals += [
-            f"{diff.title(resource)} cannot get partitions before its reassignment has ended."
+            f"{title(resource)} cannot get partitions before its reassignment has ended."
             for resource in sorted(growing & moving)
         ]
 

@@ -4,10 +4,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
 from kcli.errors import Refused, few_lines, few_of
-from kcli.manifests.model import ACLS, ID, QUOTAS, USERS, Change, Cost, Plan, Problem, Severity, Step, Values
-from kcli.manifests.plan import acl_sentences
-from kcli.manifests.plan.diff import shown, title
-from kcli.manifests.plan.values import in_order, short_field
+from kcli.manifests.kinds import KINDS, shown, title
+from kcli.manifests.model import ACLS, ID, USERS, Change, Cost, Plan, Problem, Severity, Step, Values
+from kcli.manifests.notation import acl_sentences
+from kcli.manifests.notation.values import in_order
 from kcli.report import printable
 from kcli.text.units import count_of
 
@@ -17,25 +17,7 @@ MAX_PROBLEM_LENGTH = 400
 ADD, CHANGE, REMOVE = "add", "change", "remove"
 SIGNS = {ADD: "+", CHANGE: "~", REMOVE: "-"}
 SETTINGS_STEPS = (Step.BROKER_SETTINGS, Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS)
-ACTIVITIES = {
-    Step.FEATURES: "Upgrading features",
-    Step.BROKER_SETTINGS: "Changing settings of brokers",
-    Step.CREATE_TOPICS: "Creating topics",
-    Step.ADD_REPLICAS: "Adding replicas",
-    Step.TOPIC_SETTINGS: "Changing settings of topics",
-    Step.REMOVE_REPLICAS: "Removing replicas",
-    Step.ADD_PARTITIONS: "Adding partitions",
-    Step.GROUP_SETTINGS: "Changing settings of groups",
-    Step.SET_QUOTAS: "Setting quotas",
-    Step.DENY: "Adding ACLs that deny",
-    Step.GRANT: "Granting access",
-    Step.SET_PASSWORDS: "Setting passwords",
-    Step.DELETE_PASSWORDS: "Deleting passwords",
-    Step.REVOKE: "Revoking access",
-    Step.REMOVE_DENIALS: "Removing ACLs that deny",
-    Step.REMOVE_QUOTAS: "Removing quotas",
-    Step.DELETE_TOPICS: "Deleting topics",
-}
+ACTIVITIES = {step: activity for kind in KINDS.values() for step, activity in kind.activities.items()}
 
 
 def problems(rows: Sequence[Problem], *, as_warnings: bool = False) -> list[str]:
@@ -53,11 +35,8 @@ def action(change: Change) -> str:
     if all(value is None for value in change.new.values()):
         return REMOVE
     is_new = all(value is None for value in change.old.values())
-    return (
-        ADD
-        if is_new and (change.step == Step.CREATE_TOPICS or change.resource.section in (ACLS, USERS, QUOTAS))
-        else CHANGE
-    )
+    can_add = change.step == Step.CREATE_TOPICS or KINDS[change.resource.section].fields_are_added
+    return ADD if is_new and can_add else CHANGE
 
 
 def _shown_action(change: Change) -> str:
@@ -105,7 +84,7 @@ def _lines(change: Change, sign: str, inherited: Values) -> list[str]:
         return [f"{start} ({fields})" if fields else start]
     lines = []
     for field, new in change.new.items():
-        old, name = change.old[field], printable(short_field(resource.section, field))
+        old, name = change.old[field], printable(KINDS[resource.section].short_field(field))
         if resource.section == USERS:
             text = "password" if old is None or new is None else "password is set again"
             text += f", iterations {old} -> {new}" if old and new and old != new else ""

@@ -6,7 +6,7 @@ from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.command_line.progress import print_message
 from kcli.errors import Failure
-from kcli.manifests.cluster_state import moves_in_progress
+from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
 from kcli.reassignments import batches, throttles
 from kcli.reassignments.batches import ApplyOptions, Task

@@ -15,13 +15,13 @@ from kcli.commands.manifest.plan.document import document_of
 from kcli.commands.manifest.plan.update import Update
 from kcli.errors import Failure, Refused, Setup, Usage, few_of
 from kcli.files import atomic_writes, yaml_edits, yaml_values
-from kcli.manifests import files, yaml_nodes
-from kcli.manifests.cluster_state import StateReader, read_state
+from kcli.manifests import files, kinds, yaml_nodes
+from kcli.manifests.cluster_state import read_state, read_state_and_omissions
+from kcli.manifests.kinds import SCOPE_KEYS
+from kcli.manifests.kinds.features import ALL_FEATURES
 from kcli.manifests.model import (
     BROKERS,
-    FEATURES,
     GROUPS,
-    QUOTAS,
     RANGE,
     REPLICAS,
     TOPICS,
@@ -31,7 +31,8 @@ from kcli.manifests.model import (
     Severity,
     State,
 )
-from kcli.manifests.plan import diff, names
+from kcli.manifests.notation import names
+from kcli.manifests.plan import diff
 from kcli.manifests.plan.pruning import EXPORT_COMMENT
 from kcli.manifests.settings_catalog import catalog
 from kcli.report import Report
@@ -74,7 +75,7 @@ def export(
         return _update(admin, update)
     users = tuple(pattern.removeprefix(names.USER_TYPE) for pattern in users)
     scope = {key: patterns for key, patterns in ((TOPICS, topics), (USERS, users), (GROUPS, groups)) if patterns}
-    scope = scope or dict.fromkeys((TOPICS, USERS, GROUPS, QUOTAS), EVERYTHING)
+    scope = scope or {key: EVERYTHING for key in SCOPE_KEYS if key != BROKERS}
     scope |= {BROKERS: EVERYTHING} if with_brokers else {}
     state, notes = _read(admin, scope)
     document = document_of(state, scope, catalog().releases)
@@ -85,14 +86,14 @@ def export(
 
 def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
     """What lies inside a scope, and a line for each thing that is left out."""
-    named = [Resource(FEATURES, "")] if BROKERS in scope else []
-    reader = StateReader(admin, named, scope)
+    named = [ALL_FEATURES] if BROKERS in scope else []
     try:
-        state = {key: fields for key, fields in reader.read().items() if key in named or names.is_managed(scope, key)}
+        state, omitted = read_state_and_omissions(admin, named, scope)
     except Refused as refused:
         refused.advice = "--explain says which ACL is missing; --topic, --user and --group export only a part."
         raise
-    notes = [f"Left out: {line}." for line in reader.omitted]
+    state = {key: fields for key, fields in state.items() if key in named or kinds.is_managed(scope, key)}
+    notes = [f"Left out: {line}." for line in omitted]
     topics = {name: fields for (section, name), fields in state.items() if section == TOPICS}
     if uneven := [name for name, fields in topics.items() if RANGE in fields[REPLICAS]]:
         notes.append(f"Left out: the replicas of {few_of(uneven)}, whose number differs between partitions.")
@@ -113,7 +114,7 @@ def _matched_only_as_expression(patterns: Sequence[str], topics: Sequence[str]) 
         with suppress(Failure):
             matched.update(filter(topic_matcher(pattern), topics))
     is_included = names.matcher(tuple(patterns))
-    return sorted(name for name in matched if not is_included(name) and not names.is_internal(Resource(TOPICS, name)))
+    return sorted(name for name in matched if not is_included(name) and not kinds.is_internal(Resource(TOPICS, name)))
 
 
 def _update(admin: Admin, path: str) -> Report:

@@ -1,14 +1,13 @@
 """Documents of manifests as YAML text, a line for each resource where it fits."""
 
 import re
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence, Sized
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 import yaml
 
 from kcli.commands.manifest.plan.document import OneLine, Value
-from kcli.manifests.model import ACLS, FEATURES, SECTIONS, Resource
-from kcli.manifests.plan.diff import NOUNS
+from kcli.manifests.kinds import KINDS
+from kcli.manifests.model import Resource
 from kcli.report import printable
 from kcli.text.units import count_of
 
@@ -68,10 +67,10 @@ def _quoted(text: str) -> str:
     return '"' + "".join(c if c.isprintable() else f"\\U{ord(c):08x}" for c in escaped) + '"'
 
 
-def contents(resources: Mapping[Resource, Sized]) -> str:
+def contents(resources: Mapping[Resource, Collection[str]]) -> str:
     """Such as "2 topics, 5 ACLs, 1 user"."""
-    counts = Counter[str]()
-    for (section, _), fields in resources.items():
-        counts[section] += len(fields) if section in (ACLS, FEATURES) else 1
-    nouns = {**NOUNS, ACLS: "ACL", FEATURES: "feature"}
-    return ", ".join(count_of(counts[section], nouns[section]) for section in SECTIONS if counts[section]) or "nothing"
+    counts = (
+        kind.count([fields for resource, fields in resources.items() if resource.section == section])
+        for section, kind in KINDS.items()
+    )
+    return ", ".join(count_of(count, noun) for count, noun in counts if count) or "nothing"

@@ -13,8 +13,9 @@ from kcli.errors import few_of
 from kcli.files.journal import UNDO
 from kcli.manifests import applying, journal, preview, render, replicas
 from kcli.manifests.applying import Job, Mode, Target
-from kcli.manifests.cluster_state import moves_in_progress, read_state
+from kcli.manifests.cluster_state import read_state
 from kcli.manifests.journal import DONE, JOURNAL, RUNNING, Run, Task
+from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, TOPICS, Plan, Resource
 from kcli.manifests.plan.undo import moved_topics, plan_undo, without_losses
 from kcli.reassignments.batches import ApplyOptions

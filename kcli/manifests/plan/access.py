@@ -11,8 +11,8 @@ from kcli.access.plan.rights import check_acls
 from kcli.client.model.acls import ALLOW_IF_NO_ACL, EVERY, AccessQuestion, Acl, ResourcePattern
 from kcli.errors import few_of
 from kcli.manifests.model import ACLS, USERS, Change, Resource, State, Step
-from kcli.manifests.plan import acl_sentences, names
-from kcli.manifests.plan.acl_sentences import LITERAL, PREFIXED
+from kcli.manifests.notation import acl_sentences, names
+from kcli.manifests.notation.acl_sentences import LITERAL, PREFIXED
 from kcli.report import printable
 from kcli_protocol.acls import EVERYBODY
 

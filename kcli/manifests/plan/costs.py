@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 from kcli.client.model import Setting, TopicPartition
 from kcli.errors import few_of
-from kcli.manifests.model import TOPICS, Change, Cost, Step, Values
-from kcli.manifests.plan.values import UNLIMITED, short_value
+from kcli.manifests.model import Change, Cost, Step, Values
+from kcli.manifests.notation.values import UNLIMITED, short_value
 from kcli.reassignments.model import ReplicaLayout, Replicas
 from kcli.report import printable
 from kcli.text.units import count_of, format_size
@@ -58,7 +58,7 @@ def of_retention(loss: RetentionLoss, expired: int | None) -> Cost:
     notes = []
     if loss.limits.ms is not None:
         count = "an unknown number" if expired is None else expired
-        age = short_value(TOPICS, RETENTION_MS, str(loss.limits.ms))
+        age = short_value(RETENTION_MS, str(loss.limits.ms))
         notes.append(f"brokers delete records that are older than {age}: {count} now")
     if loss.limits.bytes is not None:
         notes.append(f"brokers delete the oldest records of partitions larger than {format_size(loss.limits.bytes)}")

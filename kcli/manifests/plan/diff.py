@@ -4,17 +4,11 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kcli.client.model.acls import EVERY
 from kcli.errors import Setup, few_of
+from kcli.manifests import kinds
+from kcli.manifests.kinds import KINDS, shown, title
 from kcli.manifests.model import (
     ACLS,
-    ALL_BROKERS,
-    BROKERS,
-    FEATURES,
-    GROUPS,
     ID,
-    PARTITIONS,
-    QUOTAS,
-    RANGE,
-    REPLICAS,
     TOPICS,
     UNSPECIFIED,
     USERS,
@@ -26,30 +20,14 @@ from kcli.manifests.model import (
     Resource,
     State,
     Step,
-    Values,
 )
-from kcli.manifests.plan import acl_sentences, names, values
+from kcli.manifests.notation import acl_sentences, names
 from kcli.report import printable
 from kcli.text.units import count_of
-from kcli.topics.plan.selection import MIN_ISR
-from kcli_security.scram import MIN_ITERATIONS
-
-NOUNS = {TOPICS: "topic", ACLS: "acl", USERS: "user", QUOTAS: "quota", GROUPS: "group", BROKERS: "broker"}
-# The steps that set a field of a section, and that remove one.
-STEPS = {
-    FEATURES: (Step.FEATURES, Step.FEATURES),
-    BROKERS: (Step.BROKER_SETTINGS, Step.BROKER_SETTINGS),
-    TOPICS: (Step.TOPIC_SETTINGS, Step.TOPIC_SETTINGS),
-    GROUPS: (Step.GROUP_SETTINGS, Step.GROUP_SETTINGS),
-    QUOTAS: (Step.SET_QUOTAS, Step.REMOVE_QUOTAS),
-    ACLS: (Step.GRANT, Step.REVOKE),
-    USERS: (Step.SET_PASSWORDS, Step.DELETE_PASSWORDS),
-}
-NEVER_EXTRA = (ID, PARTITIONS, REPLICAS)  # every topic has them
 
 
 def check_cluster(manifest: Manifest, cluster_id: str | None) -> None:
-    """Raises Setup: the manifest names another cluster."""
+    """Make sure that a manifest is meant for this cluster. Raises Setup: it names another one."""
     if manifest.cluster_id not in (None, cluster_id):
         message = f"The manifest is for the cluster {manifest.cluster_id}, not for {cluster_id}"
         raise Setup(message, "Check --bootstrap-server or --context.")
@@ -58,95 +36,42 @@ def check_cluster(manifest: Manifest, cluster_id: str | None) -> None:
 def make_plan(manifest: Manifest, state: State, *, prune: bool = False, set_passwords: bool = False) -> Plan:
     """The changes that give a cluster what a manifest says. state: with all that the manifest names or manages"""
     edits = {
-        resource: _edit(resource, desired, state.get(resource), set_passwords)
+        resource: KINDS[resource.section].edit(desired, state.get(resource), set_passwords=set_passwords)
         for resource, desired in manifest.resources.items()
     }
     extras, unowned = dict[Resource, Edit](), dict[Resource, Edit]()
     for resource, current in state.items():
-        if names.is_managed(manifest.scope, resource):
-            extras[resource] = _removal(resource, manifest.resources.get(resource), current)
-        elif resource in manifest.resources and resource.section != FEATURES:
-            unowned[resource] = _removal(resource, manifest.resources[resource], current)
+        kind, desired = KINDS[resource.section], manifest.resources.get(resource)
+        if kind.is_managed(manifest.scope, resource.name):
+            extras[resource] = kind.removal(resource.name, desired, current)
+        elif desired is not None:
+            unowned[resource] = kind.removal(resource.name, desired, current)
     if prune:
         edits |= {resource: {**edits.get(resource, {}), **removal} for resource, removal in extras.items()}
     changes = ordered_changes(state, edits)
+    refusals = list[str]()
+    for change in changes:
+        refusals += KINDS[change.resource.section].why_refused(change, set_passwords=set_passwords)
     return Plan(
         state,
         changes,
         () if prune else ordered_changes(state, extras),
         ordered_changes(state, unowned),
-        tuple(refusal for change in changes for refusal in _refusals(change, set_passwords)),
+        tuple(refusals),
         tuple(_notes(manifest, state, set_passwords)),
     )
 
 
-def _edit(resource: Resource, desired: Values, current: Values | None, set_passwords: bool) -> Edit:
-    if resource.section == USERS:
-        existing = current or {}
-        return {
-            mechanism: iterations or existing.get(mechanism, str(MIN_ITERATIONS))
-            for mechanism, iterations in desired.items()
-            if set_passwords or mechanism not in existing or iterations not in (UNSPECIFIED, existing[mechanism])
-        }
-    if current is None:
-        return {ID: UNSPECIFIED, **desired} if resource.section == TOPICS else desired
-    return {field: value for field, value in desired.items() if current.get(field) != value}
-
-
-def _removal(resource: Resource, desired: Values | None, current: Values) -> Edit:
-    if resource == (BROKERS, ALL_BROKERS):  # controllers set this themselves, and refuse to remove it (KIP-966)
-        desired = {MIN_ISR: "", **(desired or {})}
-    if desired is None:
-        return dict.fromkeys(current)
-    return dict.fromkeys(field for field in current if field not in desired and field not in NEVER_EXTRA)
-
-
 def ordered_changes(state: State, edits: Edits) -> tuple[Change, ...]:
-    """Split edits into the changes of each step. An edit of a topic's ID creates or deletes it."""
+    """Split edits into the changes of each step."""
     changes = list[Change]()
     for resource, edit in edits.items():
         current = state.get(resource, {})
-        steps = dict[Step, dict[str, str | None]]()
-        if resource.section == TOPICS and ID in edit:
-            is_deleted = edit[ID] is None
-            steps = {Step.DELETE_TOPICS: dict.fromkeys(current)} if is_deleted else {Step.CREATE_TOPICS: dict(edit)}
-        else:
-            for field, value in edit.items():
-                steps.setdefault(_step(resource.section, field, current.get(field), value), {})[field] = value
+        steps = KINDS[resource.section].steps(current, edit)
         changes += [
             Change(step, resource, {field: current.get(field) for field in new}, new) for step, new in steps.items()
         ]
     return tuple(sorted(changes, key=lambda change: change.key))
-
-
-def _step(section: str, field: str, old: str | None, new: str | None) -> Step:
-    if section == TOPICS and field == PARTITIONS:
-        return Step.ADD_PARTITIONS
-    if section == TOPICS and field == REPLICAS:
-        fewest = int(str(old).partition(RANGE)[0])
-        return Step.ADD_REPLICAS if int(str(new)) > fewest else Step.REMOVE_REPLICAS
-    if section == ACLS and acl_sentences.is_denial(field):
-        return Step.REMOVE_DENIALS if new is None else Step.DENY
-    return STEPS[section][new is None]
-
-
-def _refusals(change: Change, set_passwords: bool) -> Iterator[str]:
-    for field, new in change.new.items():
-        old = change.old[field]
-        if old is None or new is None:
-            continue
-        if change.step == Step.ADD_PARTITIONS and int(new) < int(old):
-            yield (
-                f"{title(change.resource)} has {old} partitions, and cannot get {new}: Kafka never removes partitions, "
-                f"since their records would be lost. Write {old}, or move to a new topic."
-            )
-        elif change.step == Step.FEATURES and int(new) < int(old):
-            yield f"{field} is at level {old}, and going down to {new} may lose metadata. Use kcli features downgrade."
-        elif change.step == Step.SET_PASSWORDS and not set_passwords:
-            yield (
-                f"{title(change.resource)} has {old} iterations for {field}, not {new}. Changing them sets the "
-                "password again: add --set-passwords."
-            )
 
 
 def _notes(manifest: Manifest, state: State, set_passwords: bool) -> Iterator[str]:
@@ -170,7 +95,7 @@ def _other_principals(manifest: Manifest, state: State) -> list[str]:
         for resource, sentences in state.items()
         if resource.section == ACLS
         and resource not in manifest.resources
-        and not names.is_managed(manifest.scope, resource)
+        and not kinds.is_managed(manifest.scope, resource)
     }
     if not (topics and others and manifest.scope):
         return []
@@ -183,18 +108,6 @@ def _other_principals(manifest: Manifest, state: State) -> list[str]:
             if (name in prefixes if match == acl_sentences.PREFIXED else name in topics or name == EVERY)
         }
     )
-
-
-def title(resource: Resource) -> str:
-    """A resource in messages: "topic orders"."""
-    if resource.section == FEATURES:
-        return FEATURES
-    return f"{NOUNS[resource.section]} {printable(names.key_of(resource))}"
-
-
-def shown(resource: Resource, field: str, value: str | None) -> str:
-    """A value in messages."""
-    return "not set" if value is None else printable(values.short_value(resource.section, field, value)) or '""'
 
 
 def still_to_do(changes: Iterable[Change], seen: State, state: State) -> tuple[list[Change], list[str]]:

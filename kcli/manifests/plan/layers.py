@@ -3,18 +3,11 @@
 import re
 from collections.abc import Mapping, Sequence
 
-from kcli.manifests.model import ACLS, PARTITIONS, QUOTAS, REPLICAS, TOPICS, USERS, Node, Problem, Severity
-from kcli.manifests.plan import names
-from kcli.manifests.plan.values import QUOTA_NAMES
+from kcli.manifests.kinds import KINDS
+from kcli.manifests.model import ACLS, TOPICS, USERS, Node, Path, Problem, Severity
 
 VARIABLE = re.compile(r"\$\$\{|\$\{([^}]*)\}?")
 VARIABLE_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
-TOPIC_FIELDS = {
-    "num.partitions": PARTITIONS,
-    "replication.factor": REPLICAS,
-    "replication-factor": REPLICAS,
-}
-Path = tuple[str, ...]
 
 
 def expand(text: str, environment: Mapping[str, str]) -> str:
@@ -42,13 +35,12 @@ def escape(text: str) -> str:
 
 def unified_key(path: Path, key: str) -> str:
     """The one spelling of a name below a path. Raises ValueError."""
-    if path in ((ACLS,), (QUOTAS,)):
-        return names.key_of(names.resource_of(path[0], key))
-    if path in (("defaults",), ("require",)) or (len(path) == 2 and path[0] == TOPICS):
-        return TOPIC_FIELDS.get(key, key)
-    if len(path) == 2 and path[0] == QUOTAS:
-        return QUOTA_NAMES.get(key, key)
-    return key.upper() if len(path) == 2 and path[0] == USERS else key
+    if path in (("defaults",), ("require",)):
+        return KINDS[TOPICS].field_of(key)
+    kind = KINDS.get(path[0]) if path else None
+    if kind is None or len(path) > 2:
+        return key
+    return kind.key_of(kind.name_of(key)) if len(path) == 1 else kind.field_of(key)
 
 
 def combine(sources: Sequence[Sequence[Node]], environment: Mapping[str, str]) -> tuple[Node, list[Problem]]:

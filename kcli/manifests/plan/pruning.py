@@ -5,10 +5,11 @@ from typing import NamedTuple
 
 from kcli.client.model.acls import EVERY, AccessQuestion, Acl
 from kcli.errors import few_of
-from kcli.manifests.model import ACLS, SECTIONS, TOPICS, USERS, Change, Gap, Manifest, Node, Plan, Resource, Step
-from kcli.manifests.plan import acl_sentences, names
+from kcli.manifests import kinds
+from kcli.manifests.kinds import KINDS, title
+from kcli.manifests.model import ACLS, TOPICS, USERS, Change, Gap, Manifest, Node, Plan, Resource, Step
+from kcli.manifests.notation import acl_sentences, names
 from kcli.manifests.plan.access import AccessChange
-from kcli.manifests.plan.diff import NOUNS, title
 from kcli.report import printable
 from kcli_protocol.acls import EVERYBODY
 
@@ -33,7 +34,7 @@ def gaps_of(file: str, text: str, documents: Sequence[Node]) -> Iterator[Gap]:
     elif has_lost_its_end(text, documents):
         yield Gap(f"{file} is an export that has lost `manages`. If it is complete, remove its first line.")
     for root in roots:
-        for section in filter(root.__contains__, SECTIONS):
+        for section in filter(root.__contains__, KINDS):
             if root[section].value is None:
                 message = f"{file}, line {root[section].line}: {section} has nothing below it. For none, write {{}}."
                 # Behind the last name of a file, other sections may be missing, too.
@@ -61,8 +62,8 @@ def with_safeguards(plan: Plan, manifest: Manifest, own: Login, brokers: Login) 
 
 def _emptied_sections(manifest: Manifest, removals: Sequence[Change]) -> Iterator[str]:
     """Only `{}` says that a section is meant to be empty: no failed write, merge or pipe leaves that behind."""
-    kept = {resource.section for resource in manifest.resources if not names.is_internal(resource)}
-    for section in NOUNS:
+    kept = {resource.section for resource in manifest.resources if not kinds.is_internal(resource)}
+    for section in KINDS:
         deleted = {title(change.resource): None for change in removals if change.resource.section == section}
         if not deleted or section in kept:
             continue

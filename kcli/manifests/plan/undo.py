@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Mapping
 
+from kcli.manifests import kinds
+from kcli.manifests.kinds import KINDS, shown, title
 from kcli.manifests.model import (
-    FEATURES,
     ID,
-    PARTITIONS,
     RANGE,
     REPLICAS,
     TOPICS,
@@ -19,8 +19,7 @@ from kcli.manifests.model import (
     Step,
     Values,
 )
-from kcli.manifests.plan import names
-from kcli.manifests.plan.diff import ordered_changes, shown, title
+from kcli.manifests.plan.diff import ordered_changes
 from kcli.topics.plan import internal_topics
 
 Fields = Mapping[str, tuple[str | None, str | None]]  # the value before a run, and after it
@@ -104,21 +103,11 @@ def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[E
             continue
         elif now != new and not (field == REPLICAS and RANGE in (now or "")):
             reasons.append(f"{field} has been changed again since, and stays {shown(resource, field, now)}")
-        elif reason := _why_permanent(resource, field, old):
+        elif reason := KINDS[resource.section].why_permanent(field, old):
             reasons.append(reason)
         else:
             edit[field] = old
     return edit, reasons
-
-
-def _why_permanent(resource: Resource, field: str, old: str | None) -> str | None:
-    if resource.section == FEATURES:
-        return f"level {old} of {field}; going down may lose metadata, and is left to kcli features downgrade"
-    if resource.section == TOPICS and field == PARTITIONS:
-        return f"its former {old} partition(s), since Kafka never removes partitions"
-    if resource.section == TOPICS and field == REPLICAS and RANGE in (old or ""):
-        return f"its partitions had different numbers of replicas, {old}; see kcli reassign rollback"
-    return None
 
 
 def without_losses(plan: Plan, entry: str, *, prune: bool) -> Plan:
@@ -131,7 +120,7 @@ def without_losses(plan: Plan, entry: str, *, prune: bool) -> Plan:
     for change in plan.changes:
         if change.step != Step.DELETE_TOPICS or not (cost := plan.costs[change.key]).deletes_records:
             continue
-        if names.is_internal(change.resource):
+        if kinds.is_internal(change.resource):
             reason = internal_topics.warning(change.resource.name)
         elif prune:
             continue

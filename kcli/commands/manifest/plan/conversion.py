@@ -10,9 +10,11 @@ from typing import NamedTuple
 
 from kcli.client.model.acls import CLUSTER, EVERY, Acl, AclEntry, ResourcePattern
 from kcli.client.model.quotas import Entity
+from kcli.manifests.kinds.quotas import SHORT_QUOTA_NAMES, entity_key, exact_quota
+from kcli.manifests.kinds.topics import MAX_COUNTS, Topics
 from kcli.manifests.model import ACLS, GRANTED, QUOTAS, TOPICS, UNSPECIFIED, USERS, Catalog, Node, Problem, Resource
-from kcli.manifests.plan import acl_sentences, names, reading, values
-from kcli.manifests.plan.acl_sentences import ALLOW, DENY, LITERAL, PREFIXED
+from kcli.manifests.notation import acl_sentences
+from kcli.manifests.notation.acl_sentences import ALLOW, DENY, LITERAL, PREFIXED
 
 BROKERS_DEFAULT = "-1"  # as a number of partitions or replicas
 TEMPLATE = re.compile(r"\{\{|\{%|\$\{")
@@ -115,19 +117,19 @@ class Conversion:
 
     def topic(self, source: Source, name: str, fields: Mapping[str, Source]) -> None:
         """fields: partitions, replicas and settings"""
-        resource = Resource(TOPICS, name)
-        if not reading.TOPIC_NAME.fullmatch(name) or names.is_reserved(resource):
+        kind, resource = Topics(), Resource(TOPICS, name)
+        if kind.name_problem(name):
             self.skip(source, f"a manifest cannot have a topic called '{name}'")
             return
         exact = {}
         for field, value in fields.items():
             text = ",".join(value.texts())
-            if not value or (field in reading.MAX_COUNTS and text == BROKERS_DEFAULT):
+            if not value or (field in MAX_COUNTS and text == BROKERS_DEFAULT):
                 continue
             try:
                 if TEMPLATE.search(text) or value.items():
                     raise ValueError("templates are not evaluated")
-                exact[field] = reading.exact_field(self._catalog, TOPICS, field, text)
+                exact[field] = kind.exact_field(self._catalog, field, text)
             except ValueError as error:
                 self.skip(value, str(error))
         if self.state.setdefault(resource, exact) != exact:
@@ -150,9 +152,9 @@ class Conversion:
         for key, source in quotas.items():
             name = re.sub("[A-Z]", lambda capital: f"_{capital[0].lower()}", key)
             try:
-                if name in values.SHORT_QUOTA_NAMES and source:
-                    exact = values.exact_quota(name, source.text())
-                    self.state.setdefault(Resource(QUOTAS, names.entity_key(entity)), {})[name] = exact
+                if name in SHORT_QUOTA_NAMES and source:
+                    exact = exact_quota(name, source.text())
+                    self.state.setdefault(Resource(QUOTAS, entity_key(entity)), {})[name] = exact
             except ValueError as error:
                 self.skip(source, str(error))
 

@@ -5,13 +5,14 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
+from kcli.manifests import kinds
+from kcli.manifests.kinds import KINDS
 from kcli.manifests.model import (
     ACLS,
     FEATURES,
     PARTITIONS,
     RANGE,
     REPLICAS,
-    SECTIONS,
     TOPICS,
     UNSPECIFIED,
     USERS,
@@ -20,7 +21,7 @@ from kcli.manifests.model import (
     State,
     Values,
 )
-from kcli.manifests.plan import acl_sentences, names, values
+from kcli.manifests.notation import acl_sentences, values
 from kcli.manifests.plan.layers import escape
 from kcli_security.scram import MIN_ITERATIONS
 
@@ -46,7 +47,7 @@ class Writer:
         self._variables = password_variables(sorted(name for section, name in state if section == USERS))
 
     def key(self, resource: Resource) -> str:
-        return escape(names.key_of(resource))
+        return escape(kinds.key_of(resource))
 
     def resource(self, resource: Resource) -> Value:
         fields = self._state[resource]
@@ -54,7 +55,7 @@ class Writer:
             return [*map(escape, acl_sentences.join(fields))]
         defaults = self._defaults if resource.section == TOPICS else {}
         return {
-            escape(values.short_field(resource.section, field)): self.field(resource, field)
+            escape(KINDS[resource.section].short_field(field)): self.field(resource, field)
             for field in values.in_order([*fields, *defaults])
             if self.exact(resource, field) != defaults.get(field)
         }
@@ -74,7 +75,7 @@ class Writer:
             return password if is_usual else {"password": password, "iterations": int(value)}
         if resource.section == FEATURES and field == "metadata.version":
             return self._releases.get(value, int(value))
-        return _typed(escape(values.short_value(resource.section, field, value)))
+        return _typed(escape(KINDS[resource.section].short_value(field, value)))
 
 
 def _typed(text: str) -> Value:
@@ -114,12 +115,12 @@ def document_of(state: State, scope: Scope | None, releases: Mapping[str, int]) 
     document = Document()
     if defaults:
         document["defaults"] = {field: int(value) for field, value in defaults.items()}
-    for section in SECTIONS:
-        resources = sorted((resource for resource in state if resource.section == section), key=names.key_of)
+    for section, kind in KINDS.items():
+        resources = sorted((resource for resource in state if resource.section == section), key=kinds.key_of)
         if resources:
             entries = {writer.key(resource): writer.resource(resource) for resource in resources}
             document[section] = entries[""] if section == FEATURES else entries
-        elif section != TOPICS and names.covers_section(scope or {}, section):
+        elif section != TOPICS and kind.is_covered(scope or {}):
             # A prune refuses to empty a section that is only missing. Topics may be hidden from the user.
             document[section] = {}
     if scope is not None:

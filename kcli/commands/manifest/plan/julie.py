@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from kcli.client.model.acls import CLUSTER, EVERY
 from kcli.client.model.quotas import USER
 from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source, overriding
-from kcli.manifests.plan.acl_sentences import LITERAL, PREFIXED
-from kcli.manifests.plan.layers import TOPIC_FIELDS
-from kcli.manifests.plan.names import USER_TYPE
+from kcli.manifests.kinds.topics import TOPIC_FIELDS
+from kcli.manifests.notation.acl_sentences import LITERAL, PREFIXED
+from kcli.manifests.notation.names import USER_TYPE
 
 NOT_IN_NAMES = ("context", "projects", "platform", "special_topics")
 CONNECT_TOPICS = {

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from kcli.client.model.acls import CLUSTER, EVERY
 from kcli.commands.manifest.plan.conversion import Conversion, Grant, Source
 from kcli.manifests.model import PARTITIONS, REPLICAS, Node
-from kcli.manifests.plan.acl_sentences import PREFIXED
+from kcli.manifests.notation.acl_sentences import PREFIXED
 
 ROLES = {
     "reader": (Grant(["read"], "topic", EVERY), Grant(["read"], "group", EVERY)),

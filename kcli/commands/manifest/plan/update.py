@@ -3,9 +3,13 @@
 from collections.abc import Mapping
 
 from kcli.commands.manifest.plan.document import Document, Value, Writer
-from kcli.manifests.model import ACLS, FEATURES, SECTIONS, TOPICS, UNSPECIFIED, USERS, Manifest, Resource, State
-from kcli.manifests.plan import acl_sentences, layers, names, values
-from kcli.manifests.plan.diff import NEVER_EXTRA, title
+from kcli.manifests import kinds
+from kcli.manifests.kinds import KINDS, title
+from kcli.manifests.kinds.features import ALL_FEATURES
+from kcli.manifests.kinds.topics import NEVER_EXTRA
+from kcli.manifests.model import ACLS, FEATURES, TOPICS, UNSPECIFIED, USERS, Manifest, Resource, State
+from kcli.manifests.notation import acl_sentences
+from kcli.manifests.plan import layers
 
 
 class Update:
@@ -21,9 +25,9 @@ class Update:
     def document(self, written: Mapping[str, Value]) -> Document:
         """written: what the file says now"""
         document = dict(written)
-        for section in SECTIONS:
+        for section in KINDS:
             old = _mapping(written.get(section))
-            new = self._fields(Resource(FEATURES, ""), old) if section == FEATURES else self._section(section, old)
+            new = self._fields(ALL_FEATURES, old) if section == FEATURES else self._section(section, old)
             if new:
                 document[section] = new
             elif old:
@@ -33,7 +37,7 @@ class Update:
     def _section(self, section: str, written: Mapping[str, Value]) -> dict[str, Value]:
         entries = dict[str, Value]()
         for key, value in written.items():
-            resource = names.resource_of(section, layers.expand(key, self._environment))
+            resource = Resource(section, KINDS[section].name_of(layers.expand(key, self._environment)))
             if resource in self._state:
                 is_acls = section == ACLS
                 new = self._acls(resource, value) if is_acls else self._fields(resource, _mapping(value))
@@ -41,7 +45,7 @@ class Update:
             elif section != TOPICS and not self._manifest.resources[resource]:
                 entries[key] = value
         for resource in sorted(self._state.keys() - self._manifest.resources.keys()):
-            if resource.section == section and names.is_managed(self._manifest.scope, resource):
+            if resource.section == section and kinds.is_managed(self._manifest.scope, resource):
                 entries[self._writer.key(resource)] = self._writer.resource(resource)
         return entries
 
@@ -58,12 +62,13 @@ class Update:
 
     def _fields(self, resource: Resource, written: Mapping[str, Value]) -> dict[str, Value]:
         section, desired = resource.section, self._manifest.resources.get(resource, {})
-        keys = {layers.unified_key(resource, layers.expand(key, self._environment)): key for key in written}
+        kind = KINDS[section]
+        keys = {kind.field_of(layers.expand(key, self._environment)): key for key in written}
         defaults = self._manifest.defaults if section == TOPICS else {}
         fields = dict(written)
         added = (field for field in self._state.get(resource, {}) if field not in NEVER_EXTRA and section != FEATURES)
         for field in dict.fromkeys([*desired, *added]):
-            current, key = self._writer.exact(resource, field), keys.get(field, values.short_field(section, field))
+            current, key = self._writer.exact(resource, field), keys.get(field, kind.short_field(field))
             if desired.get(field) == current or (section == USERS and current and desired.get(field) == UNSPECIFIED):
                 continue
             if section == USERS and current and field in desired:

@@ -9,8 +9,10 @@ from kcli.client.model.acls import OPERATIONS, Acl, AclEntry, ResourcePattern
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
 from kcli.manifests.cluster_state import read_state
+from kcli.manifests.kinds.quotas import ENTITY_TYPES, parse_entity
 from kcli.manifests.model import Severity
-from kcli.manifests.plan import acl_sentences, diff, names
+from kcli.manifests.notation import acl_sentences
+from kcli.manifests.plan import diff
 from kcli.manifests.settings_catalog import catalog
 from tests.support.manifest_texts import SCHEMA, read
 from tests.support.world import World
@@ -58,7 +60,7 @@ ACLS = st.builds(
         st.sampled_from(["ALLOW", "DENY"]),
     ),
 )
-ENTITIES = st.sampled_from(names.ENTITY_KINDS[:3]).flatmap(
+ENTITIES = st.sampled_from(ENTITY_TYPES[:3]).flatmap(
     lambda kinds: st.tuples(*(st.tuples(st.just(kind), st.none() | NAMES) for kind in kinds))
 )
 RATES = st.dictionaries(
@@ -96,7 +98,7 @@ def test_an_export_applied_again_changes_nothing(world):
     assert (plan.changes, plan.unowned) == ((), ())
     # Equal sentences would also be the result if two different ACLs got the same one.
     assert {*acl_sentences.all_acls(manifest.resources)} == world.acls
-    assert {names.parse_entity(name) for section, name in manifest.resources if section == "quotas"} == {*world.quotas}
+    assert {parse_entity(name) for section, name in manifest.resources if section == "quotas"} == {*world.quotas}
     assert yaml.safe_load(text) == document  # editors read the same
     SCHEMA.validate(document)
 

@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.errors import Setup
-from kcli.manifests import files
+from kcli.manifests import files, kinds
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Login
@@ -52,7 +52,7 @@ def pruned(place, *names):
         return []
     plan = diff.make_plan(manifest, read_state(place.world, manifest.resources, manifest.scope), prune=True)
     plan = pruning.with_safeguards(plan, manifest, NOBODY, NOBODY)
-    return [] if plan.refusals else [diff.title(change.resource) for change in plan.changes]
+    return [] if plan.refusals else [kinds.title(change.resource) for change in plan.changes]
 
 
 @pytest.mark.parametrize("output", ["text", "json", "yaml"])

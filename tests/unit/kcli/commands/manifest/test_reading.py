@@ -6,9 +6,9 @@ import pytest
 import yaml
 
 from kcli.errors import Setup
-from kcli.manifests import render
+from kcli.manifests import kinds, render
 from kcli.manifests.model import Resource
-from kcli.manifests.plan import acl_sentences, names
+from kcli.manifests.notation import acl_sentences
 from tests.support.manifest_texts import SCHEMA, read
 from tests.unit.kcli.commands.manifest.conftest import SCHEMAS
 
@@ -190,7 +190,7 @@ def test_check_reports_its_problems_as_data(place):
 )
 def test_patterns_are_no_regular_expressions(name, is_managed):
     scope = {"topics": ("orders.*", "!*-changelog", "_*")}
-    assert names.is_managed(scope, Resource("topics", name)) is is_managed
+    assert kinds.is_managed(scope, Resource("topics", name)) is is_managed
 
 
 def test_the_schema_accepts_the_example_of_the_manual_and_refuses_a_wrong_section():

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from kcli.manifests.model import PARTITIONS, REPLICAS, TOPICS, Catalog
-from kcli.manifests.plan import names, values
+from kcli.manifests.notation import names, values
 
 NAME = "name"  # the rule about the names of topics
 ORDERINGS: dict[str, Callable[[float, float], bool]] = {

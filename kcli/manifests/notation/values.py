@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from functools import lru_cache
 
-from kcli.manifests.model import ACLS, ID, PARTITIONS, QUOTAS, REPLICAS, USERS
+from kcli.manifests.model import ID, PARTITIONS, REPLICAS
 from kcli.text.quantities import parse_rate
 
 MILLISECONDS = {"w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "min": 60_000, "ms": 1, "m": 60_000, "s": 1000}
@@ -18,14 +18,6 @@ UNLIMITED_WORDS = ("forever", "unlimited")
 UNLIMITED = "-1"
 INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
 NUMBER = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
-QUOTA_NAMES = {
-    "producer": "producer_byte_rate",
-    "consumer": "consumer_byte_rate",
-    "requests": "request_percentage",
-    "mutations": "controller_mutation_rate",
-    "connections": "connection_creation_rate",
-}
-SHORT_QUOTA_NAMES = {exact: short for short, exact in QUOTA_NAMES.items()}
 # Lists whose order means nothing.
 SETS = ("cleanup.policy", "log.cleanup.policy")
 CACHED = 4096  # thousands of topics have a few different values
@@ -38,7 +30,7 @@ def exact_setting(name: str, text: str, kind: str | None) -> str:
     if kind in ("int", "long", "short") or (kind is None and name.endswith((".ms", ".bytes"))):
         return _integer(name, text)
     if kind == "double":
-        return repr(_number(text))
+        return repr(read_number(text))
     if kind == "boolean":
         if text.lower() not in ("true", "false"):
             raise ValueError(f"'{text}' is neither true nor false")
@@ -57,7 +49,7 @@ def _integer(name: str, text: str) -> str:
     if name.endswith(".ms"):
         return str(_duration_ms(text))
     if name.endswith(".bytes"):
-        return str(_size(text))
+        return str(read_size(text))
     raise ValueError(f"'{text}' is not a whole number")
 
 
@@ -68,28 +60,24 @@ def _duration_ms(text: str) -> int:
     return int(total)
 
 
-def _size(text: str) -> int:
+def read_size(text: str) -> int:
     try:
         return parse_rate(text)
     except ValueError:
         raise ValueError(f"'{text}' is not a size. Write bytes, or 500kB, 20MB, 1GiB.") from None
 
 
-def _number(text: str) -> float:
+def read_number(text: str) -> float:
     if not NUMBER.fullmatch(text) or not math.isfinite(float(text)):
         raise ValueError(f"'{text}' is not a number")
     return float(text)
 
 
-def exact_quota(name: str, text: str) -> str:
-    """name: Kafka's. Raises ValueError."""
-    text = text.strip().removesuffix("%" if name == QUOTA_NAMES["requests"] else "/s")
-    number = _size(text) if name.endswith("_byte_rate") and not NUMBER.fullmatch(text) else _number(text)
-    return quota_text(float(number))
-
-
-def quota_text(number: float) -> str:
-    return str(int(number)) if number.is_integer() else repr(number)
+def whole_number(text: str, lowest: int, highest: int) -> str:
+    """The one spelling of a number in this range. Raises ValueError: the text is something else."""
+    if not INTEGER.fullmatch(text.strip()) or not lowest <= int(text) <= highest:
+        raise ValueError(f"a whole number from {lowest} to {highest} is expected here")
+    return str(int(text))
 
 
 def in_order(fields: Iterable[str]) -> list[str]:
@@ -97,30 +85,21 @@ def in_order(fields: Iterable[str]) -> list[str]:
     return sorted({*fields} - {ID}, key=lambda field: (field != PARTITIONS, field != REPLICAS, field))
 
 
-def short_field(section: str, field: str) -> str:
-    """The name of a field as kcli writes it into files and plans."""
-    if section == QUOTAS:
-        return SHORT_QUOTA_NAMES.get(field, field)
-    return field.lower() if section == USERS else field
-
-
 @lru_cache(CACHED)
-def short_value(section: str, field: str, value: str) -> str:
+def short_value(field: str, value: str) -> str:
     """An exact value as kcli writes it into files and plans. Reading it gives the same value: nothing is rounded."""
-    if section in (ACLS, USERS):
-        return value
-    if field == QUOTA_NAMES["requests"]:
-        return f"{value}%"
     if not INTEGER.fullmatch(value):
         return value
     if value == UNLIMITED and field.endswith(("retention.ms", "retention.bytes")):
         return UNLIMITED_WORDS[0] if field.endswith(".ms") else UNLIMITED_WORDS[1]
-    if field.endswith("_byte_rate"):
-        size = _with_unit(int(value), SIZE_UNITS)
-        return size if size == value else f"{size}/s"
     if field.endswith(".ms"):
         return _with_unit(int(value), DURATION_UNITS)
-    return _with_unit(int(value), SIZE_UNITS) if field.endswith(".bytes") else value
+    return short_size(value) if field.endswith(".bytes") else value
+
+
+def short_size(value: str) -> str:
+    """A number of bytes with a unit, if one fits exactly."""
+    return _with_unit(int(value), SIZE_UNITS) if INTEGER.fullmatch(value) else value
 
 
 def _with_unit(number: int, units: Mapping[str, int]) -> str:

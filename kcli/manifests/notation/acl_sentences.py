@@ -12,7 +12,7 @@ from functools import lru_cache
 
 from kcli.client.model.acls import CLUSTER, EVERY, OPERATIONS, Acl, AclEntry, ResourcePattern
 from kcli.manifests.model import ACLS, State
-from kcli.manifests.plan.names import QUOTED, quote, unquote
+from kcli.manifests.notation.names import QUOTED, quote, unquote
 from kcli.text.spelling import did_you_mean
 
 ALLOW, DENY, LITERAL, PREFIXED = "ALLOW", "DENY", "LITERAL", "PREFIXED"

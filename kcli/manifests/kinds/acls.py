@@ -1,0 +1,101 @@
+"""ACLs in a manifest. A resource is a principal, such as User:billing.
+
+Each of its ACLs is a field: a sentence such as "read orders.*", with the value GRANTED.
+"""
+
+import re
+from collections.abc import Collection, Mapping, Sequence
+from typing import ClassVar
+
+from kcli.access.plan.principals import address
+from kcli.client.admin import Admin
+from kcli.client.model.acls import EVERY, OPERATIONS, Acl, AclRemoval
+from kcli.errors import Refused
+from kcli.manifests.kinds.kind import Batch, Kind, Query, Refusals
+from kcli.manifests.model import ACLS, GRANTED, USERS, Node, Path, Severity, Step, Values
+from kcli.manifests.notation import acl_sentences, names
+from kcli.manifests.notation.node_reader import NodeReader
+
+
+class Acls(Kind):
+    section = ACLS
+    noun = "acl"
+    scope_keys = (USERS,)
+    activities: ClassVar = {
+        Step.DENY: "Adding ACLs that deny",
+        Step.GRANT: "Granting access",
+        Step.REVOKE: "Revoking access",
+        Step.REMOVE_DENIALS: "Removing ACLs that deny",
+    }
+    fields_are_added = True
+
+    def name_of(self, key: str) -> str:
+        """A key without a type of principal names a user."""
+        return key if ":" in key else names.USER_TYPE + key
+
+    def key_of(self, name: str) -> str:
+        return names.principal_key(name)
+
+    def count(self, resources: Collection[Collection[str]]) -> tuple[int, str]:
+        return sum(map(len, resources)), "ACL"
+
+    def owner(self, name: str) -> tuple[str, str]:
+        return USERS, name.removeprefix(names.USER_TYPE)
+
+    def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
+        sentences = {}
+        for text, item in reader.texts(node, path):
+            try:
+                for acl in acl_sentences.parse(path[-1], text):
+                    sentences[acl_sentences.sentence_of(acl)] = GRANTED
+                    if reason := _why_useless(acl):
+                        reader.report(item, path, f"'{text}' has no effect: {reason}", Severity.WARNING)
+            except ValueError as error:
+                reader.report(item, path, str(error))
+        return sentences
+
+    def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
+        sentences = dict[str, dict[str, str]]()
+        for acl in admin.describe_acls():
+            if acl_sentences.is_expressible(acl):
+                sentences.setdefault(acl.entry.principal, {})[acl_sentences.sentence_of(acl)] = GRANTED
+            else:
+                query.omitted.append(f"{acl.entry.principal} has an ACL for {acl.pattern.name} that kcli does not know")
+        return sentences
+
+    def step(self, field: str, old: str | None, new: str | None) -> Step:
+        if acl_sentences.is_denial(field):
+            return Step.REMOVE_DENIALS if new is None else Step.DENY
+        return Step.REVOKE if new is None else Step.GRANT
+
+    def send(self, admin: Admin, batch: Batch) -> Refusals:
+        acls = {
+            acl: (change, sentence)
+            for change in batch.changes
+            for sentence in change.new
+            for acl in acl_sentences.parse(change.resource.name, sentence)
+        }
+        responses: Sequence[object]
+        if batch.step in (Step.DENY, Step.GRANT):
+            created = admin.create_acls(acls)
+            responses = [created[acl] for acl in acls]
+        else:
+            deleted = admin.delete_acls([AclRemoval(*acl) for acl in acls])
+            responses = [deleted[AclRemoval(*acl)] for acl in acls]
+        return [
+            (change.part([sentence]), response)
+            for (change, sentence), response in zip(acls.values(), responses, strict=True)
+            if isinstance(response, Refused)
+        ]
+
+
+def _why_useless(acl: Acl) -> str | None:
+    """Why an ACL can never match a request. Brokers store such ACLs, so an export may have them."""
+    (resource_type, name, _), host = acl.pattern, acl.entry.host
+    if acl.entry.operation not in ("ALL", *OPERATIONS[resource_type]):
+        return f"a {resource_type} has no operation {acl.entry.operation}"
+    if resource_type == "TOPIC" and name != EVERY and not re.fullmatch(r"[a-zA-Z0-9._-]+", name):
+        return "no topic can have such a name"
+    if host != EVERY and "/" not in host and address(host) != host:
+        return f"brokers compare the text of addresses{f': write {address(host)}' if address(host) else ', not names'}"
+    return None

@@ -1,0 +1,54 @@
+"""Brokers in a manifest. A name is a broker's id or ALL_BROKERS, and the fields are dynamic settings."""
+
+import re
+from collections.abc import Mapping
+from typing import ClassVar
+
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource
+from kcli.manifests.kinds.kind import Query
+from kcli.manifests.kinds.settings import SettingsKind
+from kcli.manifests.model import ALL_BROKERS, BROKERS, Catalog, Edit, Node, Path, Severity, Step, Values
+from kcli.manifests.notation.node_reader import NodeReader
+from kcli.topics.plan.selection import MIN_ISR
+
+BROKER_ID = re.compile("0|[1-9][0-9]{0,8}")
+
+
+class Brokers(SettingsKind):
+    section = BROKERS
+    noun = "broker"
+    scope_keys = (BROKERS,)
+    activities: ClassVar = {Step.BROKER_SETTINGS: "Changing settings of brokers"}
+    validated_steps = (Step.BROKER_SETTINGS,)
+
+    def config_resource(self, name: str) -> ConfigResource:
+        return super().config_resource("" if name == ALL_BROKERS else name)
+
+    def own_source(self, name: str) -> str:
+        return "DYNAMIC_DEFAULT_BROKER_CONFIG" if name == ALL_BROKERS else super().own_source(name)
+
+    def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
+        if path[-1] != ALL_BROKERS and not BROKER_ID.fullmatch(path[-1]):
+            reader.report(node, path, f"the names here are ids of brokers, and '{ALL_BROKERS}' for all of them")
+            return {}
+        return super().read_file(reader, node, path)
+
+    def unknown_setting(self, catalog: Catalog, name: str) -> tuple[str, Severity]:
+        """This is always an error: brokers accept any name for themselves, and then hide its value."""
+        message, _ = super().unknown_setting(catalog, name)
+        return message, Severity.ERROR
+
+    def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
+        def all_names() -> list[str]:
+            return [ALL_BROKERS, *(str(broker.id) for broker in admin.describe_cluster().brokers)]
+
+        return self.read_settings(admin, query, self.select(query, all_names))
+
+    def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
+        """Controllers set min.insync.replicas for all brokers themselves, and refuse to remove it (KIP-966)."""
+        kept = {MIN_ISR: ""} if name == ALL_BROKERS else {}
+        return super().removal(name, {**kept, **(desired or {})}, current)
+
+    def step(self, field: str, old: str | None, new: str | None) -> Step:
+        return Step.BROKER_SETTINGS

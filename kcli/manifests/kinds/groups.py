@@ -1,0 +1,34 @@
+"""Groups in a manifest. The fields of a group are its own settings."""
+
+from collections.abc import Iterable, Mapping
+from typing import ClassVar
+
+from kcli.client.admin import Admin
+from kcli.errors import Refused
+from kcli.manifests.kinds.kind import Query
+from kcli.manifests.kinds.settings import SettingsKind
+from kcli.manifests.model import GROUPS, Step, Values
+from kcli_protocol.errors import ErrorCode
+
+
+class Groups(SettingsKind):
+    section = GROUPS
+    noun = "group"
+    scope_keys = (GROUPS,)
+    activities: ClassVar = {Step.GROUP_SETTINGS: "Changing settings of groups"}
+    validated_steps = (Step.GROUP_SETTINGS,)
+
+    def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
+        def groups_with_settings() -> Iterable[str]:
+            try:
+                return admin.list_config_resources(self.noun)
+            except Refused as refused:
+                if refused.code != ErrorCode.UNSUPPORTED_VERSION:
+                    raise
+            query.omitted.append("these brokers cannot list the groups that have settings")
+            return ()
+
+        return self.read_settings(admin, query, self.select(query, groups_with_settings))
+
+    def step(self, field: str, old: str | None, new: str | None) -> Step:
+        return Step.GROUP_SETTINGS

@@ -1,0 +1,211 @@
+"""What a kind of resource provides, with the behaviour that most kinds share."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import ClassVar, NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model.quotas import NewScram
+from kcli.errors import Refused
+from kcli.manifests.model import TOPICS, USERS, Catalog, Change, Edit, Node, Path, Resource, Scope, State, Step, Values
+from kcli.manifests.notation import names, values
+from kcli.manifests.notation.node_reader import MAX_NAME_BYTES, NodeReader
+from kcli.report import printable
+
+# Each refusal comes with the part of a change that was not made.
+Refusals = list[tuple[Change, Refused]]
+# New credentials, by user and mechanism.
+Credentials = Mapping[tuple[str, str], NewScram]
+
+
+class Query(NamedTuple):
+    """Which resources of one kind are to be read from a cluster.
+
+    names    the resources that are needed even if they lie outside the scope
+    omitted  gets a line for each thing that the cluster has and a manifest cannot say
+    """
+
+    names: Collection[str]
+    scope: Scope
+    catalog: Catalog
+    omitted: list[str]
+
+
+class Batch(NamedTuple):
+    """Changes of the same step that are sent together. `validate_only` is set only for a kind's `validated_steps`."""
+
+    changes: Sequence[Change]
+    credentials: Credentials
+    validate_only: bool = False
+
+    @property
+    def step(self) -> Step:
+        return self.changes[0].step
+
+
+class Kind(ABC):
+    """A kind of resource: how it is named, read from a file and from a cluster, compared, and changed.
+
+    section            the top-level name in a manifest
+    noun               what messages call one resource
+    scope_keys         the lists of `manages` that can cover its resources
+    activities         its steps, each with the words that announce it
+    validated_steps    the steps that Kafka's protocol can validate without carrying them out
+    fields_are_added   whether a plan shows a new field as added, and not as a changed default
+    """
+
+    section: ClassVar[str]
+    noun: ClassVar[str]
+    scope_keys: ClassVar[tuple[str, ...]]
+    activities: ClassVar[Mapping[Step, str]]
+    validated_steps: ClassVar[tuple[Step, ...]] = ()
+    fields_are_added: ClassVar[bool] = False
+
+    @abstractmethod
+    def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
+        """The fields of one resource in a manifest. The last part of `path` is the resource's key."""
+
+    @abstractmethod
+    def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
+        """The fields of the queried resources by their names, and perhaps those of others.
+
+        Raises Failure: the cluster does not report them.
+        """
+
+    @abstractmethod
+    def step(self, field: str, old: str | None, new: str | None) -> Step:
+        """The step in which a field gets a new value. None stands for a field that is not set."""
+
+    @abstractmethod
+    def send(self, admin: Admin, batch: Batch) -> Refusals:
+        """Send changes in as few requests as possible. Raises Failure: their outcome is unknown."""
+
+    # Names
+
+    def name_of(self, key: str) -> str:
+        """The name of the resource that a key in a file means. Raises ValueError: the key is malformed."""
+        return key
+
+    def key_of(self, name: str) -> str:
+        """The key by which files name a resource."""
+        return name
+
+    def field_of(self, key: str) -> str:
+        """The field that a key below a resource means; a field may have several spellings."""
+        return key
+
+    def short_field(self, field: str) -> str:
+        """The name of a field as kcli writes it into files and plans."""
+        return field
+
+    def short_value(self, field: str, value: str) -> str:
+        """An exact value as kcli writes it into files and plans."""
+        return values.short_value(field, value)
+
+    def title(self, name: str) -> str:
+        return f"{self.noun} {printable(self.key_of(name))}"
+
+    def count(self, resources: Collection[Collection[str]]) -> tuple[int, str]:
+        """The number and the noun by which a summary counts resources with these fields."""
+        return len(resources), self.noun
+
+    # What a manifest manages
+
+    def owner(self, name: str) -> tuple[str, str]:
+        """The list of `manages` that decides about a resource, and the resource's name there."""
+        return self.section, name
+
+    def is_internal(self, name: str) -> bool:
+        """Whether a resource belongs to the brokers or to a service, so that `manages` never covers it."""
+        return False
+
+    def is_managed(self, scope: Scope | None, name: str) -> bool:
+        """Whether a resource lies inside `manages`."""
+        if scope is None or self.is_internal(name):
+            return False
+        scope_key, owner = self.owner(name)
+        return names.matcher(scope.get(scope_key, ()))(owner)
+
+    def is_covered(self, scope: Scope) -> bool:
+        """Whether any resource of this kind may lie inside `manages`."""
+        return any(map(scope.get, self.scope_keys))
+
+    def select(self, query: Query, list_names: Callable[[], Iterable[str]]) -> list[str]:
+        """The names that a query asks for. `list_names` is called only if the scope has patterns for this kind."""
+        listed = list_names() if self.is_covered(query.scope) else ()
+        return sorted({*query.names, *(name for name in listed if self.is_managed(query.scope, name))})
+
+    # Files
+
+    def read_section(self, reader: NodeReader, document: Mapping[str, Node], scope: Scope | None) -> State:
+        """All resources of this kind in a manifest, whose top-level entries are `document`."""
+        resources = {}
+        for key, node in reader.mapping(document.get(self.section), (self.section,)).items():
+            name, path = self.name_of(key), (self.section, key)
+            if not key or len(key.encode(errors="replace")) > MAX_NAME_BYTES:
+                reader.report(node, (self.section,), f"a name has between 1 and {MAX_NAME_BYTES} bytes")
+            elif problem := self.name_problem(name) or self._scope_problem(scope, name):
+                reader.report(node, path, problem)
+            resources[Resource(self.section, name)] = self.read_file(reader, node, path)
+        return resources
+
+    def name_problem(self, name: str) -> str | None:
+        """Why a manifest cannot have a resource of this name."""
+        return None
+
+    def _scope_problem(self, scope: Scope | None, name: str) -> str | None:
+        """An internal resource may be named, although `manages` never covers it."""
+        if scope is None or self.is_internal(name) or self.is_managed(scope, name):
+            return None
+        scope_key, owner = self.owner(name)
+        if scope_key not in scope and scope_key not in (TOPICS, USERS):
+            return None
+        return f"{owner} is outside of what this file manages. Add it to manages.{scope_key}."
+
+    # Plans
+
+    def edit(self, desired: Values, current: Values | None, *, set_passwords: bool) -> Edit:
+        """The fields that have to be set. `current` is None if the cluster does not have the resource."""
+        return {field: value for field, value in desired.items() if (current or {}).get(field) != value}
+
+    def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
+        """The fields that a prune removes. `desired` is None if the manifest does not have the resource."""
+        return dict.fromkeys(field for field in current if field not in (desired or {}))
+
+    def steps(self, current: Values, edit: Edit) -> Mapping[Step, Edit]:
+        """Split an edit into the parts that each step makes."""
+        steps = dict[Step, dict[str, str | None]]()
+        for field, value in edit.items():
+            steps.setdefault(self.step(field, current.get(field), value), {})[field] = value
+        return steps
+
+    def why_refused(self, change: Change, *, set_passwords: bool) -> Iterable[str]:
+        """The reasons for which kcli does not make a change, as whole sentences."""
+        return ()
+
+    def why_permanent(self, field: str, old: str | None) -> str | None:
+        """Why an undo cannot give a field its former value, in words that can follow "Cannot be restored"."""
+        return None
+
+
+def replaced_values(change: Change) -> Iterator[tuple[str, str, str]]:
+    """The fields that have a value before and after a change, each with both values."""
+    for field, new in change.new.items():
+        if (old := change.old[field]) is not None and new is not None:
+            yield field, old, new
+
+
+def refusals_of(changes: Sequence[Change], responses: Sequence[object]) -> Refusals:
+    """The changes whose responses are refusals. Both sequences have the same order."""
+    results = zip(changes, responses, strict=True)
+    return [(change, response) for change, response in results if isinstance(response, Refused)]
+
+
+def send_one_by_one(changes: Sequence[Change], send: Callable[[Change], None]) -> Refusals:
+    refusals = Refusals()
+    for change in changes:
+        try:
+            send(change)
+        except Refused as refused:
+            refusals.append((change, refused))
+    return refusals

@@ -1,0 +1,111 @@
+"""What topics, groups and brokers share: their fields are settings, which the same requests read and change."""
+
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
+from functools import lru_cache, partial
+from typing import ClassVar
+
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, Setting, SettingChange
+from kcli.errors import Refused
+from kcli.manifests.kinds.kind import Batch, Kind, Query, Refusals, refusals_of
+from kcli.manifests.model import ID, Catalog, Node, Path, Severity, Values
+from kcli.manifests.notation import values
+from kcli.manifests.notation.node_reader import NodeReader
+from kcli.reassignments.plan import throttles
+from kcli.text.spelling import did_you_mean
+from kcli_protocol.errors import ErrorCode
+
+THROTTLES = frozenset({*throttles.TOPIC_SETTINGS, *throttles.BROKER_SETTINGS})
+# Settings of topics that older releases of Kafka have, and the prefixes of those of other brokers.
+FOREIGN_SETTINGS = (
+    "message.format.version",
+    "message.timestamp.difference.max.ms",
+    "message.downconversion.enable",
+    "confluent.",
+    "redpanda.",
+    "listener.name.",
+)
+# Thousands of topics may have the same misspelt setting, and the search for a similar name is slow.
+_cached_advice = lru_cache(values.CACHED)(did_you_mean)
+
+
+class SettingsKind(Kind):
+    """A kind whose resources have settings. Its noun is also the resource type in Kafka's requests.
+
+    other_fields  the fields that a file can give besides settings
+    """
+
+    other_fields: ClassVar[tuple[str, ...]] = ()
+
+    def config_resource(self, name: str) -> ConfigResource:
+        return ConfigResource(self.noun, name)
+
+    def own_source(self, name: str) -> str:
+        """The source that brokers report for a setting which the resource does not inherit."""
+        return f"DYNAMIC_{self.noun.upper()}_CONFIG"
+
+    def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
+        settings = reader.fields(node, path, partial(self.exact_field, reader.catalog))
+        children = node.value if isinstance(node.value, Mapping) else {}
+        for name, value in settings.items():
+            if name in reader.catalog.types[self.section]:
+                if refusal := reader.catalog.refusal(self.section, name, value):
+                    reader.report(children[name], (*path, name), refusal, Severity.DOUBT)
+            elif name not in self.other_fields and not name.startswith(FOREIGN_SETTINGS):
+                reader.report(children[name], (*path, name), *self.unknown_setting(reader.catalog, name))
+        return settings
+
+    def exact_field(self, catalog: Catalog, name: str, text: str) -> str:
+        """The exact value of a field. Raises ValueError: a manifest cannot have this field, or this value."""
+        if name == ID:
+            raise ValueError("this is not a setting")
+        if name in THROTTLES:
+            raise ValueError("throttles belong to a running reassignment. Use apply --throttle.")
+        setting_type = catalog.types[self.section].get(name)
+        if setting_type == "password" or name.endswith((".password", ".jaas.config", ".keystore.key", ".secret")):
+            raise ValueError("brokers do not report secret settings, so they cannot be compared. Use kcli configs.")
+        return values.exact_setting(name, text, setting_type)
+
+    def unknown_setting(self, catalog: Catalog, name: str) -> tuple[str, Severity]:
+        """The message about a setting that Apache Kafka lacks. It is more serious if a known name is similar."""
+        message = "Apache Kafka has no such setting."
+        advice = _cached_advice(name, (*catalog.types[self.section], *self.other_fields))
+        return (f"{message} {advice}", Severity.DOUBT) if advice else (message, Severity.WARNING)
+
+    def read_settings(self, admin: Admin, query: Query, names: Collection[str]) -> dict[str, dict[str, str]]:
+        """The settings of the resources themselves, without inherited ones. Topics that are gone are left out."""
+        responses = admin.describe_configs([*map(self.config_resource, names)], defaults=()) if names else {}
+        settings = {}
+        for name in names:
+            response = responses[self.config_resource(name)]
+            if not isinstance(response, Refused):
+                settings[name] = self._own_settings(query, name, response)
+            elif response.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+                raise Refused(response.code, f"{self.title(name)}: {response.message}")
+        return settings
+
+    def _own_settings(self, query: Query, name: str, settings: Iterable[Setting]) -> dict[str, str]:
+        source, types = self.own_source(name), query.catalog.types[self.section]
+        own = dict[str, str]()
+        for setting in settings:
+            if setting.source != source or setting.name in THROTTLES:
+                continue
+            if setting.value is None:
+                query.omitted.append(f"{self.title(name)}: {setting.name} is secret")
+                continue
+            own[setting.name] = setting.value
+            # Another broker may have another type for this setting. Then its text is compared.
+            with suppress(ValueError):
+                own[setting.name] = values.exact_setting(setting.name, setting.value, types.get(setting.name))
+        return own
+
+    def send(self, admin: Admin, batch: Batch) -> Refusals:
+        settings = {
+            self.config_resource(change.resource.name): [
+                SettingChange(name, value, "delete" if value is None else "set") for name, value in change.new.items()
+            ]
+            for change in batch.changes
+        }
+        responses = admin.incremental_alter_configs(settings, validate_only=batch.validate_only)
+        return refusals_of(batch.changes, [responses[resource] for resource in settings])

@@ -1,0 +1,203 @@
+"""Topics in a manifest. The fields of a topic are PARTITIONS, REPLICAS and its own settings.
+
+In a cluster it also has an ID. An edit of the ID creates or deletes the topic.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import ClassVar
+
+from kcli.client.admin import Admin
+from kcli.client.model import NewTopic, Reassignment, Topic, TopicPartition
+from kcli.errors import Refused
+from kcli.manifests.kinds.kind import Batch, Query, Refusals, refusals_of, replaced_values
+from kcli.manifests.kinds.settings import SettingsKind
+from kcli.manifests.model import (
+    ID,
+    PARTITIONS,
+    RANGE,
+    REPLICAS,
+    TOPICS,
+    UNSPECIFIED,
+    Catalog,
+    Change,
+    Edit,
+    Node,
+    Path,
+    Scope,
+    Severity,
+    State,
+    Step,
+    Values,
+)
+from kcli.manifests.notation import rules, values
+from kcli.manifests.notation.node_reader import NodeReader
+from kcli.topics.plan import internal_topics
+from kcli.topics.plan.selection import MIN_ISR
+from kcli_protocol.errors import ErrorCode
+
+TOPIC_NAME = re.compile(r"(?!\.\.?$)[a-zA-Z0-9._-]{1,249}")
+RESERVED_PREFIX = "__"
+MAX_COUNTS = {PARTITIONS: (1 << 31) - 1, REPLICAS: (1 << 15) - 1}
+TOPIC_FIELDS = {"num.partitions": PARTITIONS, "replication.factor": REPLICAS, "replication-factor": REPLICAS}
+# Every topic has these fields, so they are not extra if a manifest leaves them out.
+NEVER_EXTRA = (ID, PARTITIONS, REPLICAS)
+
+
+class Topics(SettingsKind):
+    section = TOPICS
+    noun = "topic"
+    scope_keys = (TOPICS,)
+    other_fields = (PARTITIONS, REPLICAS)
+    activities: ClassVar = {
+        Step.CREATE_TOPICS: "Creating topics",
+        Step.ADD_REPLICAS: "Adding replicas",
+        Step.TOPIC_SETTINGS: "Changing settings of topics",
+        Step.REMOVE_REPLICAS: "Removing replicas",
+        Step.ADD_PARTITIONS: "Adding partitions",
+        Step.DELETE_TOPICS: "Deleting topics",
+    }
+    validated_steps = (Step.CREATE_TOPICS, Step.TOPIC_SETTINGS, Step.ADD_PARTITIONS)
+
+    def field_of(self, key: str) -> str:
+        return TOPIC_FIELDS.get(key, key)
+
+    def is_internal(self, name: str) -> bool:
+        return name.startswith(RESERVED_PREFIX) or internal_topics.is_internal(name)
+
+    def name_problem(self, name: str) -> str | None:
+        if not TOPIC_NAME.fullmatch(name):
+            return "a topic's name has up to 249 ASCII letters, digits, '.', '_' and '-'"
+        if name.startswith(RESERVED_PREFIX):
+            return "topics that begin with __ belong to the brokers; change them with kcli configs"
+        return None
+
+    def read_section(self, reader: NodeReader, document: Mapping[str, Node], scope: Scope | None) -> State:
+        """`defaults` and `require` apply to every topic, so they are read first."""
+        if "defaults" in document:
+            reader.defaults = super().read_file(reader, document["defaults"], ("defaults",))
+        self._read_rules(reader, document.get("require"))
+        return super().read_section(reader, document, scope)
+
+    def _read_rules(self, reader: NodeReader, node: Node | None) -> None:
+        for field, child in reader.mapping(node, ("require",)).items():
+            path = ("require", field)
+            if field not in (rules.NAME, *self.other_fields, *reader.catalog.types[TOPICS]):
+                reader.report(child, path, *self.unknown_setting(reader.catalog, field))
+            for text, item in reader.texts(child, path):
+                try:
+                    reader.rules.append((rules.parse_rule(field, text, reader.catalog), item))
+                except ValueError as error:
+                    reader.report(item, path, str(error))
+
+    def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
+        own_nodes = node.value if isinstance(node.value, Mapping) else {}
+        fields = {name: value for name, value in reader.defaults.items() if name not in own_nodes}
+        fields.update(super().read_file(reader, node, path))
+        for rule, source in reader.rules:
+            value = path[-1] if rule.field == rules.NAME else fields.get(rule.field)
+            if not rules.is_met(rule, value):
+                shown = "not set" if value is None else self.short_value(rule.field, value)
+                message = f"it is {shown}, and {source.file}, line {source.line} requires {rule.text}"
+                reader.report(own_nodes.get(rule.field, node), (*path, rule.field), message, Severity.BROKEN_RULE)
+        if MIN_ISR in fields and REPLICAS in fields and int(fields[MIN_ISR]) > int(fields[REPLICAS]):
+            message = f"{MIN_ISR} is larger than its {fields[REPLICAS]} replica(s): producers with acks=all may fail"
+            reader.report(node, path, message, Severity.WARNING)
+        return fields
+
+    def exact_field(self, catalog: Catalog, name: str, text: str) -> str:
+        if name in MAX_COUNTS:
+            return values.whole_number(text, 1, MAX_COUNTS[name])
+        return super().exact_field(catalog, name, text)
+
+    def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
+        names = self.select(query, lambda: (topic.name for topic in admin.list_topics()))
+        # A partition has more replicas while it moves, and a move may begin or end between two requests.
+        moves = moves_in_progress(admin)
+        topics = admin.describe_topics(names)
+        moves |= moves_in_progress(admin)
+        settings = self.read_settings(admin, query, [topic.name for topic in topics])
+        return {
+            topic.name: {ID: topic.id, PARTITIONS: str(len(topic.partitions)), REPLICAS: _replicas(topic, moves)}
+            | settings[topic.name]
+            for topic in topics
+            if topic.name in settings and topic.partitions
+        }
+
+    def edit(self, desired: Values, current: Values | None, *, set_passwords: bool) -> Edit:
+        if current is None:
+            return {ID: UNSPECIFIED, **desired}
+        return super().edit(desired, current, set_passwords=set_passwords)
+
+    def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
+        if desired is None:
+            return dict.fromkeys(current)
+        return dict.fromkeys(field for field in current if field not in desired and field not in NEVER_EXTRA)
+
+    def steps(self, current: Values, edit: Edit) -> Mapping[Step, Edit]:
+        if ID not in edit:
+            return super().steps(current, edit)
+        return {Step.DELETE_TOPICS: dict.fromkeys(current)} if edit[ID] is None else {Step.CREATE_TOPICS: dict(edit)}
+
+    def step(self, field: str, old: str | None, new: str | None) -> Step:
+        if field == PARTITIONS:
+            return Step.ADD_PARTITIONS
+        if field == REPLICAS:
+            fewest = int(str(old).partition(RANGE)[0])
+            return Step.ADD_REPLICAS if int(str(new)) > fewest else Step.REMOVE_REPLICAS
+        return Step.TOPIC_SETTINGS
+
+    def why_refused(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
+        for field, old, new in replaced_values(change):
+            if field == PARTITIONS and int(new) < int(old):
+                yield (
+                    f"{self.title(change.resource.name)} has {old} partitions, and cannot get {new}: Kafka never "
+                    f"removes partitions, since their records would be lost. Write {old}, or move to a new topic."
+                )
+
+    def why_permanent(self, field: str, old: str | None) -> str | None:
+        if field == PARTITIONS:
+            return f"its former {old} partition(s), since Kafka never removes partitions"
+        if field == REPLICAS and RANGE in (old or ""):
+            return f"its partitions had different numbers of replicas, {old}; see kcli reassign rollback"
+        return None
+
+    def send(self, admin: Admin, batch: Batch) -> Refusals:
+        """Changes of replicas do not come here: they take a whole reassignment, which `replicas.py` carries out."""
+        changes, validate_only = batch.changes, batch.validate_only
+        if batch.step == Step.CREATE_TOPICS:
+            return refusals_of(changes, admin.create_topics([*map(_new_topic, changes)], validate_only=validate_only))
+        if batch.step == Step.ADD_PARTITIONS:
+            counts = {change.resource.name: int(str(change.new[PARTITIONS])) for change in changes}
+            responses = admin.create_partitions(counts, validate_only=validate_only)
+            return refusals_of(changes, [responses[name] for name in counts])
+        if batch.step == Step.DELETE_TOPICS:
+            deletions = admin.delete_topics([change.resource.name for change in changes])
+            return refusals_of(changes, [deletions[change.resource.name] for change in changes])
+        assert batch.step == Step.TOPIC_SETTINGS, batch.step
+        return super().send(admin, batch)
+
+
+def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
+    """The running reassignments. A user who has rights only on topics sees none, and cannot move replicas either."""
+    try:
+        return {(move.topic, move.partition): move for move in admin.list_partition_reassignments()}
+    except Refused as refused:
+        if refused.code not in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION):
+            raise
+        return {}
+
+
+def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str:
+    """The number of replicas without those that are still being copied."""
+    counts = {
+        len(move.replicas) - len(move.adding) if (move := moves.get((topic.name, row.id))) else len(row.replicas)
+        for row in topic.partitions
+    }
+    return str(min(counts)) if len(counts) == 1 else f"{min(counts)}{RANGE}{max(counts)}"
+
+
+def _new_topic(change: Change) -> NewTopic:
+    settings = {name: value for name, value in change.new.items() if value is not None and name != ID}
+    partitions, replicas = (int(settings.pop(name)) if name in settings else None for name in (PARTITIONS, REPLICAS))
+    return NewTopic(change.resource.name, partitions, replicas, configs=settings)

@@ -1,0 +1,87 @@
+"""Takes texts, lists and mappings out of the nodes of a manifest, and collects the mistakes that it meets."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from kcli.manifests.model import USERS, Catalog, Node, Path, Problem, Severity, Values
+from kcli.manifests.notation.rules import Rule
+from kcli.text.spelling import did_you_mean
+
+# Top-level names with this prefix are for the user's own use, such as anchors.
+EXTENSION_PREFIX = "x-"
+# Kafka's protocol cannot carry a longer text.
+MAX_NAME_BYTES = 32_767
+
+
+class NodeReader:
+    """Reads the nodes of one manifest. After a mistake it goes on, so that all mistakes are reported together.
+
+    passwords  the node of each user's password for each mechanism
+    defaults   the fields that topics have unless they say otherwise
+    rules      the rules below `require`, each with its node
+    """
+
+    def __init__(self, catalog: Catalog, problems: list[Problem]) -> None:
+        self.catalog, self.problems = catalog, problems
+        self.passwords: dict[tuple[str, str], Node] = {}
+        self.defaults: Values = {}
+        self.rules: list[tuple[Rule, Node]] = []
+        self._reported = {(problem.file, problem.line, problem.path) for problem in problems if problem.severity}
+
+    def report(self, node: Node, path: Path, message: str, severity: Severity = Severity.ERROR) -> None:
+        """Add a problem. A value whose variable is missing is not also reported as invalid."""
+        if (node.file, node.line, ".".join(path)) not in self._reported:
+            self.problems.append(Problem(node.file, node.line, ".".join(path), message, severity))
+
+    def mapping(self, node: Node | None, path: Path) -> Mapping[str, Node]:
+        if node is None or node.value is None:
+            return {}
+        if isinstance(node.value, Mapping):
+            return node.value
+        self.report(node, path, "names with values are expected here: {name: value}")
+        return {}
+
+    def known_entries(self, node: Node, path: Path, known: Sequence[str]) -> Mapping[str, Node]:
+        """The entries of a mapping that have one of these names. The others are reported."""
+        children = self.mapping(node, path)
+        for key, child in children.items():
+            if key not in known and (path or not key.startswith(EXTENSION_PREFIX)):
+                advice = did_you_mean(key, known) or f"Known: {', '.join(known)}."
+                if not path and key in ("apiVersion", "meta", "projects", "services"):
+                    advice = "'kcli manifest import' converts the files of other tools."
+                # A misplaced password may look like a name.
+                shown_key = "..." if path[:1] == (USERS,) else key
+                self.report(child, (*path, shown_key), f"unknown name. {advice}")
+        return {key: child for key, child in children.items() if key in known}
+
+    def text(self, node: Node, path: Path) -> str | None:
+        if not isinstance(node.value, str):
+            self.report(node, path, "a single value is expected here")
+            return None
+        if len(node.value.encode(errors="replace")) > MAX_NAME_BYTES:
+            self.report(node, path, f"a value can have at most {MAX_NAME_BYTES} bytes")
+            return None
+        return node.value
+
+    def texts(self, node: Node, path: Path) -> Iterator[tuple[str, Node]]:
+        """The items of a list; a single value is a list of one."""
+        for item in node.value if isinstance(node.value, tuple) else () if node.value is None else (node,):
+            if (text := self.text(item, path)) is not None:
+                yield text, item
+
+    def fields(self, node: Node | None, path: Path, exact: Callable[[str, str], str]) -> dict[str, str]:
+        """The fields of a mapping, without those that are null. A list stands for its items with commas between.
+
+        exact  makes the exact value from a name and a text, or raises ValueError
+        """
+        fields = {}
+        for name, child in self.mapping(node, path).items():
+            if child.value is None and ":" in name:
+                self.report(child, (*path, name), "a blank is missing after the colon")
+            elif child.value is not None:
+                texts = [text for text, _ in self.texts(child, (*path, name))]
+                try:
+                    if texts or child.value == ():
+                        fields[name] = exact(name, ",".join(texts))
+                except ValueError as error:
+                    self.report(child, (*path, name), str(error))
+        return fields
