@@ -11,6 +11,7 @@ the counts of all. It is deterministic, and copies no more than these goals need
 """
 
 import math
+from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
@@ -43,10 +44,20 @@ def balance(
     while True:
         # A search can end short of its goals where a new one gets further. So the plan grows until a new one is empty.
         spare_bytes = math.inf if max_bytes is None else max_bytes - copied_bytes(layout, moves)
-        more_moves = _balance_once(layout.after(moves), topics, spare_bytes, leaders_only, report)
+        more_moves = _balance_once(_after(layout, moves), topics, spare_bytes, leaders_only, report)
         if not more_moves:
             return {key: replicas for key, replicas in moves.items() if replicas != layout.partitions[key]}
         moves |= more_moves
+
+
+def _after(layout: ReplicaLayout, moves: Moves) -> ReplicaLayout:
+    """The layout as the cluster would report it after moves, with the space that is then free."""
+    growth = Counter[int]()
+    for key, replicas in moves.items():
+        growth.update(dict.fromkeys(replicas, layout.sizes.get(key, 0)))
+        growth.subtract(dict.fromkeys(layout.partitions[key], layout.sizes.get(key, 0)))
+    disks = {broker: disk._replace(free=disk.free - growth[broker]) for broker, disk in layout.disks.items()}
+    return layout.after(moves)._replace(disks=disks)
 
 
 def copied_bytes(layout: ReplicaLayout, moves: Moves) -> int:
@@ -83,17 +94,17 @@ def _balance_once(
 def _make_room_for_leaders(search: Search, balance_leaders: Callable[[Sequence[Sequence[int]]], Spread]) -> Spread:
     """Balance the leaders. A broker can lead only what it holds, so this may spread some topics' replicas further."""
     replicas = search.spread
-    leaders = best_leaders = balance_leaders(replicas.holders)
-    best_log_length, replica_violation = len(replicas.log), violation(replicas)
-    for _ in range(_MAX_SPREADS_FOR_LEADERS):
-        if not best_leaders.measures().has_uneven_topics(leaders.limits):
+    leaders, log_length = balance_leaders(replicas.holders), len(replicas.log)
+    for _ in range(0 if violation(replicas) else _MAX_SPREADS_FOR_LEADERS):
+        if not leaders.measures().has_uneven_topics(leaders.limits):
             break
         search.improve(topic for topic, counts in enumerate(leaders.topic_counts) if counts.unevenness())
-        leaders = balance_leaders(replicas.holders)
-        if violation(replicas) <= replica_violation and is_improvement(violation(best_leaders), violation(leaders)):
-            best_leaders, best_log_length = leaders, len(replicas.log)
-    replicas.take_back(best_log_length)
-    return best_leaders
+        better_leaders = balance_leaders(replicas.holders)
+        if violation(replicas) or not is_improvement(violation(leaders), violation(better_leaders)):
+            break
+        leaders, log_length = better_leaders, len(replicas.log)
+    replicas.take_back(log_length)
+    return leaders
 
 
 def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:

@@ -10,6 +10,8 @@ from kcli.reassignments.plan.balancing.spread import Move, Spread
 MIN_GAIN = 1e-9
 # A swap tries so many partitions of a broker at so many destinations, from each of which so many others may leave.
 _SWAP_PARTITIONS, _SWAP_DESTINATIONS, _SWAP_RETURNS = 12, 3, 3
+# Of the partitions at a destination, it looks at no more than this.
+_SWAP_SAMPLE = 300
 
 # The partitions that may leave each broker. Some may have left it since.
 Held = Mapping[int, Sequence[int]]
@@ -54,12 +56,18 @@ def _shortest_chains(spread: Spread, sources: Sequence[int], held: Held) -> Iter
 
 def make_swap(spread: Spread, source: int, held: Held) -> bool:
     """Relieve a broker of a partition that is too heavy for every destination, which then gives up lighter ones."""
-    partitions = [partition for partition in held.get(source, ()) if source in spread.holders[partition]]
+    partitions = [
+        partition
+        for partition in held.get(source, ())
+        if source in spread.holders[partition] and spread.relief(partition, source) > spread.least_cost(partition)
+    ]
     for partition in heapq.nlargest(_SWAP_PARTITIONS, partitions, key=lambda number: spread.relief(number, source)):
         destinations = spread.affordable_destinations(partition, source)
         costs = [(spread.cheapest(partition, [broker])[0], broker) for broker in destinations]
         for _, destination in heapq.nsmallest(_SWAP_DESTINATIONS, costs):
-            if _swap(spread, Move(partition, source, destination), held.get(destination, ())):
+            others = held.get(destination, ())
+            # The partitions are in the order of their sizes, so a sample has all sizes.
+            if _swap(spread, Move(partition, source, destination), others[:: 1 + len(others) // _SWAP_SAMPLE]):
                 return True
     return False
 

@@ -28,7 +28,8 @@ _PRICE_STEPS = {
 }
 # A move is made although others seemed better, if it has this part of their gain per byte. That saves most sorting.
 _GOOD_ENOUGH = 0.5
-_FIRST_ROUND_WITH_SWAPS = 3
+# Swaps take long, so only later rounds try them, and only for the most overloaded brokers.
+_FIRST_ROUND_WITH_SWAPS, _BROKERS_WITH_SWAPS = 3, 3
 _MOVES_PER_REPORT = 500
 
 
@@ -175,7 +176,8 @@ class Search:
 
     def _make_swaps(self, aims: Measures) -> None:
         loads = ((self.spread.disk, aims.disk), (self.spread.traffic, aims.traffic))
-        overloaded = {broker for load, aim in loads for broker, ratio in enumerate(load.ratios()) if ratio > aim}
+        excesses = [(ratio - aim, broker) for load, aim in loads for broker, ratio in enumerate(load.ratios())]
+        overloaded = [broker for excess, broker in heapq.nlargest(_BROKERS_WITH_SWAPS, excesses) if excess > 0]
         held = by_broker(self._movable(self._partitions)) if overloaded else {}
-        for broker in sorted(overloaded):
+        for broker in overloaded:
             make_swap(self.spread, broker, held)

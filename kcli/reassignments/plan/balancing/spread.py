@@ -119,7 +119,9 @@ class Spread:
         """No destination takes the partition for less."""
         topic = self.topic_counts[self.topics[partition]]
         cost = self.count.price * self.count.best_adding + topic.price * topic.best_adding
-        return cost + self.efforts[partition] if self.holders[partition] == self.origin[partition] else cost
+        if self.holders[partition] != self.origin[partition]:
+            return cost
+        return cost + self.efforts[partition] if self.sizes[partition] <= self.spare_bytes else math.inf
 
     def cheapest(self, partition: int, brokers: Iterable[int], limit: float = math.inf) -> tuple[float, int | None]:
         """The lowest cost below `limit` at which one of the brokers takes a partition, and that broker, or None.

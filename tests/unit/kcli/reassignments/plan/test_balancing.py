@@ -1,0 +1,211 @@
+"""The planner of `reassign balance`, `drain`, `set-rf` and `place`, judged by measures that are not its own."""
+
+from collections import Counter
+from random import Random
+
+import pytest
+
+from kcli.client.model import Broker
+from kcli.errors import Failure
+from kcli.reassignments.model import Disk, Placement, ReplicaLayout
+from kcli.reassignments.plan.balancing import balance, copied_bytes, place
+from kcli.reassignments.plan.balancing.shares import fair_shares
+from kcli.reassignments.plan.balancing.skew import Overload, measure_skew
+from tests.support.uneven_clusters import (
+    GOAL,
+    MIXED_DISKS_GOAL,
+    balance_of,
+    carried_out,
+    copied_share,
+    stored_bytes,
+    uneven_cluster,
+)
+
+GB = 10**9
+KINDS = {
+    "three brokers added": {"empty_brokers": 3},
+    "one broker added, no racks": {"brokers": 6, "empty_brokers": 1, "racks": 0},
+    "skewed": {"brokers": 12, "partitions": 700},
+    "racks ignored": {"misplaced": 0.2},
+    "mixed disks": {"brokers": 12, "partitions": 1000, "large_disks": 3},
+}
+
+
+def cluster(racks, partitions, sizes=(), **more) -> ReplicaLayout:
+    """Brokers from 0, one for each letter of `racks` (a dot: no rack), and the partitions of the topic t."""
+    brokers = {number: Broker(number, "host", 9092, rack.strip(".") or None) for number, rack in enumerate(racks)}
+    keys = [("t", partition) for partition in range(len(partitions))]
+    return ReplicaLayout(
+        brokers, dict(zip(keys, partitions, strict=True)), dict(zip(keys, sizes, strict=False)), **more
+    )
+
+
+def replica_counts(layout: ReplicaLayout) -> Counter:
+    return Counter(broker for replicas in layout.partitions.values() for broker in replicas)
+
+
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_plan_reaches_all_goals_and_a_second_one_is_empty(kind, seed):
+    before = uneven_cluster(seed, **KINDS[kind])
+    after = carried_out(before, balance(before))
+    assert balance_of(after).misses(MIXED_DISKS_GOAL if kind == "mixed disks" else GOAL) == {}
+    assert measure_skew(after).is_balanced
+    assert balance(after) == {}
+
+
+def test_new_brokers_get_little_more_than_their_share():
+    before = uneven_cluster(1, empty_brokers=3)
+    assert 0.29 < copied_share(before, balance(before)) < 0.36
+
+
+def test_names_and_the_order_of_partitions_change_nothing():
+    before = uneven_cluster(2, empty_brokers=3)
+    # Empty partitions differ by nothing but their names, so all get a size of their own.
+    before = before._replace(sizes={key: size + number for number, (key, size) in enumerate(before.sizes.items())})
+
+    def renamed(by_key):
+        return {(topic[::-1], partition): value for (topic, partition), value in reversed(by_key.items())}
+
+    other = before._replace(**{field: renamed(getattr(before, field)) for field in ("partitions", "sizes", "rates")})
+    assert balance(other) == renamed(balance(before))
+
+
+def test_equal_counts_do_not_hide_a_full_disk():
+    before = cluster("...", [(0,)] * 3 + [(1,)] * 3 + [(2,)] * 3, [GB] * 3 + [0] * 6)
+    after = before.after(balance(before))
+    assert (stored_bytes(after), replica_counts(after)) == ({0: GB, 1: GB, 2: GB}, {0: 3, 1: 3, 2: 3})
+
+
+def test_a_few_kilobytes_are_no_reason_to_move():
+    assert balance(cluster("..", [(0,), (0,), (1,), (1,)], [9000, 9000, 10, 10])) == {}
+
+
+def test_without_sizes_and_rates_the_counts_become_even():
+    before = cluster("....", [(0, 1), (1, 0)] * 6)
+    after = before.after(balance(before))
+    assert replica_counts(after) == dict.fromkeys(range(4), 6)
+    assert Counter(replicas[0] for replicas in after.partitions.values()) == dict.fromkeys(range(4), 3)
+
+
+def test_the_only_broker_of_a_rack_has_to_hold_everything():
+    assert fair_shares({3: 60.0}, [1, 1, 1, 1, 1], [0, 0, 1, 1, 2]) == pytest.approx([30, 30, 30, 30, 60])
+    assert measure_skew(cluster("aabbc", [(0, 2, 4), (1, 3, 4), (2, 1, 4), (3, 0, 4), (4, 0, 2)])).overloads == ()
+
+
+@pytest.mark.parametrize("share", [0, 0.02, 0.1, 0.2])
+def test_a_plan_keeps_its_limit_of_bytes_and_uses_it(share):
+    before = uneven_cluster(3, empty_brokers=3)
+    moves = balance(before, max_bytes=round(share * sum(stored_bytes(before).values())))
+    assert 0.9 * share <= copied_share(before, moves) <= share + 1e-9
+    # A third of the bytes would bring the fullest disk from 1.5 times the mean down to the mean.
+    assert balance_of(before.after(moves)).disk <= balance_of(before).disk - 1.4 * share
+
+
+def test_the_first_half_of_a_plan_does_most_of_the_good():
+    before = uneven_cluster(4, brokers=12, partitions=700)
+    moves = balance(before)
+    first_half = {}
+    for key, replicas in moves.items():
+        if copied_bytes(before, first_half) < copied_bytes(before, moves) / 2:
+            first_half[key] = replicas
+    start, middle, end = (balance_of(before.after(part)).disk for part in ({}, first_half, moves))
+    assert start - middle > (start - end) / 2
+
+
+def test_only_the_named_topics_move():
+    before = uneven_cluster(5, empty_brokers=3)
+    topics = {topic for topic, partition in before.partitions if partition == 10}
+    assert {topic for topic, _ in balance(before, topics=topics)} == topics
+
+
+def test_balancing_only_leaders_copies_nothing():
+    before = uneven_cluster(6)
+    before = before.after({key: tuple(sorted(replicas)) for key, replicas in before.partitions.items()})
+    moves = balance(before, leaders_only=True)
+    assert all(sorted(moves[key]) == sorted(before.partitions[key]) for key in moves)
+    assert balance_of(before.after(moves)).leader_traffic <= GOAL.leader_traffic < balance_of(before).leader_traffic
+
+
+def test_the_partitions_of_a_failed_broker_get_different_leaders():
+    before = cluster("....", [(leader, (leader + 1) % 4, (leader + 2) % 4) for leader in range(4)] * 10)
+    after = before.after(balance(before))
+    assert copied_bytes(before._replace(sizes=dict.fromkeys(before.partitions, 1)), after.partitions) == 0
+    assert set(Counter(replicas[:2] for replicas in after.partitions.values()).values()) == {5}
+
+
+def test_a_partition_that_is_larger_than_a_share_is_named():
+    before = cluster("...", [(0,), (0,), (1,), (2,)], [9 * GB, GB, GB, GB])
+    after = before.after(balance(before))
+    assert measure_skew(after).overloads == (Overload("disk", 0, 4 * GB, pytest.approx(2.25), ("t", 0), 9 * GB),)
+    assert balance(after) == {}
+
+
+def test_no_plan_fills_a_disk():
+    disks = {0: Disk(100 * GB, 60 * GB), 1: Disk(100 * GB, 12 * GB)}
+    before = cluster("..", [(0,)] * 8, [5 * GB] * 8, disks=disks)
+    assert stored_bytes(before.after(balance(before))) == {0: 30 * GB, 1: 10 * GB}
+    with pytest.raises(Failure, match=r"t-2 has 5.* GB, and would fill more than 95% of the disk .* may get it: 1"):
+        place(before, dict.fromkeys(before.partitions, Placement(frozenset({1}), 1)))
+
+
+def test_a_drained_broker_is_replaced_by_the_emptiest():
+    before = cluster("....", [(0, 1), (1, 2), (2, 0)] * 4, [GB] * 12)
+    leaving = {key: Placement(frozenset({0, 1, 3}), 2) for key, replicas in before.partitions.items() if 2 in replicas}
+    after = before.after(place(before, leaving))
+    assert replica_counts(after) == {0: 8, 1: 8, 3: 8}
+    assert Counter(replicas[0] for replicas in after.partitions.values()) == {0: 4, 1: 4, 3: 4}
+
+
+def odd_cluster(random: Random) -> ReplicaLayout:
+    """A small cluster with anything that real ones have: odd racks, dead and cordoned brokers, missing sizes."""
+    ids = random.sample(range(100), random.randint(1, 7))
+    alive = [broker for broker in ids if random.random() < 0.85] or ids
+    racks = random.choice([[None], ["a", "b"], ["a", "b", "c"], ["a", "a", "b", None]])
+    partitions = {}
+    for topic in range(random.randint(0, 6)):
+        factor = random.randint(1, min(4, len(ids)))
+        partitions |= {(f"t{topic}", n): tuple(random.sample(ids, factor)) for n in range(random.randint(1, 9))}
+    return ReplicaLayout(
+        {broker: Broker(broker, "host", 9092, random.choice(racks)) for broker in alive},
+        partitions,
+        {key: round(10 ** random.uniform(0, 10)) for key in partitions if random.random() < 0.8},
+        rates={key: round(10 ** random.uniform(0, 7)) for key in partitions if random.random() < 0.6},
+        disks={broker: Disk(random.choice((1, 2)) * 1000 * GB, 900 * GB) for broker in alive if random.random() < 0.9},
+        cordoned=frozenset(broker for broker in alive if random.random() < 0.15),
+    )
+
+
+def rack_count(layout: ReplicaLayout, replicas) -> int:
+    return len({(broker in layout.brokers and layout.brokers[broker].rack) or broker for broker in replicas})
+
+
+@pytest.mark.parametrize("seed", range(60))
+def test_a_balance_of_any_cluster_keeps_the_hard_rules(seed):
+    before = odd_cluster(Random(seed))
+    moves = balance(before)
+    for key, replicas in moves.items():
+        former = before.partitions[key]
+        assert len({*replicas}) == len(replicas) == len(former)
+        assert {*replicas} - {*former} <= before.brokers.keys() - before.cordoned
+        assert rack_count(before, replicas) >= rack_count(before, former)
+    after = carried_out(before, moves)
+    assert measure_skew(after).in_too_few_racks == ()
+    assert balance(after) == {}
+
+
+@pytest.mark.parametrize("seed", range(60))
+def test_a_placement_is_met_with_the_fewest_copies(seed):
+    random = Random(seed)
+    before = odd_cluster(random)._replace(cordoned=frozenset())
+    allowed = random.sample(sorted(before.brokers), random.randint(1, len(before.brokers)))
+    placement = Placement(frozenset(allowed), random.randint(1, len(allowed)), tuple(allowed[: random.randint(0, 1)]))
+    placements = {key: placement for key in before.partitions if key[0] != "t0"}
+    moves = place(before, placements)
+    assert moves.keys() <= placements.keys()
+    for key in placements:
+        former, replicas = before.partitions[key], moves.get(key, before.partitions[key])
+        assert len({*replicas} & placement.brokers) == len(replicas) == placement.factor
+        assert len({*replicas} & {*former}) == min(placement.factor, len({*former} & placement.brokers))
+        assert replicas[0] == next((b for b in (*placement.leaders, former[0]) if b in replicas), replicas[0])
+    assert place(carried_out(before, moves), placements) == {}
