@@ -23,14 +23,18 @@ GATHERED = "gathered_classes"
 def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], Callable[..., Result]]:
     """Pass the body an instance of each class, under its keyword, in place of the arguments that its fields name.
 
-    The instances are made in order, so a field of a later class may be the keyword of an earlier one.
+    The instances are made in order, so a field of a later class may be the keyword of an earlier one. A field with
+    a default needs no option, so commands can share a class even if some of them lack one of its options.
     """
 
     def decorate(body: Callable[..., Result]) -> Callable[..., Result]:
         @functools.wraps(body)
         def with_instances(**arguments: Any) -> Result:
             for keyword, class_ in classes.items():
-                arguments[keyword] = class_._make([arguments.pop(field) for field in class_._fields])
+                values = class_._field_defaults | {
+                    name: arguments.pop(name) for name in class_._fields if name in arguments
+                }
+                arguments[keyword] = class_._make(values[name] for name in class_._fields)
             return body(**arguments)
 
         setattr(with_instances, GATHERED, classes | getattr(body, GATHERED, {}))

@@ -17,9 +17,9 @@ def group_connection(body: Body) -> Body:
     """The connection of Kafka's tools: their messages for refusals name the Java exception."""
 
     @functools.wraps(body)
-    def with_exception_class(**given: Any) -> Any:
+    def with_exception_class(**arguments: Any) -> Any:
         try:
-            return body(**given)
+            return body(**arguments)
         except Refused as refused:
             raise Failure(f"{exception_class(refused.code)}: {refused.message}", refused.advice) from refused
 

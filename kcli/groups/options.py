@@ -1,14 +1,17 @@
 """The options and usage rules that consumer-groups, share-groups and streams-groups share."""
 
 from collections.abc import Collection
+from typing import NamedTuple
 
 import click
 
 from kcli.command_line import options
 from kcli.command_line.options import Decorator, Given, together
 from kcli.errors import Usage
+from kcli.groups.plan.resets import ScenarioOptions
 
-VIEWS = ("members", "offsets", "state")  # what --describe shows: one of them
+# --describe shows one of these.
+VIEWS = ("members", "offsets", "state")
 STREAMS_VIEWS = (*VIEWS, "topology")
 ACTIONS_OF_OPTIONS = {
     "members": ("describe",),
@@ -19,6 +22,28 @@ ACTIONS_OF_OPTIONS = {
     "type": ("list",),
 }
 
+
+class GroupsRequest(NamedTuple):
+    """The options that the three tools share.
+
+    topic  the values of --topic or --input-topic
+    state  the states to list; empty if --state was given without a value, and None without this option
+    """
+
+    group: tuple[str, ...]
+    all_groups: bool
+    topic: tuple[str, ...]
+    all_topics: bool
+    members: bool
+    state: str | None
+    verbose: bool
+    execute: bool
+    export: bool
+    scenario: ScenarioOptions
+    yes: bool
+
+
+gathered = options.gathered(scenario=ScenarioOptions, request=GroupsRequest)
 group = click.option(
     "--group", metavar="GROUP", multiple=True, shell_complete=options.group_names, help="A group; repeatable."
 )
@@ -60,14 +85,19 @@ EXCLUSIVE_SCENARIOS = (
 def topics(name: str, help_text: str) -> Decorator:
     """--topic or --input-topic, with or without partitions."""
     return click.option(
-        f"--{name}", metavar="TOPIC[:0,1]", multiple=True, shell_complete=options.topic_names, help=help_text
+        f"--{name}", "topic", metavar="TOPIC[:0,1]", multiple=True, shell_complete=options.topic_names, help=help_text
     )
 
 
 def views(members: str = "Describe its members.", states: str = "") -> Decorator:
-    """What --describe shows. states: the values of --state, for the help"""
+    """The options that choose what --describe shows. The arguments are parts of their help."""
     return together(
-        click.option("--offsets", is_flag=True, help="Describe the group's offsets and lag. This is the default."),
+        click.option(
+            "--offsets",
+            is_flag=True,
+            expose_value=False,
+            help="Describe the group's offsets and lag. This is the default.",
+        ),
         click.option("--members", is_flag=True, help=members),
         click.option(
             "--state",
@@ -105,7 +135,7 @@ def refuse_options(names: Collection[str]) -> None:
 
 
 def check_groups(given: Given, action: str, choices: str) -> None:
-    """Raise Usage if no group is named. choices: the options that name groups, as Kafka's tool lists them"""
+    """Raise Usage if no group is named. `choices` lists the options that name groups, as Kafka's tool does."""
     if not (given.has("group") or given.has("all-groups")):
         raise Usage(f"Option [{action}] takes one of these options: {choices}")
 

@@ -1,7 +1,6 @@
 """The scenarios of --reset-offsets: how the new offsets are chosen."""
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -14,29 +13,32 @@ from kcli.groups import lookup
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
 
-Partitions = Mapping[str, Sequence[TopicPartition]]  # by group
+# The partitions of each group.
+Partitions = Mapping[str, Sequence[TopicPartition]]
 Offsets = Mapping[TopicPartition, CommittedOffset]
 
 
 class ResetScenario:
-    """The scenario on the command line. `without_record`: partitions that have no record from the time or later."""
+    """The scenario on the command line. Making one raises Failure if its time or duration is not valid.
 
-    def __init__(self, given: Mapping[str, Any]) -> None:
-        """Raises Failure: a time or a duration is not valid."""
-        self._given = given = plan.resolve_latest(given)
+    without_record  the partitions that have no record from the requested time or later
+    """
+
+    def __init__(self, scenario: plan.ScenarioOptions) -> None:
+        self._scenario = scenario = scenario.resolve_latest()
         self.without_record: list[TopicPartition] = []
         self._time_ms: int | None = None
-        if given["to_datetime"] is not None:
-            timestamp = plan.parse_datetime(given["to_datetime"], options.now_ms())
-            options.check_timestamp(given["to_datetime"], timestamp, changes=True, offset_option="--to-offset")
+        if scenario.to_datetime is not None:
+            timestamp = plan.parse_datetime(scenario.to_datetime, options.now_ms())
+            options.check_timestamp(scenario.to_datetime, timestamp, changes=True, offset_option="--to-offset")
             self._time_ms = max(0, timestamp.ms)
-        elif given["by_duration"] is not None:
-            self._time_ms = max(0, options.now_ms() - plan.parse_duration(given["by_duration"]))
+        elif scenario.by_duration is not None:
+            self._time_ms = max(0, options.now_ms() - plan.parse_duration(scenario.by_duration))
         self._plans: dict[str, plan.Plan] | None = None
 
     def read_file(self, groups: Sequence[str]) -> dict[str, plan.Plan] | None:
         """The new offsets of --from-file; None without this option."""
-        path = self._given["from_file"]
+        path = self._scenario.from_file
         if path is None:
             return None
         try:
@@ -54,33 +56,34 @@ class ResetScenario:
 
         current  the committed offsets
         """
-        given = self._given
-        every = sorted({key for keys in partitions.values() for key in keys})
-        if given["to_earliest"]:
-            starts = lookup.list_offsets(admin, every, EARLIEST, failed)
+        scenario = self._scenario
+        all_partitions = sorted({key for keys in partitions.values() for key in keys})
+        if scenario.to_earliest:
+            starts = lookup.list_offsets(admin, all_partitions, EARLIEST, failed)
             return {name: _select(starts, keys) for name, keys in partitions.items()}
         if self._time_ms is not None:
-            positions = lookup.list_positions(admin, every, self._time_ms, failed)
+            positions = lookup.list_positions(admin, all_partitions, self._time_ms, failed)
             ends = lookup.list_offsets(admin, sorted(positions), LATEST, failed)
             at_time, self.without_record = plan.offsets_at_time(positions, ends)
             return {name: _select(at_time, keys) for name, keys in partitions.items()}
-        if given["to_latest"] or given["to_current"]:
+        if scenario.to_latest or scenario.to_current:
             unchanged = {
-                name: {} if given["to_latest"] else _select(_numbers(current[name]), keys)
+                name: {} if scenario.to_latest else _select(_numbers(current[name]), keys)
                 for name, keys in partitions.items()
             }
             without_offset = {key for name, keys in partitions.items() for key in keys if key not in unchanged[name]}
             ends = lookup.list_offsets(admin, sorted(without_offset), LATEST, failed)
             return {name: _select(ends | unchanged[name], keys) for name, keys in partitions.items()}
         requested = {name: self._requested(name, keys, current) for name, keys in partitions.items()}
-        return _limit(admin, every, requested, failed)
+        return _limit(admin, all_partitions, requested, failed)
 
     def _requested(self, name: str, keys: Sequence[TopicPartition], current: Mapping[str, Offsets]) -> plan.Plan:
         if self._plans is not None:
             return self._plans.get(name, {})
-        if self._given["shift_by"] is not None:
-            return plan.shift_offsets(keys, current[name], self._given["shift_by"])
-        return dict.fromkeys(keys, self._given["to_offset"])
+        if self._scenario.shift_by is not None:
+            return plan.shift_offsets(keys, current[name], self._scenario.shift_by)
+        assert self._scenario.to_offset is not None
+        return dict.fromkeys(keys, self._scenario.to_offset)
 
 
 def _select(offsets: Mapping[TopicPartition, int], keys: Collection[TopicPartition]) -> plan.Plan:
@@ -92,10 +95,10 @@ def _numbers(committed: Offsets) -> dict[TopicPartition, int]:
 
 
 def _limit(
-    admin: Admin, every: Sequence[TopicPartition], requested: Mapping[str, plan.Plan], failed: lookup.Failed
+    admin: Admin, all_partitions: Sequence[TopicPartition], requested: Mapping[str, plan.Plan], failed: lookup.Failed
 ) -> dict[str, plan.Plan]:
     """Limit offsets to those that exist in the partitions, and report the changed ones."""
-    starts = lookup.list_offsets(admin, every, EARLIEST, failed)
+    starts = lookup.list_offsets(admin, all_partitions, EARLIEST, failed)
     ends = lookup.list_offsets(admin, sorted(starts), LATEST, failed)
     limited = {}
     for name, offsets in requested.items():

@@ -4,7 +4,7 @@ Beyond Kafka: --dry-run; `check`, which says whether a principal is allowed to d
 changes, from which `undo` reverts them.
 """
 
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -28,6 +28,18 @@ EXAMPLES = """
 ACTIONS = ("list", "add", "remove")
 SUBCOMMANDS = {"check": check_access.check, "history": change.history, "undo": change.undo}
 ENVELOPE = "Error while executing ACL command: "
+
+
+class AclsRequest(NamedTuple):
+    """The options of `kcli acls`."""
+
+    list_: bool
+    add: bool
+    resources: plan.ResourceOptions
+    access: plan.EntryOptions
+    principal: tuple[str, ...]
+    force: bool
+    dry_run: bool
 
 
 def check_options(given: Given) -> None:
@@ -63,7 +75,9 @@ def check_options(given: Given) -> None:
 )
 @click.option("--list", "list_", is_flag=True, help="List ACLs: all, or those of the given resources.")
 @click.option("--add", is_flag=True, help="Add ACLs.")
-@click.option("--remove", is_flag=True, help="Remove ACLs; without a principal, all ACLs of the resources.")
+@click.option(
+    "--remove", is_flag=True, expose_value=False, help="Remove ACLs; without a principal, all ACLs of the resources."
+)
 @click.option(
     "--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="A topic; '*' for all."
 )
@@ -105,20 +119,22 @@ def check_options(given: Given) -> None:
 @click.option("--dry-run", is_flag=True, help="Show which ACLs would be added or removed, and change nothing.")
 @options.connection(controllers=True)
 @options.output
-def command(admin: Admin, **given: Any) -> Report:
+@options.gathered(resources=plan.ResourceOptions, access=plan.EntryOptions, request=AclsRequest)
+def command(admin: Admin, controllers: bool, request: AclsRequest) -> Report:
     """List, add, remove ACLs: who may do what with topics, groups and the cluster."""
-    given["resource_pattern_type"] = plan.match(given["resource_pattern_type"])
-    if given["list_"]:
-        return _list(admin, given)
-    if given["add"]:
-        plan.check_add(given)
-        return change.add(admin, plan.additions(plan.requested(given)), dry_run=given["dry_run"])
-    return change.remove(admin, plan.requested(given), force=given["force"], dry_run=given["dry_run"])
+    if request.list_:
+        return _list(admin, request)
+    if request.add:
+        plan.check_add(request.resources)
+        entries = plan.requested(request.resources, request.access)
+        return change.add(admin, plan.additions(entries), dry_run=request.dry_run)
+    entries = plan.requested(request.resources, request.access)
+    return change.remove(admin, entries, force=request.force, dry_run=request.dry_run)
 
 
-def _list(admin: Admin, given: plan.Given) -> Report:
-    patterns = plan.patterns(given)
-    principals = dict.fromkeys(parse_principal(text) for text in given["principal"] if text)
+def _list(admin: Admin, request: AclsRequest) -> Report:
+    patterns = plan.patterns(request.resources)
+    principals = dict.fromkeys(parse_principal(text) for text in request.principal if text)
     acls = sorted({acl for pattern in patterns or (None,) for acl in admin.describe_acls(pattern)})
     if not principals:
         return Report(render.listing(plan.by_pattern(acls)), {"acls": render.data(acls)})

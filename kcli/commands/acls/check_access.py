@@ -1,13 +1,10 @@
 """kcli acls check: whether a principal is allowed to do something, and which ACL decides."""
 
-from typing import Any
-
 import click
 
 from kcli.access import authorizer
 from kcli.access.plan import rights
-from kcli.access.plan.principals import address
-from kcli.access.plan.principals import parse_principal as parse_principal
+from kcli.access.plan.principals import address, parse_principal
 from kcli.client.admin import Admin
 from kcli.client.model.acls import EVERY, OPERATIONS, AccessQuestion
 from kcli.command_line import options, suggestions
@@ -34,12 +31,15 @@ NOT_ALLOWED = 2  # the exit code if an operation is denied, or if that is unknow
 @click.option("--host", metavar="ADDRESS", default=EVERY, help="From this address. Default: any.")
 @options.connection
 @options.output
-def check(admin: Admin, principal: str, operation: tuple[str, ...], host: str, **given: Any) -> Report:
+@options.gathered(resources=plan.ResourceOptions)
+def check(
+    admin: Admin, principal: str, operation: tuple[str, ...], host: str, resources: plan.ResourceOptions
+) -> Report:
     """Show whether a principal is allowed to do something, and which ACL decides.
 
     The exit code is 2 if it is denied or unknown: brokers do not report their super users.
     """
-    patterns = plan.patterns({**given, "idempotent": False, "resource_pattern_type": "LITERAL"})
+    patterns = plan.patterns(resources)
     if not patterns:
         raise Usage("Name a resource, e.g. --topic or --group")
     parsed_principal, verdicts = parse_principal(principal), []
@@ -61,7 +61,7 @@ def check(admin: Admin, principal: str, operation: tuple[str, ...], host: str, *
 
 
 def _address(host: str) -> str:
-    """Raises Usage: this is not an address, and brokers compare only addresses."""
+    """The host as brokers write it. A name is refused, because brokers compare only addresses."""
     if host != EVERY and address(host) is None:
         raise Usage(
             f"--host {host}: this is not an address", "Brokers compare the addresses of clients, not their names."

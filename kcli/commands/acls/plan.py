@@ -4,7 +4,7 @@ Source: AclCommand of Apache Kafka.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import NamedTuple
 
 from kcli.access.plan.principals import address, parse_principal
 from kcli.client.model.acls import (
@@ -21,22 +21,38 @@ from kcli.client.model.acls import (
 from kcli.errors import Failure, Usage
 from kcli_protocol.address_ranges import is_range
 
-# The options that name resources, in the order of Kafka's tool.
-RESOURCE_OPTIONS = {
-    "topic": "TOPIC",
-    "group": "GROUP",
-    "transactional_id": "TRANSACTIONAL_ID",
-    "delegation_token": "DELEGATION_TOKEN",
-    "user_principal": "USER",
-}
 NO_RESOURCE = (
     "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token "
     "<Delegation Token ID>"
 )
 NO_PRINCIPAL = "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs."
 PATTERN_TYPES = ("ANY", "MATCH", "LITERAL", "PREFIXED")
-Given = Mapping[str, Any]  # the options by their names as parameters
 Entries = dict[ResourcePattern, tuple[AclEntry, ...]]
+
+
+class ResourceOptions(NamedTuple):
+    """The options that name resources. `kcli acls check` lacks those with a default."""
+
+    topic: tuple[str, ...]
+    group: tuple[str, ...]
+    transactional_id: tuple[str, ...]
+    delegation_token: tuple[str, ...]
+    user_principal: tuple[str, ...]
+    cluster: bool
+    idempotent: bool = False
+    resource_pattern_type: str = "LITERAL"
+
+
+class EntryOptions(NamedTuple):
+    """The options that say who is allowed or denied what."""
+
+    operation: tuple[str, ...]
+    allow_principal: tuple[str, ...]
+    deny_principal: tuple[str, ...]
+    allow_host: tuple[str, ...]
+    deny_host: tuple[str, ...]
+    producer: bool
+    consumer: bool
 
 
 def match(text: str) -> str:
@@ -47,32 +63,38 @@ def match(text: str) -> str:
     return text.upper()
 
 
-def patterns(given: Given) -> tuple[ResourcePattern, ...]:
-    """The resources on the command line."""
-    match = given["resource_pattern_type"]
+def patterns(resources: ResourceOptions) -> tuple[ResourcePattern, ...]:
+    """The resources on the command line, in the order of Kafka's tool."""
+    pattern_type = match(resources.resource_pattern_type)
+    names_by_kind = {
+        "TOPIC": resources.topic,
+        "GROUP": resources.group,
+        "TRANSACTIONAL_ID": resources.transactional_id,
+        "DELEGATION_TOKEN": resources.delegation_token,
+        "USER": resources.user_principal,
+    }
     patterns = [
-        ResourcePattern(kind, name.strip(), match)
-        for option, kind in RESOURCE_OPTIONS.items()
-        for name in given[option]
+        ResourcePattern(kind, name.strip(), pattern_type) for kind, names in names_by_kind.items() for name in names
     ]
-    if match == "LITERAL" and (given["cluster"] or given["idempotent"]):
-        patterns.append(ResourcePattern("CLUSTER", CLUSTER, match))
+    if pattern_type == "LITERAL" and (resources.cluster or resources.idempotent):
+        patterns.append(ResourcePattern("CLUSTER", CLUSTER, pattern_type))
     return tuple(dict.fromkeys(patterns))
 
 
-def requested(given: Given) -> Entries:
-    """The entries for each resource; empty: all entries that it has. Raises Usage, Failure."""
+def requested(resources: ResourceOptions, access: EntryOptions) -> Entries:
+    """The entries for each resource. A resource without entries stands for all that it has. Raises Usage, Failure."""
+    named_patterns = patterns(resources)
     entries_of: Entries = {}
-    if given["producer"]:
+    if access.producer:
         operations = dict(PRODUCER_OPERATIONS)
-        if given["idempotent"]:
+        if resources.idempotent:
             operations["CLUSTER"] = ("IDEMPOTENT_WRITE",)
-        _add_entries(entries_of, given, operations)
-    if given["consumer"]:
-        _add_entries(entries_of, given, CONSUMER_OPERATIONS)
-    if not (given["producer"] or given["consumer"]):
-        rows = entries(given, [operation(word) for word in given["operation"]])
-        entries_of = dict.fromkeys(patterns(given), rows)
+        _add_entries(entries_of, named_patterns, access, operations)
+    if access.consumer:
+        _add_entries(entries_of, named_patterns, access, CONSUMER_OPERATIONS)
+    if not (access.producer or access.consumer):
+        rows = entries(access, [operation(word) for word in access.operation])
+        entries_of = dict.fromkeys(named_patterns, rows)
     if not entries_of:
         raise Usage(NO_RESOURCE)
     for pattern, rows in entries_of.items():
@@ -82,10 +104,15 @@ def requested(given: Given) -> Entries:
     return entries_of
 
 
-def _add_entries(entries_of: Entries, given: Given, operations: Mapping[str, Sequence[str]]) -> None:
-    for pattern in patterns(given):
+def _add_entries(
+    entries_of: Entries,
+    patterns: Iterable[ResourcePattern],
+    access: EntryOptions,
+    operations: Mapping[str, Sequence[str]],
+) -> None:
+    for pattern in patterns:
         if pattern.kind in operations:
-            rows = (*entries_of.get(pattern, ()), *entries(given, operations[pattern.kind]))
+            rows = (*entries_of.get(pattern, ()), *entries(access, operations[pattern.kind]))
             entries_of[pattern] = tuple(dict.fromkeys(rows))
 
 
@@ -95,12 +122,15 @@ def operation(word: str) -> str:
     return names.get(word.strip().upper(), word)
 
 
-def entries(given: Given, operations: Iterable[str]) -> tuple[AclEntry, ...]:
+def entries(access: EntryOptions, operations: Iterable[str]) -> tuple[AclEntry, ...]:
     """The entries for these operations. Raises Failure: a principal has no type."""
     rows = []
-    for option, permission in (("allow", "ALLOW"), ("deny", "DENY")):
-        principals = [parse_principal(text) for text in given[f"{option}_principal"]]
-        hosts = [host.strip() for host in given[f"{option}_host"]] or [EVERY]
+    for permission, typed_principals, typed_hosts in (
+        ("ALLOW", access.allow_principal, access.allow_host),
+        ("DENY", access.deny_principal, access.deny_host),
+    ):
+        principals = [parse_principal(text) for text in typed_principals]
+        hosts = [host.strip() for host in typed_hosts] or [EVERY]
         rows += [(name, host, permission) for name in principals for host in hosts]
     return tuple(
         dict.fromkeys(AclEntry(name, host, word, permission) for name, host, permission in rows for word in operations)
@@ -125,15 +155,15 @@ def literal_stars(acls: Iterable[Acl]) -> list[ResourcePattern]:
     ]
 
 
-def check_add(given: Given) -> None:
-    """Raises Usage: a pattern type that only filters can have."""
-    match = given["resource_pattern_type"]
-    if match in ("ANY", "MATCH"):
-        raise Usage(f"A '--resource-pattern-type' value of '{match}' is not valid when adding acls.")
+def check_add(resources: ResourceOptions) -> None:
+    """Refuse the pattern types that only filters can have."""
+    pattern_type = match(resources.resource_pattern_type)
+    if pattern_type in ("ANY", "MATCH"):
+        raise Usage(f"A '--resource-pattern-type' value of '{pattern_type}' is not valid when adding acls.")
 
 
 def additions(entries_of: Entries) -> tuple[Acl, ...]:
-    """Raises Usage: no principal is named."""
+    """The ACLs to add. Raises Usage if no principal is named."""
     if not all(entries_of.values()):
         raise Usage(NO_PRINCIPAL)
     return tuple(Acl(pattern, entry) for pattern, rows in entries_of.items() for entry in rows)

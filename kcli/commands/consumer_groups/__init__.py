@@ -4,9 +4,6 @@ Beyond Kafka: exit code 1 for every failure; a reset shows what it skips and rep
 offsets can be copied to another group; errors in CSV files are reported with line and column.
 """
 
-from collections.abc import Callable
-from typing import Any
-
 import click
 
 from kcli.client.admin import Admin
@@ -19,6 +16,7 @@ from kcli.commands.consumer_groups.subcommands import SUBCOMMANDS
 from kcli.errors import Failure, Usage
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
+from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan.resets import SCENARIOS
 from kcli.report import Report
@@ -115,7 +113,7 @@ def _check_reset(given: Given) -> None:
     help="With --list: show types, or only groups of these: classic, consumer.",
 )
 @shared.verbose
-@click.option("--dry-run", is_flag=True, help="Reset: show only. This is the default.")
+@click.option("--dry-run", is_flag=True, expose_value=False, help="Reset: show only. This is the default.")
 @click.option(
     "--execute", is_flag=True, help="Reset: commit the new offsets; the former ones are kept (see history, undo)."
 )
@@ -124,16 +122,22 @@ def _check_reset(given: Given) -> None:
 @shared.yes
 @options.output
 @group_connection
-def command(admin: Admin, action: str | None, validate_regex: str | None, **given: Any) -> Report:
+@shared.gathered
+def command(
+    admin: Admin, action: str | None, request: GroupsRequest, validate_regex: str | None, type_: str | None
+) -> Report:
     """List, describe, reset, copy, delete consumer groups."""
     if action is None:
         assert validate_regex is not None
         return list_and_describe.validate(validate_regex)
-    bodies: dict[str, Callable[..., Report]] = {
-        "list": list_and_describe.list_,
-        "describe": list_and_describe.describe,
-        "delete": delete.delete,
-        "reset-offsets": reset_offsets,
-        "delete-offsets": delete.delete_offsets,
-    }
-    return bodies[action](admin, **given)
+    match action:
+        case "list":
+            return list_and_describe.list_(admin, request.state, type_)
+        case "describe":
+            return list_and_describe.describe(admin, request)
+        case "delete":
+            return delete.delete(admin, request)
+        case "reset-offsets":
+            return reset_offsets(admin, request)
+        case _:
+            return delete.delete_offsets(admin, request)

@@ -1,8 +1,5 @@
 """kcli consumer-groups --list, --describe, --validate-regex."""
 
-from collections.abc import Sequence
-from typing import Any
-
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY, Group
 from kcli.client.model.offsets import LATEST
@@ -10,6 +7,7 @@ from kcli.command_line import unknown
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
 from kcli.groups import lookup
+from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import consumer_groups as render
 from kcli.report import Report
@@ -18,8 +16,8 @@ from kcli_protocol.errors import ErrorCode
 UNKNOWN = "Unknown"
 
 
-def list_(admin: Admin, *, state: str | None, type_: str | None, **_: Any) -> Report:
-    """state, type_: filters; empty: show the column; None: do not"""
+def list_(admin: Admin, state: str | None, type_: str | None) -> Report:
+    """List the groups of these states and types. An empty filter only adds its column, and None leaves it out."""
     states = plan.parse_states(state) if state else None
     types = plan.parse_types(type_) if type_ else None
     failed: lookup.Failed = {}
@@ -36,13 +34,13 @@ def list_(admin: Admin, *, state: str | None, type_: str | None, **_: Any) -> Re
     return Report(text, data, unknown.error_lines(failed))
 
 
-def describe(
-    admin: Admin, *, group: Sequence[str], all_groups: bool, members: bool, state: str | None, verbose: bool, **_: Any
-) -> Report:
+def describe(admin: Admin, request: GroupsRequest) -> Report:
     failed: lookup.Failed = {}
-    names = lookup.choose_groups(admin, group, failed, all_groups=all_groups)
+    names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)
     groups = lookup.describe_groups(admin, names, failed)
-    committed = {} if members or state is not None else lookup.committed_offsets(admin, tuple(groups), failed)
+    committed = (
+        {} if request.members or request.state is not None else lookup.committed_offsets(admin, tuple(groups), failed)
+    )
     partitions = {key for name in committed for key in plan.known_partitions(groups[name], committed[name])}
     ends = lookup.list_offsets(admin, sorted(partitions), LATEST, failed)
     text, data = [], []
@@ -52,11 +50,11 @@ def describe(
         _print_state_note(described)
         rows = plan.partition_progress(described, committed[name], ends) if name in committed else None
         if rows is not None:
-            text.append(render.offsets(name, rows, verbose=verbose))
-        elif members:
-            text.append(render.members(described, verbose=verbose))
+            text.append(render.offsets(name, rows, verbose=request.verbose))
+        elif request.members:
+            text.append(render.members(described, verbose=request.verbose))
         else:
-            text.append(render.state(described, verbose=verbose))
+            text.append(render.state(described, verbose=request.verbose))
         data.append(render.group_data(described, rows))
     document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
     # A partition without a leader is no failure: as in Kafka's table, its end is a dash.

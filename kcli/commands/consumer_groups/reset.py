@@ -5,7 +5,6 @@ the journal, from which `kcli consumer-groups undo` restores them.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -16,6 +15,7 @@ from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import commit_resets
+from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render
@@ -28,20 +28,20 @@ Resets = Mapping[str, Sequence[OffsetReset]]
 ChooseOffsets = Callable[[Mapping[str, Offsets], lookup.Failed], dict[str, plan.Plan]]
 
 
-def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **given: Any) -> Report:
-    scenario = ResetScenario(given)
+def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
+    scenario = ResetScenario(request.scenario)
     failed: lookup.Failed = {}
-    names = lookup.choose_groups(admin, given["group"], failed, all_groups=given["all_groups"])
+    names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)
     plans_of_file = scenario.read_file(names)
     states, inactive = _inactive_groups(admin, names, failed)
     notes = [render.active_group_error(name, state) for name, state in states.items()]
 
     def choose_offsets(committed: Mapping[str, Offsets], failed: lookup.Failed) -> dict[str, plan.Plan]:
         if plans_of_file is None:
-            partitions = _partitions(admin, given["topic"], committed, failed, all_topics=given["all_topics"])
+            partitions = _partitions(admin, request.topic, committed, failed, all_topics=request.all_topics)
         else:
             partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
-        if not given["all_topics"]:
+        if not request.all_topics:
             reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
         return scenario.offsets(admin, partitions, committed, failed)
 
@@ -59,21 +59,25 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
         print_safely(line, err=True)
     preview = render.reset_preview(plans).splitlines()
     failures: tuple[str, ...] = ()
-    if execute and any(plans.values()):
+    if request.execute and any(plans.values()):
         subject = confirmation.Subject(admin, {row.topic for rows in plans.values() for row in rows}, plans.keys())
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes, subject=subject)
+        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=request.yes, subject=subject)
         plans, failures = commit_resets(admin, plans, committed, "reset-offsets")
     elif any(plans.values()) and confirmation.is_interactive():
         confirmation.show_plan(preview)
-    if states and not execute:
+    if states and not request.execute:
         confirmation.show_plan(_preview_when_stopped(admin, tuple(states), choose_offsets))
-    several = given["all_groups"] or len(names) > 1
+    several = request.all_groups or len(names) > 1
     # Kafka prints the heading also if all groups were refused, and scripts may rely on it.
     refused_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())
-    text = offset_files.format_csv(plans, with_group=several) if export else render.table({**refused_groups, **plans})
+    text = (
+        offset_files.format_csv(plans, with_group=several)
+        if request.export
+        else render.table({**refused_groups, **plans})
+    )
     data = {
         "action": "reset-offsets",
-        "executed": execute,
+        "executed": request.execute,
         "offsets": render.plan_data(plans),
         "failed": unknown.errors_data(failed),
     }

@@ -5,7 +5,7 @@ Kafka has MirrorMaker for permanent replication, and no tool for this.
 
 from contextlib import ExitStack
 from functools import partial
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -31,12 +31,50 @@ EXAMPLES = """
 DEFAULTS = {
     "client.id": "kcli-copy",
     "max.partition.fetch.bytes": str(4 << 20),
-    "metadata.max.age.ms": "10000",  # --follow notices new partitions
+    # With this, --follow notices new partitions.
+    "metadata.max.age.ms": "10000",
 }
 TARGET_OPTIONS = ("to-topic", "to-prefix", "to-context", "to-bootstrap-server", "to-config")
-SELECTION = ("since", "until", "last", "partition", "key", "key_regex", "grep", "ignore_case", "header")
 # These are part of a selection only if they are given, so that the journals of earlier releases keep their names.
 OFFSETS = ("from_offset", "until_offset")
+
+
+class SelectionOptions(NamedTuple):
+    """The options that choose records. Their names and values identify the journal of a copy."""
+
+    since: str | None
+    until: str | None
+    last: int | None
+    partition: tuple[int, ...]
+    key: str | None
+    key_regex: str | None
+    grep: tuple[str, ...]
+    ignore_case: bool
+    header: tuple[str, ...]
+    isolation_level: str
+    from_offset: int | None
+    until_offset: int | None
+
+
+class CopyOptions(NamedTuple):
+    """The options of `kcli copy` as they were typed."""
+
+    sources: tuple[str, ...]
+    topic: tuple[str, ...]
+    to_topic: str | None
+    to_prefix: str | None
+    to_context: str | None
+    to_bootstrap_server: str | None
+    to_config: str | None
+    create: bool
+    schemas: bool
+    keep_schema_ids: bool
+    follow: bool
+    limit_rate: str | None
+    no_verify: bool
+    restart: bool
+    dry_run: bool
+    yes: bool
 
 
 def check_options(given: Given) -> None:
@@ -47,7 +85,8 @@ def check_options(given: Given) -> None:
     given.forbid("follow", "until-offset")
     given.forbid("schemas", "keep-schema-ids")
     for name in ("to-topic", "to-prefix", "grep"):
-        if "" in given.values(name):  # from a variable that is not set
+        # An empty value comes from a variable that is not set.
+        if "" in given.values(name):
             raise Usage(f"The value of --{name} is empty")
 
 
@@ -80,57 +119,57 @@ def check_options(given: Given) -> None:
 @click.option("--yes", is_flag=True, help="Do not ask.")
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output
-def command(connection: Connection, **given: Any) -> Report:
+@options.gathered(selection=SelectionOptions, typed=CopyOptions)
+def command(connection: Connection, selection: SelectionOptions, typed: CopyOptions) -> Report:
     """Copy records with their partitions, timestamps, keys and headers, to another topic or cluster.
 
     The same command continues an interrupted copy, and after a complete one it copies only newer records.
     """
-    sources = (*given["sources"], *given["topic"])
+    sources = (*typed.sources, *typed.topic)
     if not sources:
         raise Usage("Name the topics to copy: kcli copy TOPIC...")
     source = NamedCluster(connection, suggestions.cluster_options(private=True))
     decoder = record_decoder(connection)
     request = CopyRequest(
         source,
-        _target(given) or source,
-        plan.target_names(sources, given["to_topic"], given["to_prefix"]),
-        {name: given[name] for name in (*SELECTION, "isolation_level")}
-        | {name: given[name] for name in OFFSETS if given[name] is not None},
-        given["partition"],
+        _target(typed) or source,
+        plan.target_names(sources, typed.to_topic, typed.to_prefix),
+        {name: value for name, value in selection._asdict().items() if value is not None or name not in OFFSETS},
+        selection.partition,
         range_options.parse_bounds(
-            given["since"],
-            given["until"],
-            given["last"],
+            selection.since,
+            selection.until,
+            selection.last,
             changes=True,
-            offsets=(given["from_offset"], given["until_offset"]),
+            offsets=(selection.from_offset, selection.until_offset),
         ),
-        _filter(given, decoder),
-        partial(_filter, given),
+        _filter(selection, decoder),
+        partial(_filter, selection),
         decoder.problems,
-        committed=given["isolation_level"] == "read_committed",
-        rate=range_options.parse_bytes("--limit-rate", given["limit_rate"]),
-        create=given["create"],
-        registers_schemas=given["schemas"],
-        keeps_schema_ids=given["keep_schema_ids"],
-        follow=given["follow"],
-        verify=not given["no_verify"],
-        restart=given["restart"],
-        dry_run=given["dry_run"],
-        yes=given["yes"],
+        committed=selection.isolation_level == "read_committed",
+        rate=range_options.parse_bytes("--limit-rate", typed.limit_rate),
+        create=typed.create,
+        registers_schemas=typed.schemas,
+        keeps_schema_ids=typed.keep_schema_ids,
+        follow=typed.follow,
+        verify=not typed.no_verify,
+        restart=typed.restart,
+        dry_run=typed.dry_run,
+        yes=typed.yes,
     )
     with ExitStack() as stack, source.named_in_failures():
         return CopyRun(request, stack).run()
 
 
-def _target(given: dict[str, Any]) -> NamedCluster | None:
-    """None: the source's cluster."""
-    context, bootstrap, config = given["to_context"], given["to_bootstrap_server"], given["to_config"]
+def _target(typed: CopyOptions) -> NamedCluster | None:
+    """The target cluster; None if it is that of the source."""
+    context, bootstrap, config = typed.to_context, typed.to_bootstrap_server, typed.to_config
     target = second_cluster.named_cluster("to", "Target cluster: ", context, bootstrap, config)
     if target is None:
         return None
     return target._replace(connection=target.connection._replace(settings={**DEFAULTS, **target.connection.settings}))
 
 
-def _filter(given: dict[str, Any], decoder: RecordDecoder) -> RecordFilter:
-    conditions = given["key"], given["key_regex"], given["grep"], given["header"]
-    return record_filter(*conditions, ignore_case=given["ignore_case"], decoder=decoder)
+def _filter(selection: SelectionOptions, decoder: RecordDecoder) -> RecordFilter:
+    conditions = selection.key, selection.key_regex, selection.grep, selection.header
+    return record_filter(*conditions, ignore_case=selection.ignore_case, decoder=decoder)

@@ -5,7 +5,7 @@ Kafka has no such tool. Nothing is ever deleted from the topic.
 
 from contextlib import ExitStack
 from itertools import pairwise
-from typing import Any
+from typing import Any, NamedTuple
 
 import click
 
@@ -38,7 +38,31 @@ REPLAY_EXAMPLES = """
 """
 DEFAULTS = {"client.id": "kcli-dead-letters", "max.partition.fetch.bytes": str(1 << 18)}
 MAX_ATTEMPTS = 3
-FILTERS = ("reason", "origin", "letter", "key", "key_regex", "grep", "header", "since", "until")
+
+
+class SelectionOptions(NamedTuple):
+    """The options that name the topic and choose letters."""
+
+    topics: tuple[str, ...]
+    topic: str | None
+    reason: tuple[str, ...]
+    origin: tuple[str, ...]
+    letter: tuple[str, ...]
+    key: str | None
+    key_regex: str | None
+    grep: tuple[str, ...]
+    ignore_case: bool
+    header: tuple[str, ...]
+    since: str | None
+    until: str | None
+    origin_header: str | None
+    reason_header: str | None
+
+    @property
+    def is_filtered(self) -> bool:
+        has_list = any((self.reason, self.origin, self.letter, self.grep, self.header))
+        return has_list or any(value is not None for value in (self.key, self.key_regex, self.since, self.until))
+
 
 _selecting = options.together(
     click.argument("topics", metavar="TOPIC", nargs=-1, shell_complete=options.topic_names),
@@ -87,16 +111,16 @@ def check_options(given: Given) -> None:
 @click.option("--dry-run", is_flag=True, help="Show what would be sent, and send nothing.")
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output
-def replay(connection: Connection, **given: Any) -> Report:
+@options.gathered(typed=SelectionOptions, rules=ReplayRules)
+def replay(connection: Connection, typed: SelectionOptions, rules: ReplayRules, dry_run: bool, yes: bool) -> Report:
     """Send dead letters back to the topics and partitions that they came from.
 
     Each letter is sent once: a second run leaves out what this machine has replayed. Nothing is deleted.
     """
-    selection = _selection(given, record_decoder(connection), changes=True)
-    rules = ReplayRules(given["max_records"], given["max_attempts"], given["again"], given["overwrite"])
+    selection = _selection(typed, record_decoder(connection), changes=True)
     with ExitStack() as stack:
-        run = Replay(connection, selection, rules, stack, yes=given["yes"])
-        return run.dry_run() if given["dry_run"] else run.run()
+        run = Replay(connection, selection, rules, stack, yes=yes)
+        return run.dry_run() if dry_run else run.run()
 
 
 class _DeadLettersTool(options.ToolWithSubcommands):
@@ -116,15 +140,16 @@ class _DeadLettersTool(options.ToolWithSubcommands):
 @_selecting
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output
-def command(connection: Connection, **given: Any) -> Report:
+@options.gathered(typed=SelectionOptions)
+def command(connection: Connection, typed: SelectionOptions, yes: bool) -> Report:
     """Group the records of a dead letter topic by origin, exception and stage.
 
     The headers of Kafka Connect, Kafka Streams, share groups, Spring and Spring Cloud Stream are known.
     """
     decoder = record_decoder(connection)
-    selection = _selection(given, decoder)
+    selection = _selection(typed, decoder)
     with ReadProgressBar() as bar, RangeSource(connection, committed=True, notice=bar.notice) as source:
-        letters = LetterTopic(source, selection, bar, yes=given["yes"])
+        letters = LetterTopic(source, selection, bar, yes=yes)
         with options.open_admin(connection) as admin:
             journal = letters.journal(admin)
         journal.load()
@@ -139,27 +164,27 @@ def command(connection: Connection, **given: Any) -> Report:
     return Report(text, data, tuple(letters.unreadable.values()), advice=advice or None)
 
 
-def _selection(given: dict[str, Any], decoder: RecordDecoder, *, changes: bool = False) -> Selection:
-    topics = [*given["topics"], *([] if given["topic"] is None else [given["topic"]])]
+def _selection(typed: SelectionOptions, decoder: RecordDecoder, *, changes: bool = False) -> Selection:
+    topics = [*typed.topics, *([] if typed.topic is None else [typed.topic])]
     if len(topics) != 1:
         advice = "replay has to come first: kcli dead-letters replay TOPIC" if "replay" in topics else None
         raise Usage("Name one dead letter topic", advice)
     records = record_filter(
-        given["key"],
-        given["key_regex"],
-        given["grep"],
-        given["header"],
-        ignore_case=given["ignore_case"],
+        typed.key,
+        typed.key_regex,
+        typed.grep,
+        typed.header,
+        ignore_case=typed.ignore_case,
         decoder=decoder,
     )
     return Selection(
         topics[0],
-        range_options.parse_bounds(given["since"], given["until"], changes=changes),
-        plan.parse_positions(given["letter"]),
-        plan.LetterFilter(given["reason"], given["origin"]),
+        range_options.parse_bounds(typed.since, typed.until, changes=changes),
+        plan.parse_positions(typed.letter),
+        plan.LetterFilter(typed.reason, typed.origin),
         records,
-        HeaderReader(given["origin_header"], given["reason_header"]),
-        is_filtered=any(given[name] not in (None, ()) for name in FILTERS),
+        HeaderReader(typed.origin_header, typed.reason_header),
+        is_filtered=typed.is_filtered,
     )
 
 

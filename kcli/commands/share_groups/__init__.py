@@ -3,19 +3,20 @@
 Beyond Kafka: exit code 1 for every failure; a reset shows what it does before it asks, and can be undone.
 """
 
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
-from kcli.commands.share_groups import delete, list_and_describe, reset, subcommands
+from kcli.commands.share_groups import delete, describe, reset, subcommands
 from kcli.errors import Failure, Usage
 from kcli.groups import lookup
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
+from kcli.groups.list_by_state import list_by_state
+from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 
 EXAMPLES = """
@@ -37,7 +38,8 @@ ACTIONS = {
     "reset-offsets": "Change the start offsets of a group without members; with --dry-run or --execute.",
     "delete-offsets": "Delete the offsets of a group without members for whole topics.",
 }
-SCOPES = ("topic", "all-topics", "from-file")  # in the order in which Kafka checks for two at once
+# In the order in which Kafka checks for two at once.
+SCOPES = ("topic", "all-topics", "from-file")
 SCENARIOS = ("from-file", "to-current", "to-datetime", "to-earliest", "to-latest", "to-offset")
 
 
@@ -109,7 +111,7 @@ def _require_one_of(given: Given, names: Sequence[str]) -> None:
 @click.option("--all-topics", is_flag=True, help="All topics that the group has read (reset-offsets).")
 @shared.views(states=": empty, stable, dead")
 @shared.verbose
-@click.option("--dry-run", is_flag=True, help="Reset: show only.")
+@click.option("--dry-run", is_flag=True, expose_value=False, help="Reset: show only.")
 @click.option(
     "--execute", is_flag=True, help="Reset: set the new offsets; the former ones are kept (see history, undo)."
 )
@@ -118,14 +120,18 @@ def _require_one_of(given: Given, names: Sequence[str]) -> None:
 @shared.yes
 @options.output
 @group_connection
-def command(admin: Admin, action: str, **given: Any) -> Report:
+@shared.gathered
+def command(admin: Admin, action: str, request: GroupsRequest) -> Report:
     """List, describe, reset, delete share groups."""
-    bodies: dict[str, Callable[..., Report]] = {
-        "list": list_and_describe.list_,
-        "describe": list_and_describe.describe,
-        "delete": delete.delete,
-        "reset-offsets": reset.reset_offsets,
-        "delete-offsets": delete.delete_offsets,
-    }
     with lookup.explain_unsupported(lookup.SHARE):
-        return bodies[action](admin, **given)
+        match action:
+            case "list":
+                return list_by_state(admin, lookup.SHARE, request.state)
+            case "describe":
+                return describe.describe(admin, request)
+            case "delete":
+                return delete.delete(admin, request)
+            case "reset-offsets":
+                return reset.reset_offsets(admin, request)
+            case _:
+                return delete.delete_offsets(admin, request)

@@ -1,8 +1,5 @@
 """kcli share-groups --delete, --delete-offsets."""
 
-from collections.abc import Sequence
-from typing import Any
-
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
 from kcli.command_line import confirmation, unknown
@@ -10,20 +7,21 @@ from kcli.commands.share_groups import render
 from kcli.commands.share_groups.journal import JOURNAL, current_rows
 from kcli.errors import Refused
 from kcli.groups import lookup
+from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
 
-def delete(admin: Admin, *, group: Sequence[str], all_groups: bool, yes: bool, **_: Any) -> Report:
+def delete(admin: Admin, request: GroupsRequest) -> Report:
     missing: lookup.Failed = {}
     states = {listed.id: listed.state for listed in lookup.list_groups(admin, missing, lookup.SHARE)}
-    names = tuple(states) if all_groups else tuple(dict.fromkeys(group))
+    names = tuple(states) if request.all_groups else tuple(dict.fromkeys(request.group))
     empty = [name for name in names if states.get(name) == EMPTY]
-    if empty and all_groups:
+    if empty and request.all_groups:
         subject = confirmation.Subject(admin, share_groups=empty)
         confirmation.confirm_plan(
-            [f"  {name}" for name in empty], "Delete these share groups?", yes=yes, subject=subject
+            [f"  {name}" for name in empty], "Delete these share groups?", yes=request.yes, subject=subject
         )
     answers: dict[str, Refused | None] = {}
     if empty:
@@ -40,9 +38,9 @@ def delete(admin: Admin, *, group: Sequence[str], all_groups: bool, yes: bool, *
     return Report(render.deleted(deleted, failed), data, unknown.error_lines(missing), failed=bool(failed))
 
 
-def delete_offsets(admin: Admin, *, group: Sequence[str], topic: Sequence[str], **_: Any) -> Report:
-    (name,) = group
-    topics = sorted(set(topic))
+def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
+    (name,) = request.group
+    topics = sorted(set(request.topic))
     group_error = None
     answers: dict[str, Refused | None] = {}
     try:

@@ -5,17 +5,17 @@ journal, from which `kcli share-groups undo` restores them.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset, ShareStart
 from kcli.command_line import confirmation, unknown
 from kcli.command_line.printing import print_safely
-from kcli.commands.share_groups import list_and_describe, render
+from kcli.commands.share_groups import describe, render
 from kcli.commands.share_groups.journal import JOURNAL, rows_of
 from kcli.errors import Failure, Refused, Setup, few_of
 from kcli.groups import lookup, reset_scope
+from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets
@@ -23,24 +23,20 @@ from kcli.groups.reset_scenario import ResetScenario
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
-UNSUPPORTED = ("by_duration", "shift_by")  # scenarios of the other kinds of groups
 
-
-def reset_offsets(
-    admin: Admin, *, group: Sequence[str], topic: Sequence[str], execute: bool, export: bool, yes: bool, **given: Any
-) -> Report:
-    (name,) = group
+def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
+    (name,) = request.group
     failed: lookup.Failed = {}
-    scenario = ResetScenario({**given, **dict.fromkeys(UNSUPPORTED)})
+    scenario = ResetScenario(request.scenario)
     exists = require_inactive(admin, name)
-    current = list_and_describe.start_offsets(admin, name, failed) if exists else {}
+    current = describe.start_offsets(admin, name, failed) if exists else {}
     plans_of_file = scenario.read_file([name])
     if plans_of_file is not None:
         partitions = tuple(plans_of_file.get(name, ()))
     else:
-        partitions = reset_scope.partitions_of_topics(admin, topic) if topic else tuple(current)
+        partitions = reset_scope.partitions_of_topics(admin, request.topic) if request.topic else tuple(current)
     reset_scope.require_partitions(admin, partitions)
-    if given["to_current"]:
+    if request.scenario.to_current:
         _require_start_offsets(name, [key for key in partitions if key in current and current[key] is None])
     committed = committed_starts(current)
     new_offsets = scenario.offsets(admin, {name: partitions}, {name: committed}, failed)[name]
@@ -50,9 +46,9 @@ def reset_offsets(
     unknown_lines = unknown.error_lines(failed)
     preview = render.outlook(name, new_offsets, current)
     answers: Mapping[TopicPartition, Refused | None] = {}
-    if execute and new_offsets:
+    if request.execute and new_offsets:
         subject = confirmation.Subject(admin, {topic for topic, _ in new_offsets}, share_groups=[name])
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes, subject=subject)
+        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=request.yes, subject=subject)
         answers = set_start_offsets(admin, "reset-offsets", name, new_offsets, current)
     elif confirmation.is_interactive():
         confirmation.show_plan(preview)
@@ -60,16 +56,16 @@ def reset_offsets(
     plans = {name: plan.offset_resets(changed, committed)} if changed else {}
     data = {
         "action": "reset-offsets",
-        "executed": execute,
+        "executed": request.execute,
         "offsets": render.plan_data(name, changed, current),
         "failed": unknown.errors_data(failed),
     }
-    text = offset_files.format_csv(plans, with_group=False) if export else resets.table(plans)
+    text = offset_files.format_csv(plans, with_group=False) if request.export else resets.table(plans)
     failures = (*unknown_lines, *resets.failures({name: answers}))
     return Report(notes + text, data, failures, failed="Error:" in notes)
 
 
-def committed_starts(starts: list_and_describe.Starts) -> dict[TopicPartition, CommittedOffset]:
+def committed_starts(starts: describe.Starts) -> dict[TopicPartition, CommittedOffset]:
     """Start offsets in the form that the plans of all groups use; without partitions that were not read."""
     return {key: CommittedOffset(start.offset) for key, start in starts.items() if start}
 

@@ -5,7 +5,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.command_line import change_history, confirmation, options
-from kcli.commands.share_groups import list_and_describe, render, reset
+from kcli.commands.share_groups import describe, render, reset
 from kcli.commands.share_groups.journal import JOURNAL
 from kcli.errors import Failure, Refused
 from kcli.files.journal import UNDO
@@ -39,7 +39,7 @@ def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
     if not former:
         raise Failure(f"The groups had read nothing before the change {change.id}")
     existing = {name for name in former if reset.require_inactive(admin, name)}
-    current = {name: list_and_describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
+    current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
     preview = [line for name, offsets in former.items() for line in render.outlook(name, offsets, current[name])]
     subject = confirmation.Subject(
         admin, {topic for keys in former.values() for topic, _ in keys}, share_groups=former.keys()
@@ -58,7 +58,7 @@ def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
 
 
 def _restore(
-    admin: Admin, name: str, offsets: dict[TopicPartition, int], current: list_and_describe.Starts, undoes: str
+    admin: Admin, name: str, offsets: dict[TopicPartition, int], current: describe.Starts, undoes: str
 ) -> dict[TopicPartition, Refused | None]:
     try:
         return dict(reset.set_start_offsets(admin, UNDO, name, offsets, current, undoes))

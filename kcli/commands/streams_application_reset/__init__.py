@@ -5,9 +5,9 @@ internal topics of other applications, whose ids begin with this one's, are kept
 with --force.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -22,6 +22,7 @@ from kcli.commands.streams_application_reset.new_offsets import Offsets
 from kcli.errors import Failure, Refused, Usage, few_of
 from kcli.groups import lookup
 from kcli.groups.plan import groups as plan_groups
+from kcli.groups.plan.resets import ScenarioOptions
 from kcli.report import Report
 from kcli.text.java import partition_order, set_order
 from kcli.text.spelling import did_you_mean
@@ -36,6 +37,18 @@ SCENARIOS = ("to-offset", "to-datetime", "by-duration", "to-earliest", "to-lates
 DRY_RUN = "----Dry run displays the actions which will be performed when running Streams Reset Tool----"
 FORCE_ADVICE = "To delete them, add --force, or name them with --internal-topics."
 DEPRECATED = "WARN: `--intermediate-topics` is deprecated and will be removed in a future release"
+
+
+class ResetRequest(NamedTuple):
+    """The options of `kcli streams-application-reset`."""
+
+    application_id: str
+    input_topics: str | None
+    intermediate_topics: str | None
+    internal_topics: str | None
+    scenario: ScenarioOptions
+    force: bool
+    dry_run: bool
 
 
 def check_options(given: Given) -> None:
@@ -81,18 +94,20 @@ def check_options(given: Given) -> None:
 @click.option("--dry-run", is_flag=True, help="Show what would be done, and change nothing.")
 @options.connection(old_config="config-file")
 @options.output
-def command(admin: Admin, application_id: str, force: bool, dry_run: bool, **given: Any) -> Report:
+@options.gathered(scenario=ScenarioOptions, request=ResetRequest)
+def command(admin: Admin, request: ResetRequest) -> Report:
     """Reset a Kafka Streams application: commit new offsets, and delete its internal topics.
 
     Without --dry-run it acts at once. Stop the application first; it has to clean up its local state itself. Topics of
     an application whose id begins with this one's are kept, as long as its group exists.
     """
+    application_id, force, dry_run = request.application_id, request.force, request.dry_run
     with _error_prefix():
         group = _group(admin, application_id, force=force)
         topics = set_order({topic.name for topic in admin.list_topics()})
-        user_topics = (*plan.split(given["input_topics"]), *plan.split(given["intermediate_topics"]))
+        user_topics = (*plan.split(request.input_topics), *plan.split(request.intermediate_topics))
         internal = plan.internal_topics(application_id, topics, user_topics)
-        requested = plan.split(given["internal_topics"])
+        requested = plan.split(request.internal_topics)
         others, uncertain = _other_owners(admin, application_id, internal, group_exists=group is not None)
         if uncertain and not (force or dry_run or requested):
             raise uncertain
@@ -100,7 +115,7 @@ def command(admin: Admin, application_id: str, force: bool, dry_run: bool, **giv
             _remove_members(admin, group, dry_run=dry_run)
         if dry_run:
             options.print_notice(DRY_RUN)
-        offsets, missing = _reset_offsets(admin, application_id, topics, given, dry_run=dry_run)
+        offsets, missing = _reset_offsets(admin, request, topics)
         if uncertain and dry_run and not (force or requested):
             print_safely(f"{uncertain.message}. {uncertain.advice}", err=True)
         for topic, owner in others.items():
@@ -134,7 +149,8 @@ def _other_owners(
     missing: lookup.Failed = {}
     groups = [group.id for group in admin.list_groups(missing)]
     uncertain = None
-    if not group_exists and application not in groups:  # a streams group is listed, but is no consumer group
+    # A streams group is listed, but it is no consumer group.
+    if not group_exists and application not in groups:
         advice = (did_you_mean(application, groups), FORCE_ADVICE)
         uncertain = Failure(
             f"There is no group '{application}', so these topics may belong to other applications: {few_of(internal)}",
@@ -184,7 +200,7 @@ def _group(admin: Admin, name: str, *, force: bool) -> Group | None:
 
 
 def _refuse_active_streams_group(admin: Admin, name: str) -> None:
-    """Raises Failure: the application runs with the streams protocol. Kafka's tool would delete its topics."""
+    """Refuse an application that is running with the streams protocol. Kafka's tool would delete its topics."""
     for group in admin.list_groups({}):
         if group.id == name and group.type == STREAMS_TYPE and group.state != EMPTY:
             raise Failure(
@@ -200,11 +216,10 @@ def _remove_members(admin: Admin, group: Group, *, dry_run: bool) -> None:
         admin.remove_group_members(group.id, [(member.id, member.instance_id) for member in group.members])
 
 
-def _reset_offsets(
-    admin: Admin, group: str, existing: Collection[str], given: Mapping[str, Any], *, dry_run: bool
-) -> tuple[Offsets, list[str]]:
+def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str]) -> tuple[Offsets, list[str]]:
     """Commit the new offsets of the group; return them, and the topics that do not exist."""
-    inputs, intermediate = plan.split(given["input_topics"]), plan.split(given["intermediate_topics"])
+    group = request.application_id
+    inputs, intermediate = plan.split(request.input_topics), plan.split(request.intermediate_topics)
     _print_topics(inputs, intermediate)
     missing = []
     for kind, names in (("input", inputs), ("intermediate", intermediate)):
@@ -222,14 +237,14 @@ def _reset_offsets(
     offsets: Offsets = {}
     if input_partitions := [key for key in partitions if key[0] in inputs]:
         options.print_notice(f"Following input topics offsets will be reset to (for consumer group {group})")
-        offsets = new_offsets.new_offsets(admin, group, input_partitions, given)
+        offsets = new_offsets.new_offsets(admin, group, input_partitions, request.scenario)
         for key in input_partitions:
             options.print_notice(f"Topic: {key[0]} Partition: {key[1]} Offset: {offsets[key]}")
     if others := [key for key in partitions if key[0] not in inputs]:
         heading = f"Following intermediate topics offsets will be reset to end (for consumer group {group})"
         options.print_notice("\n".join([heading, *_lines(name for name, _ in others)]))
         offsets |= new_offsets.list_offsets(admin, others, LATEST)
-    if not dry_run:
+    if not request.dry_run:
         _commit(admin, group, offsets)
     options.print_notice("Done.")
     return offsets, missing
@@ -247,7 +262,7 @@ def _print_topics(inputs: Collection[str], intermediate: Collection[str]) -> Non
 
 
 def _commit(admin: Admin, group: str, offsets: Offsets) -> None:
-    """Raises Refused."""
+    """Commit the offsets, and raise the first refusal."""
     committed = {key: CommittedOffset(offset) for key, offset in offsets.items()}
     for refused in admin.alter_group_offsets(group, committed).values():
         if refused:

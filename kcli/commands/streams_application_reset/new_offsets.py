@@ -1,7 +1,6 @@
 """The new offsets of a Kafka Streams application for its input topics."""
 
-from collections.abc import Collection, Mapping
-from typing import Any
+from collections.abc import Collection
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -14,28 +13,30 @@ from kcli.groups.plan import offset_files, resets
 Offsets = dict[TopicPartition, int]
 
 
-def new_offsets(admin: Admin, group: str, partitions: Collection[TopicPartition], given: Mapping[str, Any]) -> Offsets:
+def new_offsets(
+    admin: Admin, group: str, partitions: Collection[TopicPartition], scenario: resets.ScenarioOptions
+) -> Offsets:
     """The offsets that the options select. Raises Failure."""
-    given = resets.resolve_latest(given)
-    if given["to_latest"]:
+    scenario = scenario.resolve_latest()
+    if scenario.to_latest:
         return list_offsets(admin, partitions, LATEST)
-    if given["to_datetime"] is not None:
-        timestamp = resets.parse_datetime(given["to_datetime"], options.now_ms())
-        options.check_timestamp(given["to_datetime"], timestamp, changes=True, offset_option="--to-offset")
+    if scenario.to_datetime is not None:
+        timestamp = resets.parse_datetime(scenario.to_datetime, options.now_ms())
+        options.check_timestamp(scenario.to_datetime, timestamp, changes=True, offset_option="--to-offset")
         return _at_time(admin, partitions, timestamp.ms)
-    if given["by_duration"] is not None:
-        return _at_time(admin, partitions, options.now_ms() - resets.parse_duration(given["by_duration"]))
+    if scenario.by_duration is not None:
+        return _at_time(admin, partitions, options.now_ms() - resets.parse_duration(scenario.by_duration))
     starts, ends = list_offsets(admin, partitions, EARLIEST), list_offsets(admin, partitions, LATEST)
-    if given["to_offset"] is not None:
-        offsets = dict.fromkeys(partitions, given["to_offset"])
-    elif given["shift_by"] is not None:
+    if scenario.to_offset is not None:
+        offsets = dict.fromkeys(partitions, scenario.to_offset)
+    elif scenario.shift_by is not None:
         answer = admin.list_group_offsets([group])[group]
         committed = {} if isinstance(answer, Refused) else answer
         offsets = {
-            key: (committed[key].offset if key in committed else ends[key]) + given["shift_by"] for key in partitions
+            key: (committed[key].offset if key in committed else ends[key]) + scenario.shift_by for key in partitions
         }
-    elif given["from_file"] is not None:
-        offsets = _read_file(given["from_file"], group, partitions)
+    elif scenario.from_file is not None:
+        offsets = _read_file(scenario.from_file, group, partitions)
     else:
         return starts
     offsets, notes = plan.within(offsets, starts, ends)
@@ -76,7 +77,7 @@ def _at_time(admin: Admin, partitions: Collection[TopicPartition], since_ms: int
 
 
 def list_offsets(admin: Admin, partitions: Collection[TopicPartition], place: int) -> Offsets:
-    """place: EARLIEST or LATEST. Raises Refused"""
+    """The offsets at `place`, which is EARLIEST or LATEST. The first refusal is raised."""
     offsets: Offsets = {}
     for key, position in admin.list_offsets(dict.fromkeys(partitions, place)).items():
         if not isinstance(position, LogPosition):

@@ -3,19 +3,18 @@
 Beyond Kafka: exit code 1 for every failure; a reset shows what it skips and repeats before it asks, and can be undone.
 """
 
-from collections.abc import Callable
-from typing import Any
-
 import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
-from kcli.commands.streams_groups import delete, list_and_describe, reset
+from kcli.commands.streams_groups import delete, describe, reset
 from kcli.errors import Usage
 from kcli.groups import lookup
 from kcli.groups import options as shared
 from kcli.groups.connected import group_connection
+from kcli.groups.list_by_state import list_by_state
+from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 
 EXAMPLES = """
@@ -118,12 +117,15 @@ def _check_internal(given: Given) -> None:
 @click.option("--all-groups", is_flag=True, help="All groups of Kafka Streams (describe, delete, reset-offsets).")
 @shared.topics("input-topic", "An input topic, or some of its partitions; repeatable (reset-offsets, delete-offsets).")
 @click.option(
-    "--all-input-topics", is_flag=True, help="All topics that the application reads and does not create itself."
+    "--all-input-topics",
+    "all_topics",
+    is_flag=True,
+    help="All topics that the application reads and does not create itself.",
 )
 @shared.views(members="Describe its members and their tasks.")
 @click.option("--topology", is_flag=True, help="Describe the nodes of the application, if the brokers keep them.")
 @shared.verbose
-@click.option("--dry-run", is_flag=True, help="Reset: show only.")
+@click.option("--dry-run", is_flag=True, expose_value=False, help="Reset: show only.")
 @click.option(
     "--execute", is_flag=True, help="Reset: commit the offsets; the former ones are kept (kcli consumer-groups undo)."
 )
@@ -136,14 +138,27 @@ def _check_internal(given: Given) -> None:
 @shared.yes
 @options.output
 @group_connection
-def command(admin: Admin, action: str, **given: Any) -> Report:
+@shared.gathered
+def command(
+    admin: Admin,
+    action: str,
+    request: GroupsRequest,
+    topology: bool,
+    delete_internal_topic: tuple[str, ...],
+    delete_all_internal_topics: bool,
+) -> Report:
     """List, describe, reset, delete groups of Kafka Streams."""
-    bodies: dict[str, Callable[..., Report]] = {
-        "list": list_and_describe.list_,
-        "describe": list_and_describe.describe,
-        "delete": delete.delete,
-        "reset-offsets": reset.reset_offsets,
-        "delete-offsets": delete.delete_offsets,
-    }
     with lookup.explain_unsupported(lookup.STREAMS):
-        return bodies[action](admin, **given)
+        match action:
+            case "list":
+                return list_by_state(admin, lookup.STREAMS, request.state)
+            case "describe":
+                return describe.describe(admin, request, topology=topology)
+            case "delete":
+                return delete.delete(admin, request, all_internal=delete_all_internal_topics)
+            case "reset-offsets":
+                return reset.reset_offsets(
+                    admin, request, delete_internal_topic, all_internal=delete_all_internal_topics
+                )
+            case _:
+                return delete.delete_offsets(admin, request)

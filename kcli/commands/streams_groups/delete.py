@@ -1,32 +1,30 @@
 """kcli streams-groups --delete, --delete-offsets."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
 from kcli.command_line import confirmation, unknown
-from kcli.commands.streams_groups import list_and_describe, plan, render
+from kcli.commands.streams_groups import describe, plan, render
 from kcli.errors import Refused
 from kcli.groups import delete_committed, lookup
 from kcli.groups.journal import JOURNAL, record_change
+from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 from kcli.topics.render.offsets import java_exception
 
 
-def delete(
-    admin: Admin, *, group: Sequence[str], all_groups: bool, delete_all_internal_topics: bool, yes: bool, **_: Any
-) -> Report:
+def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Report:
     missing: lookup.Failed = {}
     states = {listed.id: listed.state for listed in lookup.list_groups(admin, missing, lookup.STREAMS)}
-    names = tuple(states) if all_groups else tuple(dict.fromkeys(group))
+    names = tuple(states) if request.all_groups else tuple(dict.fromkeys(request.group))
     empty = [name for name in names if states.get(name) == EMPTY]
-    internal, notes = _internal_topics(admin, empty) if delete_all_internal_topics else ({}, "")
-    if empty and (all_groups or internal):
+    internal, notes = _internal_topics(admin, empty) if all_internal else ({}, "")
+    if empty and (request.all_groups or internal):
         topic_lines = [f"  topic {topic}" for topics in internal.values() for topic in topics]
         subject = confirmation.Subject(admin, {topic for topics in internal.values() for topic in topics}, empty)
         confirmation.confirm_plan(
-            [*(f"  {name}" for name in empty), *topic_lines], "Delete these?", yes=yes, subject=subject
+            [*(f"  {name}" for name in empty), *topic_lines], "Delete these?", yes=request.yes, subject=subject
         )
     answers = _delete_groups(admin, empty)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
@@ -49,7 +47,7 @@ def delete(
 
 
 def failed_topics(refusals: Mapping[str, Mapping[str, Refused]]) -> list[dict[str, object]]:
-    """For --output json. refusals: by group and topic"""
+    """The data of the topics that could not be deleted. The refusals are keyed by group, then by topic."""
     return [
         {"topic": topic, "error": refused.name, "message": refused.message}
         for topics in refusals.values()
@@ -71,7 +69,7 @@ def _delete_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, Refused |
 
 def _internal_topics(admin: Admin, names: Sequence[str]) -> tuple[dict[str, tuple[str, ...]], str]:
     """The internal topics of groups, and Kafka's notes about those whose names are not those of internal topics."""
-    groups = list_and_describe.describe_groups(admin, names, {}) if names else {}
+    groups = describe.describe_groups(admin, names, {}) if names else {}
     topics = {name: plan.own_topics(name, group.internal) for name, group in groups.items()}
     notes = [render.not_inferred(name, topic) for name, (_, others) in topics.items() for topic in others]
     return {name: own for name, (own, _) in topics.items() if own}, "".join(notes)
@@ -82,13 +80,13 @@ def delete_topics(admin: Admin, topics: Sequence[str]) -> dict[str, Refused]:
     return {name: refused for name, refused in admin.delete_topics(topics).items() if refused}
 
 
-def delete_offsets(
-    admin: Admin, *, group: Sequence[str], input_topic: Sequence[str], all_input_topics: bool, **_: Any
-) -> Report:
-    (name,) = group
-    if not all_input_topics:
-        return delete_committed.delete_offsets(admin, name, *delete_committed.partitions_of_topics(admin, input_topic))
-    sources = list_and_describe.describe_groups(admin, [name], {})[name].sources
+def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
+    (name,) = request.group
+    if not request.all_topics:
+        return delete_committed.delete_offsets(
+            admin, name, *delete_committed.partitions_of_topics(admin, request.topic)
+        )
+    sources = describe.describe_groups(admin, [name], {})[name].sources
     committed = lookup.committed_offsets(admin, [name], {})[name]
     partitions = tuple(sorted(key for key in committed if key[0] in sources))
     return delete_committed.delete_offsets(admin, name, partitions, {})

@@ -6,7 +6,6 @@ deleted.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -19,6 +18,7 @@ from kcli.commands.streams_groups.delete import delete_topics, failed_topics
 from kcli.errors import Failure, Refused
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import commit_resets
+from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render
@@ -30,19 +30,23 @@ from kcli_protocol.errors import ErrorCode
 Offsets = Mapping[TopicPartition, CommittedOffset]
 
 
-def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **given: Any) -> Report:
-    scenario = ResetScenario(given)
+def reset_offsets(
+    admin: Admin, request: GroupsRequest, internal_topics: Sequence[str], *, all_internal: bool
+) -> Report:
+    scenario = ResetScenario(request.scenario)
     failed: lookup.Failed = {}
-    names = lookup.choose_groups(admin, given["group"], failed, lookup.STREAMS, all_groups=given["all_groups"])
+    names = lookup.choose_groups(admin, request.group, failed, lookup.STREAMS, all_groups=request.all_groups)
     plans_of_file = scenario.read_file(names)
     groups = _describe_groups(admin, names)
     inactive = {name: group for name, group in groups.items() if group.state in (EMPTY, DEAD)}
     notes = [render.active_group_error(name, group.state) for name, group in groups.items() if name not in inactive]
-    internal, internal_notes = _internal_topics(inactive, given) if execute else ({}, [])
+    internal, internal_notes = (
+        _internal_topics(inactive, internal_topics, all_internal) if request.execute else ({}, [])
+    )
     notes += internal_notes
     committed = lookup.committed_offsets(admin, tuple(inactive), failed)
     if plans_of_file is None:
-        partitions, topic_notes = _partitions(admin, inactive, committed, given)
+        partitions, topic_notes = _partitions(admin, inactive, committed, request)
         notes += topic_notes
     else:
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
@@ -60,10 +64,10 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
     preview = render.reset_preview(plans).splitlines()
     preview += [f"deletes the topic {topic}" for topics in internal.values() for topic in topics]
     refused_topics: dict[str, dict[str, Refused]] = {}
-    if execute and (any(plans.values()) or internal):
+    if request.execute and (any(plans.values()) or internal):
         topics = {row.topic for rows in plans.values() for row in rows}
         subject = confirmation.Subject(admin, topics.union(*internal.values()), committed.keys())
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=yes, subject=subject)
+        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=request.yes, subject=subject)
         if any(plans.values()):
             plans, failures = commit_resets(admin, plans, committed, "reset-offsets")
         if not failures:
@@ -71,11 +75,11 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
         notes += [_refused_topics(name, refusals) for name, refusals in refused_topics.items() if refusals]
     elif any(plans.values()) and confirmation.is_interactive():
         confirmation.show_plan(preview)
-    several = given["all_groups"] or len(names) > 1
-    text = offset_files.format_csv(plans, with_group=several) if export else streams_groups.plan(plans)
+    several = request.all_groups or len(names) > 1
+    text = offset_files.format_csv(plans, with_group=several) if request.export else streams_groups.plan(plans)
     data = {
         "action": "reset-offsets",
-        "executed": execute,
+        "executed": request.execute,
         "offsets": render.plan_data(plans),
         "deletedTopics": [
             topic for name, refusals in refused_topics.items() for topic in internal[name] if topic not in refusals
@@ -88,7 +92,7 @@ def reset_offsets(admin: Admin, *, execute: bool, export: bool, yes: bool, **giv
 
 
 def _describe_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, StreamsGroup]:
-    """Raises Failure: one of them is not a streams group."""
+    """Describe the groups, and raise Failure if one of them is not a streams group."""
     groups = {}
     for name, answer in (admin.describe_streams_groups(names) if names else {}).items():
         if isinstance(answer, Refused):
@@ -98,15 +102,15 @@ def _describe_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, Streams
 
 
 def _partitions(
-    admin: Admin, groups: Mapping[str, StreamsGroup], committed: Mapping[str, Offsets], given: Mapping[str, Any]
+    admin: Admin, groups: Mapping[str, StreamsGroup], committed: Mapping[str, Offsets], request: GroupsRequest
 ) -> tuple[dict[str, tuple[TopicPartition, ...]], list[str]]:
     """The partitions to reset by group, and Kafka's notes about groups that have not read all requested topics."""
-    if given["all_input_topics"]:
+    if request.all_topics:
         return {
             name: tuple(sorted(key for key in offsets if key[0] in groups[name].sources))
             for name, offsets in committed.items()
         }, []
-    partitions = reset_scope.partitions_of_topics(admin, given["input_topic"])
+    partitions = reset_scope.partitions_of_topics(admin, request.topic)
     reset_scope.require_partitions(admin, partitions)
     without_topics = [name for name, offsets in committed.items() if not offsets.keys() >= {*partitions}]
     notes = [f"\nError: One or more topics are not part of the group '{name}'.\n" for name in without_topics]
@@ -114,17 +118,16 @@ def _partitions(
 
 
 def _internal_topics(
-    groups: Mapping[str, StreamsGroup], given: Mapping[str, Any]
+    groups: Mapping[str, StreamsGroup], requested: Sequence[str], all_internal: bool
 ) -> tuple[dict[str, tuple[str, ...]], list[str]]:
     """The internal topics to delete by group, and Kafka's notes about topics that are not deleted.
 
     Raises Failure: a topic of --delete-internal-topic is not named like an internal topic of these groups.
     """
-    if given["delete_all_internal_topics"]:
+    if all_internal:
         topics = {name: streams_plan.own_topics(name, group.internal) for name, group in groups.items()}
         notes = [streams_groups.not_inferred(name, topic) for name, (_, others) in topics.items() for topic in others]
         return {name: own for name, (own, _) in topics.items() if own}, notes
-    requested = tuple(given["delete_internal_topic"])
     own_topics = {name: streams_plan.own_topics(name, requested)[0] for name in groups}
     if others := [topic for topic in requested if not any(topic in own for own in own_topics.values())]:
         raise Failure(

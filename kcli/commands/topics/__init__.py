@@ -1,8 +1,8 @@
 """kcli topics: list, describe, create, alter, delete topics (bin/kafka-topics.sh)."""
 
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 import click
 
@@ -47,6 +47,38 @@ DELETE_CONFIG = (
 )
 ID_WINS = "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID"
 MOVES_MS, SILENCE_MS = 2000, 1000
+
+
+class TopicsRequest(NamedTuple):
+    """The options of `kcli topics`."""
+
+    topic: str | None
+    topic_id: str | None
+    partitions: int | None
+    replication_factor: int | None
+    replica_assignment: str | None
+    config: tuple[str, ...]
+    if_exists: bool
+    if_not_exists: bool
+    exclude_internal: bool
+    topics_with_overrides: bool
+    under_replicated_partitions: bool
+    unavailable_partitions: bool
+    under_min_isr_partitions: bool
+    at_min_isr_partitions: bool
+    partition_size_limit_per_response: int
+    dry_run: bool
+    yes: bool
+
+    def conditions(self) -> list[str]:
+        """The conditions of the partitions to describe; empty if all partitions are described."""
+        flags = {
+            plan.UNDER_REPLICATED: self.under_replicated_partitions,
+            plan.UNDER_MIN_ISR: self.under_min_isr_partitions,
+            plan.AT_MIN_ISR: self.at_min_isr_partitions,
+            plan.UNAVAILABLE: self.unavailable_partitions,
+        }
+        return [condition for condition, is_set in flags.items() if is_set]
 
 
 def check_options(given: Given) -> None:
@@ -124,7 +156,9 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
     shell_complete=options.setting_names("topic"),
     help="A setting of the new topic; repeatable.",
 )
-@click.option("--delete-config", metavar="KEY", multiple=True, help="Has no effect; accepted as Kafka does.")
+@click.option(
+    "--delete-config", metavar="KEY", multiple=True, expose_value=False, help="Has no effect; accepted as Kafka does."
+)
 @click.option("--if-exists", is_flag=True, help="No error if the topic does not exist (describe, alter, delete).")
 @click.option("--if-not-exists", is_flag=True, help="No error if the topic exists (create).")
 @click.option("--exclude-internal", is_flag=True, help="Leave out internal topics (list, describe).")
@@ -144,31 +178,26 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
 @click.option("--yes", is_flag=True, help="Do not ask before a change by an expression, or of an internal topic.")
 @options.connection
 @options.output
-def command(admin: Admin, action: str, **given: Any) -> Report:
+@options.gathered(request=TopicsRequest)
+def command(admin: Admin, action: str, request: TopicsRequest) -> Report:
     """List, describe, create, alter, delete topics."""
-    bodies: dict[str, Callable[..., Report]] = {
-        "list": list_,
-        "describe": describe,
-        "create": create,
-        "alter": alter,
-        "delete": delete,
-    }
+    bodies = {"list": list_, "describe": describe, "create": create, "alter": alter, "delete": delete}
     admin.fail_over_quota()
-    return bodies[action](admin, **given)
+    return bodies[action](admin, request)
 
 
-def list_(admin: Admin, *, topic: str | None, exclude_internal: bool, **_: Any) -> Report:
-    matches = plan.topic_matcher(topic, exclude_internal=exclude_internal)
+def list_(admin: Admin, request: TopicsRequest) -> Report:
+    matches = plan.topic_matcher(request.topic, exclude_internal=request.exclude_internal)
     topics = [listed for listed in admin.list_topics() if matches(listed.name)]
     return Report(render.names(topics), {"topics": render.listing_data(topics)})
 
 
-def describe(admin: Admin, *, topics_with_overrides: bool, **given: Any) -> Report:
-    if given["if_exists"] and given["topic"] is not None and given["topic_id"] is not None:
+def describe(admin: Admin, request: TopicsRequest) -> Report:
+    if request.if_exists and request.topic is not None and request.topic_id is not None:
         options.print_notice(ID_WINS)
-    topics, unknown_reason = _describe_details(admin, _topics_to_describe(admin, **given))
+    topics, unknown_reason = _describe_details(admin, _topics_to_describe(admin, request))
     silent_brokers = () if unknown_reason is None else _silent_brokers(admin)
-    problems = [name for name in plan.CONDITIONS if given[name.replace("-", "_")]]
+    problems = request.conditions()
     text: dict[str, list[str]] = {topic.topic.name: [] for topic in topics}
     data = []
     if problems:
@@ -179,11 +208,11 @@ def describe(admin: Admin, *, topics_with_overrides: bool, **given: Any) -> Repo
             data += [render.data(topic, partitions)] if partitions else []
     else:
         for topic in topics:
-            if topics_with_overrides and not topic.settings:
+            if request.topics_with_overrides and not topic.settings:
                 continue
             lines = text[topic.topic.name]
             lines.append(render.header(topic))
-            if not topics_with_overrides:
+            if not request.topics_with_overrides:
                 lines += [render.partition(topic, partition) for partition in topic.topic.partitions]
             data.append(render.data(topic, topic.topic.partitions))
     document = {"topics": data} if unknown_reason is None else {"topics": data, "reassignmentsKnown": False}
@@ -191,20 +220,10 @@ def describe(admin: Admin, *, topics_with_overrides: bool, **given: Any) -> Repo
     return Report("".join(line for name in hash_order(text) for line in text[name]), document, failures)
 
 
-def create(
-    admin: Admin,
-    *,
-    topic: str,
-    partitions: int | None,
-    replication_factor: int | None,
-    replica_assignment: str | None,
-    config: Sequence[str],
-    if_not_exists: bool,
-    dry_run: bool,
-    **_: Any,
-) -> Report:
-    assignment = plan.parse_assignment(replica_assignment) if replica_assignment else ()
-    configs = _check_configs(plan.parse_configs(config))
+def create(admin: Admin, request: TopicsRequest) -> Report:
+    topic, partitions, replication_factor = request.topic, request.partitions, request.replication_factor
+    assignment = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
+    configs = _check_configs(plan.parse_configs(request.config))
     if not topic:
         raise Failure("The given topic name '' cannot be represented in a request.")
     if "." in topic or "_" in topic:
@@ -214,28 +233,29 @@ def create(
     if partitions is not None and partitions < 1:
         raise Failure("The partitions must be greater than 0")
     new_topic = NewTopic(topic, partitions, replication_factor, assignment, configs)
-    (created,) = admin.create_topics([new_topic], validate_only=dry_run)
+    (created,) = admin.create_topics([new_topic], validate_only=request.dry_run)
     if isinstance(created, Refused):
-        if if_not_exists and created.code == ErrorCode.TOPIC_ALREADY_EXISTS:
-            return Report("", {"created": [], "dryRun": dry_run})
+        if request.if_not_exists and created.code == ErrorCode.TOPIC_ALREADY_EXISTS:
+            return Report("", {"created": [], "dryRun": request.dry_run})
         raise created
-    if not dry_run:
-        from kcli.commands.topics import journal  # only changes need it
+    if not request.dry_run:
+        # Only changes need the journal, so listing starts without it.
+        from kcli.commands.topics import journal
 
         journal.record_creation(admin, created, configs)
     return Report(
-        render.created(created, configs, dry_run=dry_run),
-        {"created": [render.created_data(created)], "dryRun": dry_run},
+        render.created(created, configs, dry_run=request.dry_run),
+        {"created": [render.created_data(created)], "dryRun": request.dry_run},
     )
 
 
-def alter(
-    admin: Admin, *, partitions: int, replica_assignment: str | None, dry_run: bool, yes: bool, **given: Any
-) -> Report:
-    replicas = plan.parse_assignment(replica_assignment) if replica_assignment else ()
-    topics, by_expression = _topics_to_change(admin, **given)
-    _confirm_internal(admin, "Give more partitions to", topics, yes=yes, dry_run=dry_run)
-    if by_expression and not (yes or dry_run):
+def alter(admin: Admin, request: TopicsRequest) -> Report:
+    partitions = request.partitions
+    assert partitions is not None
+    replicas = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
+    topics, by_expression = _topics_to_change(admin, request)
+    _confirm_internal(admin, "Give more partitions to", topics, yes=request.yes, dry_run=request.dry_run)
+    if by_expression and not (request.yes or request.dry_run):
         _confirm_matches(admin, topics, "Give more partitions to", "changed")
     for topic in topics:
         if ignored := plan.ignored_assignments(topic, replicas):
@@ -243,38 +263,39 @@ def alter(
     counts = {topic.name: partitions for topic in topics}
     # The option describes all partitions; the brokers want those of the added ones only.
     assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
-    answers = admin.create_partitions(counts, assignments, validate_only=dry_run) if counts else {}
-    if not dry_run and (changed := [topic for topic in topics if not answers[topic.name]]):
+    answers = admin.create_partitions(counts, assignments, validate_only=request.dry_run) if counts else {}
+    if not request.dry_run and (changed := [topic for topic in topics if not answers[topic.name]]):
         from kcli.commands.topics import journal
 
         journal.record_growth(admin, changed, partitions)
     _raise_first_refusal(answers)
     grown = [(topic.name, len(topic.partitions), partitions) for topic in topics]
     return Report(
-        render.grown_topics(grown) if dry_run else "", {"altered": render.grown_data(grown), "dryRun": dry_run}
+        render.grown_topics(grown) if request.dry_run else "",
+        {"altered": render.grown_data(grown), "dryRun": request.dry_run},
     )
 
 
-def delete(admin: Admin, *, topic: str, yes: bool, dry_run: bool, **given: Any) -> Report:
-    topics, by_expression = _topics_to_change(admin, topic=topic, **given)
+def delete(admin: Admin, request: TopicsRequest) -> Report:
+    topics, by_expression = _topics_to_change(admin, request)
     names = [deleted.name for deleted in topics]
-    _confirm_internal(admin, "Delete", topics, yes=yes, dry_run=dry_run)
-    if topics and not dry_run:
+    _confirm_internal(admin, "Delete", topics, yes=request.yes, dry_run=request.dry_run)
+    if topics and not request.dry_run:
         from kcli.commands.topics import journal
 
-        if by_expression and not yes:
+        if by_expression and not request.yes:
             _confirm_matches(admin, topics, "Delete", "deleted")
         _raise_first_refusal(journal.delete_topics(admin, topics))
-    return Report(render.deleted(topics) if dry_run else "", {"deleted": names, "dryRun": dry_run})
+    return Report(render.deleted(topics) if request.dry_run else "", {"deleted": names, "dryRun": request.dry_run})
 
 
-def _topics_to_change(
-    admin: Admin, *, topic: str, topic_id: str | None, if_exists: bool, **_: Any
-) -> tuple[tuple[Topic, ...], bool]:
+def _topics_to_change(admin: Admin, request: TopicsRequest) -> tuple[tuple[Topic, ...], bool]:
     """The topics to alter or to delete, and whether an expression matched some of them.
 
     Reports which other matching topics do not change. Raises Failure: there is no topic to change, without --if-exists.
     """
+    topic = request.topic
+    assert topic is not None
     name = plan.single_name(topic)
     choice = plan.TopicChoice((name,)) if name else plan.choose_topics(topic, admin.list_topics())
     if choice.internal:
@@ -282,10 +303,10 @@ def _topics_to_change(
     if choice.spared:
         print_safely(render.spared_note(topic, choice.spared), err=True)
     topics = admin.describe_topics(choice.names)
-    if topic_id is not None:
-        requested_id = plan.parse_topic_id(topic_id)
+    if request.topic_id is not None:
+        requested_id = plan.parse_topic_id(request.topic_id)
         topics = tuple(described for described in topics if described.id == requested_id)
-    if topic and not topics and not if_exists:
+    if topic and not topics and not request.if_exists:
         if choice.internal:
             raise Failure(f"'{topic}' matches internal topics only", "Name the one that is meant.")
         raise _unknown_topic(admin, topic)
@@ -311,32 +332,24 @@ def _confirm_internal(admin: Admin, action: str, topics: Sequence[Topic], *, yes
         confirmation.require_confirmation(losses, question, yes=yes, subject=subject)
 
 
-def _topics_to_describe(
-    admin: Admin,
-    *,
-    topic: str | None,
-    topic_id: str | None,
-    if_exists: bool,
-    exclude_internal: bool,
-    partition_size_limit_per_response: int,
-    **_: Any,
-) -> tuple[Topic, ...]:
-    """Raises Failure: there is no such topic, without --if-exists."""
-    topic_id = ZERO_ID if topic_id is None else plan.parse_topic_id(topic_id)
+def _topics_to_describe(admin: Admin, request: TopicsRequest) -> tuple[Topic, ...]:
+    """The topics that the options name. Without --if-exists, it is a failure if there are none."""
+    topic = request.topic
+    topic_id = ZERO_ID if request.topic_id is None else plan.parse_topic_id(request.topic_id)
     if topic_id != ZERO_ID:
         topics = admin.describe_topics_by_id([topic_id])
-        if not topics and not if_exists:
+        if not topics and not request.if_exists:
             raise Failure(f"TopicId '{topic_id}' does not exist as expected")
         return topics
-    matches = plan.topic_matcher(topic, exclude_internal=exclude_internal)
+    matches = plan.topic_matcher(topic, exclude_internal=request.exclude_internal)
     name = plan.single_name(topic)
     if topic is None:
         names = None
     else:
         names = [name] if name else [listed.name for listed in admin.list_topics() if matches(listed.name)]
-    topics = admin.describe_topics(names, page=partition_size_limit_per_response)
+    topics = admin.describe_topics(names, page=request.partition_size_limit_per_response)
     topics = tuple(described for described in topics if matches(described.name))
-    if topic and not topics and not if_exists:
+    if topic and not topics and not request.if_exists:
         raise _unknown_topic(admin, topic)
     return topics
 
@@ -412,7 +425,8 @@ def _as_set_rf(given: Given) -> tuple[str, ...]:
 def _check_configs(configs: Mapping[str, str]) -> Mapping[str, str]:
     """Check the settings of a new topic before anything is sent. Raises Failure in Kafka's words."""
     if configs:
-        from kcli import server_files  # the table of settings is needed only here
+        # The table of settings is needed only here.
+        from kcli import server_files
 
         server_files.check_topic_configs(configs)
     return configs

@@ -4,7 +4,7 @@ Source: KIP-122.
 """
 
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import NamedTuple, Self
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetReset
@@ -20,10 +20,22 @@ SCENARIOS = (
 Plan = dict[TopicPartition, int]
 
 
-def resolve_latest(given: Mapping[str, Any]) -> Mapping[str, Any]:
-    """The same options, with --to-latest in the place of `--to-datetime latest`."""
-    is_latest = (given["to_datetime"] or "").strip().lower() == "latest"
-    return {**given, "to_datetime": None, "to_latest": True} if is_latest else given
+class ScenarioOptions(NamedTuple):
+    """The options that choose the new offsets. Not every tool has those with a default."""
+
+    to_offset: int | None
+    to_earliest: bool
+    to_latest: bool
+    to_datetime: str | None
+    from_file: str | None
+    to_current: bool = False
+    shift_by: int | None = None
+    by_duration: str | None = None
+
+    def resolve_latest(self) -> Self:
+        """The same options, with --to-latest in the place of `--to-datetime latest`."""
+        is_latest = (self.to_datetime or "").strip().lower() == "latest"
+        return self._replace(to_datetime=None, to_latest=True) if is_latest else self
 
 
 def parse_datetime(text: str, now_ms: int) -> TypedTimestamp:

@@ -21,6 +21,7 @@ PASSED_BY_DECORATORS = {"admin", "connection", "controllers", "apply_options"}
 class Range(NamedTuple):
     start: int
     end: int | None
+    step: int = 1
 
 
 class ReadRequest(NamedTuple):
@@ -41,7 +42,7 @@ def read_command(body, **classes):
 def test_the_body_gets_instances_and_the_remaining_options():
     command = read_command(lambda request, quiet: (request, quiet), offsets=Range, request=ReadRequest)
     arguments = command.main(["--topic", "orders", "--end", "7"], standalone_mode=False)
-    assert arguments == (ReadRequest(("orders",), Range(0, 7)), False)
+    assert arguments == (ReadRequest(("orders",), Range(0, 7, 1)), False)
     assert mismatches(command) == []
 
 
@@ -84,7 +85,7 @@ def mismatches(command):
             unused.discard(field)
             if field in declared and not has_type(declared[field], annotation):
                 lines.append(f"{class_.__name__}.{field} has another type than its option")
-            elif field not in declared and field not in passed:
+            elif field not in {*declared, *passed, *class_._field_defaults}:
                 lines.append(f"{class_.__name__}.{field} has no option")
     return lines + [f"The option {name} has no field" for name in sorted(unused)]
 

@@ -1,7 +1,6 @@
-"""kcli share-groups --list, --describe."""
+"""kcli share-groups --describe."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -11,33 +10,27 @@ from kcli.command_line.printing import print_safely
 from kcli.commands.share_groups import render
 from kcli.errors import Refused
 from kcli.groups import lookup
-from kcli.groups.list_by_state import list_by_state
+from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 
 Starts = Mapping[TopicPartition, ShareStart | None]
 
 
-def list_(admin: Admin, *, state: str | None, **_: Any) -> Report:
-    return list_by_state(admin, lookup.SHARE, state)
-
-
-def describe(
-    admin: Admin, *, group: Sequence[str], all_groups: bool, members: bool, state: str | None, verbose: bool, **_: Any
-) -> Report:
+def describe(admin: Admin, request: GroupsRequest) -> Report:
     failed: lookup.Failed = {}
-    names = lookup.choose_groups(admin, group, failed, lookup.SHARE, all_groups=all_groups)
+    names = lookup.choose_groups(admin, request.group, failed, lookup.SHARE, all_groups=request.all_groups)
     groups = describe_groups(admin, names, failed)
-    shows_offsets = not members and state is None
+    shows_offsets = not request.members and request.state is None
     starts = {name: start_offsets(admin, name, failed) for name in groups} if shows_offsets else {}
     text, data = [], []
     for name, described in groups.items():
         if name in failed:
             continue
         if shows_offsets:
-            text.append(render.offsets(name, starts[name], verbose=verbose))
+            text.append(render.offsets(name, starts[name], verbose=request.verbose))
         else:
             text.append(_state_note(described))
-            text.append((render.members if members else render.state)(described, verbose=verbose))
+            text.append((render.members if request.members else render.state)(described, verbose=request.verbose))
         data.append(render.group_data(described, starts.get(name)))
     document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
     return Report("".join(text), document, unknown.error_lines(failed))

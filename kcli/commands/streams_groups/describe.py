@@ -1,7 +1,6 @@
-"""kcli streams-groups --list, --describe."""
+"""kcli streams-groups --describe."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import DEAD, EMPTY
@@ -11,42 +10,28 @@ from kcli.command_line import unknown
 from kcli.command_line.printing import print_safely
 from kcli.commands.streams_groups import plan, render, topologies
 from kcli.groups import lookup
-from kcli.groups.list_by_state import list_by_state
+from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 
 
-def list_(admin: Admin, *, state: str | None, **_: Any) -> Report:
-    return list_by_state(admin, lookup.STREAMS, state)
-
-
-def describe(
-    admin: Admin,
-    *,
-    group: Sequence[str],
-    all_groups: bool,
-    members: bool,
-    state: str | None,
-    topology: bool,
-    verbose: bool,
-    **_: Any,
-) -> Report:
+def describe(admin: Admin, request: GroupsRequest, *, topology: bool) -> Report:
     failed: lookup.Failed = {}
-    names = lookup.choose_groups(admin, group, failed, lookup.STREAMS, all_groups=all_groups)
+    names = lookup.choose_groups(admin, request.group, failed, lookup.STREAMS, all_groups=request.all_groups)
     if topology:
         return _describe_topologies(admin, names, failed)
     text, data = [], []
     for name, described in describe_groups(admin, names, failed).items():
         rows = None
-        if not members and state is None:
+        if not request.members and request.state is None:
             rows = _task_progress(admin, described, failed)
             if name in failed:
                 continue
-        if described.state in (EMPTY, DEAD) and state is None:
+        if described.state in (EMPTY, DEAD) and request.state is None:
             print_safely(f"Streams group '{name}' has no active members.", err=True)
         elif rows is not None:
-            text.append(render.offsets(name, rows, verbose=verbose))
+            text.append(render.offsets(name, rows, verbose=request.verbose))
         else:
-            text.append((render.members if members else render.state)(described, verbose=verbose))
+            text.append((render.members if request.members else render.state)(described, verbose=request.verbose))
         data.append(render.group_data(described, rows))
     document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
     return Report("".join(text), document, unknown.error_lines(failed))
