@@ -22,7 +22,7 @@ class MonitoredCluster(NamedTuple):
 
     @property
     def title(self) -> str:
-        """Its context, even if that was not named because it is the current one; else its addresses."""
+        """The name of the cluster's context if it has one, else its addresses."""
         return dict(zip(self.cluster_options[::2], self.cluster_options[1::2], strict=True)).get("--context", self.name)
 
     @property

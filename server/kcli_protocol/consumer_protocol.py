@@ -27,7 +27,7 @@ class TopicPartition(NamedTuple):
 
 
 class Subscription(NamedTuple):
-    """owned_partitions: those that a member of a cooperative group keeps while it joins"""
+    """What a member subscribes to. A member of a cooperative group keeps its `owned_partitions` while it joins."""
 
     topics: Sequence[str]
     user_data: bytes | None = None

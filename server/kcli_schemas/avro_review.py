@@ -49,7 +49,7 @@ class AvroTypes:
                     yield f"Invalid default for field {field['name']}: {default} is not of the type {expected}"
 
     def _is_value_of(self, schema: object, value: object) -> bool:
-        """value: in JSON, where bytes are strings"""
+        """Whether a JSON value, in which bytes are strings, fits the schema."""
         return any(self._is_value_of_branch(branch, value) for branch in self.branches(schema))
 
     def _is_value_of_branch(self, branch: Type, value: object) -> bool:

@@ -10,7 +10,7 @@ _STRING_OR_COMMENT = re.compile(r'("(?:[^"\\]|\\.)*+"?)|/\*.*?(?:\*/|\Z)|//[^\n]
 
 
 def parse(text: str, parse_number: Callable[[str], object] | None = None) -> object:
-    """parse_number: makes the value of a number from its text. Raises InvalidSchema."""
+    """Parse the JSON of a schema. `parse_number` makes the value of a number from its text. Raises InvalidSchema."""
     try:
         return json.loads(
             text.removeprefix("\ufeff"), parse_int=parse_number, parse_float=parse_number, parse_constant=_refuse

@@ -20,7 +20,7 @@ MAX_EXTENSIONS = 100
 
 
 class BearerCredentials(NamedTuple):
-    """identity: the user as whom the client wants to act; empty: the token's owner"""
+    """A client's token, and the user as whom it wants to act. An empty `identity` is the token's owner."""
 
     token: str
     identity: str

@@ -2,7 +2,7 @@
 
 
 class SecurityError(ValueError):
-    """message: what is wrong; advice: what the user can do"""
+    """An error whose `message` says what is wrong, and whose `advice` says what the user can do."""
 
     def __init__(self, message: str, advice: str | None = None) -> None:
         super().__init__(message)

@@ -64,7 +64,7 @@ def _on_handshake_message(
 
 
 class ServerContext(ssl.SSLContext):
-    """chain: the listener's certificate chain, as PEM text"""
+    """The TLS context of a listener, which keeps its certificate chain as PEM text."""
 
     sslobject_class = _Handshake
     chain = ""

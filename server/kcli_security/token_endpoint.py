@@ -21,7 +21,7 @@ GOOD = (200, 201)
 
 
 class Token(NamedTuple):
-    """ends_s: when it expires, by the wall clock; None: unknown"""
+    """An access token, and when it expires by the wall clock, if that is known."""
 
     text: str
     ends_s: float | None = None

@@ -14,7 +14,10 @@ _BASE64 = re.compile(r"[A-Za-z0-9_-]*={0,2}")
 
 
 class WebToken(NamedTuple):
-    """signed: the bytes that are signed; an unsigned token has an empty signature"""
+    """The parts of a JSON Web Token.
+
+    `signed` has the bytes that are signed. An unsigned token has an empty signature.
+    """
 
     header: Mapping[str, Any]
     claims: Mapping[str, Any]

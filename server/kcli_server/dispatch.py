@@ -185,7 +185,7 @@ class ClientSession:
     def _answer(
         self, api_route: Route, context: RequestContext, correlation_id: int, request: Any, size: int
     ) -> Answer:
-        """size: of the whole request"""
+        """Pass a decoded request to its handler. `size` is that of the whole request."""
         if requests.isEnabledFor(logging.DEBUG):
             who = f"{self.client.host}:{self.client.port}, client id {context.client_id}, {self.client.principal}"
             requests.debug("%s version %d from %s", api_route.api.handler, api_route.version, who)

@@ -26,14 +26,16 @@ class CannotListen(OSError):
 
 
 class Listeners:
-    """serves: the kinds of listeners (apis.BROKER, apis.CONTROLLER) that are open. Controllers must talk to each other
-    before a node can be ready, so their listeners open first.
+    """The listeners of a node.
+
+    `serves` has the kinds that are open: apis.BROKER, apis.CONTROLLER. Controllers must talk to each other before a
+    node can be ready, so their listeners open first.
     """
 
     def __init__(
         self, config: NodeConfig, network: Network, entrances: ListenerSecurity, broker: Broker, most_connections: int
     ) -> None:
-        """most_connections: the limit that open files set, whatever the settings say"""
+        """`most_connections` is the limit that open files set, whatever the settings say."""
         self._config = config
         self._network = network
         self._entrances = entrances

@@ -64,7 +64,7 @@ class CannotStart(Exception):
 
 
 class Node:
-    """fatal: gets the reason once the node cannot continue; the caller stops the node then."""
+    """All parts of a running node. Once it cannot continue, `fatal` gets the reason, and the caller stops it."""
 
     def __init__(
         self,

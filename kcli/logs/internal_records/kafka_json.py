@@ -1,6 +1,6 @@
 """Reads the fields of Kafka's records as the JSON that its tools print.
 
-`kcli_protocol.notation.parse` uses `struct_as_json` as the constructor of structs.
+`kcli_protocol.schema_text.parse` uses `struct_as_json` as the constructor of structs.
 Source: the generated JsonConverters of Apache Kafka 4.4.0.
 """
 

@@ -51,7 +51,11 @@ ALLOCATE_PRODUCER_IDS, REGISTER_CONTROLLER, ASSIGN_REPLICAS_TO_DIRS = 67, 70, 73
 
 @dataclass(slots=True)
 class BrokerState:
-    """last_contact_ms: its last heartbeat, or when this controller became active. client: the broker's connection."""
+    """What the active controller knows of a broker beyond the metadata.
+
+    last_contact_ms  its last heartbeat, or when this controller became active
+    client           the broker's connection
+    """
 
     last_contact_ms: int
     has_contacted: bool = False
@@ -195,7 +199,7 @@ class BrokerHeartbeatManager:
     async def register(
         self, request: BrokerRegistrationRequest, client: ClientConnection | None = None
     ) -> BrokerRegistrationResponse:
-        """client: the connection; None for this node's own broker. Raises Rejected."""
+        """Register a broker. `client` is its connection, or None for this node's own broker. Raises Rejected."""
         broker_id = NodeId(request.broker_id)
         alive = client is not None and self._is_alive(broker_id)
 

@@ -10,7 +10,12 @@ from kcli_server.metadata.image import RECOVERING, Image
 
 
 class ElectionCounts:
-    """Since the start, while it was active. unclean: perhaps without all records. eligible: from the ELR."""
+    """Counts the elections that this node has made as active controller since its start.
+
+    leaders   all elections
+    unclean   those of a replica that may lack records
+    eligible  those of an eligible leader replica outside the ISR
+    """
 
     def __init__(self, controller: ActiveController) -> None:
         self._controller = controller

@@ -15,7 +15,7 @@ class RequestAuthorizer:
     def __init__(
         self, image: Callable[[], Image], super_users: Iterable[str], *, otherwise: bool, creates_topics: bool
     ) -> None:
-        """otherwise: allow.everyone.if.no.acl.found; creates_topics: auto.create.topics.enable."""
+        """`otherwise` is allow.everyone.if.no.acl.found, and `creates_topics` is auto.create.topics.enable."""
         self._image = image
         self._super_users = frozenset(super_users)
         self._otherwise = otherwise

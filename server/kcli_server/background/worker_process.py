@@ -76,7 +76,7 @@ def _exit_with_node(descriptor: int) -> None:
 
 
 def main(descriptor: int) -> None:
-    """descriptor: this end of the socket"""
+    """Run the jobs that the node sends through the socket with this descriptor."""
     gc.set_threshold(GC_THRESHOLD)
     Thread(target=_exit_with_node, args=(descriptor,), daemon=True).start()
     fast_reader.import_reader_only()

@@ -74,7 +74,7 @@ class Broker:
         listener_security: ListenerSecurity,
         replication_hooks: ReplicationHooks,
     ) -> None:
-        """answer_forwarded: as the active controller, answers a client's request that another broker forwarded."""
+        """On the active controller, `answer_forwarded` answers a client's request that another broker forwarded."""
         self.config = config = environment.config
         self.cluster_id = environment.cluster_id
         self.node_id = environment.node_id
@@ -103,7 +103,7 @@ class Broker:
         }
 
     def _connect(self, environment: BrokerEnvironment, answer_forwarded: AnswerForwarded, network: Network) -> None:
-        """network: reaches the controllers."""
+        """Set up the channel to the controllers, which `network` reaches."""
         self.answer_forwarded = answer_forwarded
         self.controller_channel = ControllerChannel(
             self.controller, self.members.local_handlers, answer_forwarded, network, self.clock, self.node_id

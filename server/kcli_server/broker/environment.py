@@ -12,7 +12,7 @@ from kcli_server.ports import Clock, Network
 
 @dataclass(frozen=True, slots=True)
 class BrokerEnvironment:
-    """network: reaches the other brokers of the cluster."""
+    """What the parts of a broker share. Its `network` reaches the other brokers of the cluster."""
 
     config: NodeConfig
     cluster_id: str

@@ -11,7 +11,7 @@ DELAY_MS = 500
 
 class GroupedLogMessages:
     def __init__(self, log: Callable[[Collection[str], str], None]) -> None:
-        """log: logs the names that share a reason, and the reason"""
+        """`log` is called with the names that share a reason, and that reason."""
         self._log = log
         self._names: dict[str, dict[str, None]] = {}  # by reason
         self._timer: asyncio.TimerHandle | None = None

@@ -10,7 +10,7 @@ class MetadataCache:
     __slots__ = ("_between_brokers", "image")
 
     def __init__(self, image: Image, between_brokers: str) -> None:
-        """between_brokers: the name of the inter-broker listener."""
+        """`between_brokers` is the name of the inter-broker listener."""
         self.image = image
         self._between_brokers = between_brokers
 

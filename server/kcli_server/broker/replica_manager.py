@@ -50,7 +50,11 @@ logger = logging.getLogger(__name__)
 
 
 class ReplicaManager:
-    """throttles: limit replication; moves: replicas that are moving to another log directory."""
+    """The replicas of this broker.
+
+    throttles  limit replication
+    moves      the replicas that are moving to another log directory
+    """
 
     def __init__(
         self,
@@ -62,8 +66,9 @@ class ReplicaManager:
         hooks: ReplicationHooks,
         role_changed: Callable[[Partition, bool], None],
     ) -> None:
-        """role_changed: called when a partition leads or follows, or when its log has failed; with True:
-        it is removed.
+        """`role_changed` is called when a partition leads or follows, or when its log has failed.
+
+        Its second argument is True if the partition is removed.
         """
         self._environment = environment
         self._config = environment.config
@@ -240,7 +245,10 @@ class ReplicaManager:
     def _open(
         self, topic: Topic, index: int, registration: Registration, settings: LogSettings, *, new: bool
     ) -> Partition | None:
-        """new: this node cannot have had a replica of this partition before."""
+        """Open a replica, finding or creating its log.
+
+        `new` means that this node cannot have had a replica of this partition before.
+        """
         try:
             log = self._logs.get(topic.name, index)
             if log is None:

@@ -77,7 +77,7 @@ class FetchRequestTemplate:
 
     @staticmethod
     def of(frame: bytes) -> "FetchRequestTemplate | None":
-        """frame: a request that names one partition, with its size. None: its version is too old."""
+        """The template of a request, with its size, that names one partition; None if its version is too old."""
         _, _, version, _, client_id_bytes = _head.unpack_from(frame)
         return FetchRequestTemplate(frame, max(client_id_bytes, 0)) if version >= FIRST_VERSION else None
 

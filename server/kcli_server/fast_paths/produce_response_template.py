@@ -25,7 +25,7 @@ class ProduceResponseTemplate:
     __slots__ = ("_head", "_index", "_pack", "_size", "_tail", "_topic", "_version")
 
     def __init__(self, version: int, topic: str, topic_id: UUID, index: int) -> None:
-        """topic, topic_id: as in the request; each version has one of the two."""
+        """`topic` and `topic_id` are as in the request; each version has one of the two."""
         self._version, self._topic, self._index = version, (topic, topic_id), index
         frame = self._frame(0, PartitionProduceResponse(index, 0, _MARK, _MARK, _MARK))
         at = frame.index(_MARKS)

@@ -165,7 +165,7 @@ class ProducedRun(AfterWrite[Settled]):
         leader_epoch: LeaderEpoch,
         began_ms: int,
     ) -> None:
-        """run: the requests; only the first ones, for which there are `base_offsets`, were staged."""
+        """Of the requests in `run`, only the first ones, for which there are `base_offsets`, were staged."""
         self.handler, self.run, self.leader_epoch = handler, run, leader_epoch
         self.base_offsets, self.next_offset, self.began_ms = base_offsets, next_offset, began_ms
         self.answer: asyncio.Future[Bytes]

@@ -45,7 +45,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: FindCoordinatorRe
 def _find(
     broker: Broker, ctx: RequestContext, kind: int, shards: CoordinatorRuntime[Any] | None, key: str, reason: str
 ) -> Coordinator:
-    """reason: why the coordinator's topic does not exist, if so."""
+    """The coordinator of one key. `reason` says why the coordinator's topic does not exist, if it does not."""
     if kind not in TOPICS:
         return Coordinator(key, -1, "", -1, ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST.words)
     if shards is None or (shards.topic == SHARE_STATE_TOPIC and not _is_share_partition(key)):

@@ -36,7 +36,7 @@ class ExaminedBatch(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ExamineBatch:
-    """data: one batch whose header and CRC were checked."""
+    """A job for the worker process: examine one batch whose header and CRC were checked."""
 
     data: bytes
     demands: BatchRequirements

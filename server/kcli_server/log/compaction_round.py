@@ -31,7 +31,10 @@ class RoundLimits(NamedTuple):
 
 class CompactionRound:
     def __init__(self, log: PartitionLog, cleaned_to: int, timestamp_ms: int, limits: RoundLimits, unique: str) -> None:
-        """unique: a part of file names that no other round uses, not even one of a process that should be dead"""
+        """`unique` goes into the names of files.
+
+        No other round may use it, not even one of a process that should be dead.
+        """
         self.log, self.cleaned_to = log, cleaned_to
         self._truncation_count = log.truncation_count
         self._mark = f".{unique}{file_names.CLEANED}"
@@ -66,7 +69,10 @@ class CompactionRound:
         )
 
     def begin(self, workers: Workers, on_end: Callable[[Exception | None], None]) -> None:
-        """ended: called once, with the error or None; `cleaned_to` is where the next round begins."""
+        """Start the round in the worker process.
+
+        `on_end` is called once, with the error or None; `cleaned_to` is then where the next round begins.
+        """
         self._workers, self._on_ended = workers, on_end
         self._stop_work = workers.start_in_process(
             self._work, self._limits.bytes_a_second, self._on_result, self._worker_ended

@@ -63,7 +63,10 @@ def _check_format(directory: LogDir) -> None:
 
 
 def _not_formatted(directory: LogDir, cluster_id: str | None, *, has_metadata: bool) -> str:
-    """cluster_id: that of the node's other directories; None: none is formatted."""
+    """The advice for a directory that is not formatted.
+
+    `cluster_id` is that of the node's other directories, or None if none is formatted.
+    """
     if cluster_id is None:
         what, option = "A new node needs", ""
     elif has_metadata:

@@ -46,7 +46,7 @@ class LogCleaner:
         rng: Rng,
         times: Callable[[], tuple[int, int]],
     ) -> None:
-        """times: returns (monotonic, wall) milliseconds"""
+        """`times` returns the monotonic time and the wall clock, in milliseconds."""
         self._logs, self._dir_of = logs, dir_of
         self._workers, self._rng, self._times = workers, rng, times
         self._limits = DEFAULT

@@ -43,7 +43,7 @@ class LogDir:
         on_offline: Callable[["LogDir"], None],
         measure: Callable[[Callable[[], None]], None],
     ) -> None:
-        """measure: runs a sync, and records how long it takes"""
+        """`measure` runs a sync, and records how long it takes."""
         self.measure = measure
         self.path = path
         self.meta: MetaProperties | None = None

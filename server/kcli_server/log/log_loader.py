@@ -191,7 +191,7 @@ class _Loader:
         self.producers.expire(self.timestamp_ms, after_ms)
         if start and self._may_be_retried():
             yield from producer_state_replay.restore_recent_batches(LogSegments(self.segments), self.producers, start)
-        # From below the log start too: the producer state of the running log had them.
+        # Replay the batches before the log start, too: their producers were known before the restart.
         yield from producer_state_replay.replay_in_steps(LogSegments(self.segments), self.producers, start or 0, end)
         self.producers.expire(self.timestamp_ms, after_ms)
 

@@ -38,7 +38,10 @@ EVERY_DIR = "*"
 
 
 class LogSize(NamedTuple):
-    """is_future: a copy that is being moved here; lag: how many offsets it is behind the partition's log."""
+    """The size of a log on disk.
+
+    A future log is a copy that is being moved here; its `lag` is how many offsets it is behind the partition's log.
+    """
 
     topic: str
     partition: int
@@ -60,7 +63,10 @@ class DirDescription(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LogManagerSettings:
-    """folders_a_tick: how many new logs get their folders at once; the others get them with their first records."""
+    """The limits and intervals of a node's logs.
+
+    In one tick, `folders_a_tick` new logs get their folders; the others get them with their first records.
+    """
 
     max_open_files: int = MAX_OPEN_FILES
     checkpoint_ms: int = 5_000
@@ -298,7 +304,10 @@ class LogManager:
             self._for_each_directory(lambda directory: self._run_job(directory.checkpoint_job()))
 
     def _tick_logs(self, directory: LogDir, now_ms: int, timestamp_ms: int, checked: list[PartitionLog]) -> None:
-        """checked: for retention; some of them may have been deleted meanwhile."""
+        """Do the upkeep of a directory's busy logs, and check the retention of the `checked` ones.
+
+        Some of those may have been deleted meanwhile.
+        """
         try:
             directory.ticked = {log: None for log in directory.ticked if _is_busy(log)}
             due = dict.fromkeys(directory.ticked, False)

@@ -40,7 +40,7 @@ class SegmentLimits(NamedTuple):
 
     @staticmethod
     def of(settings: LogSettings, jitter: Callable[[int], int]) -> "SegmentLimits":
-        """jitter: draws from [0, stop)"""
+        """The limits of a new segment. `jitter` draws a number from 0 to below its argument."""
         stop = min(settings.segment_jitter_ms, settings.segment_ms)
         roll_ms = settings.segment_ms - (jitter(stop) if stop > 0 else 0)
         if "compact" in settings.cleanup_policy:  # the active segment is not compacted (KIP-354)
@@ -87,7 +87,7 @@ class LogSegment:
     def __init__(
         self, files: OpenFiles, folder: str, base: int, size: int, *, interval: int, created_ms: int, mark: str = ""
     ) -> None:
-        """mark: the suffix of its files' names until compaction has finished with them."""
+        """`mark` is the suffix of the files' names until compaction has finished with them."""
         self._files = files
         self.base = base
         self.stem = f"{folder}/{file_names.stem(base)}"
@@ -235,7 +235,7 @@ class LogSegment:
         return header(data).size if len(data) == HEADER_SIZE else 0
 
     def _parse(self, suffix: str, parse: Callable[[bytes], Index], entry_bytes: int = 0) -> Index | None:
-        """entry_bytes: if given, only the first and the last entry are read; they have this size."""
+        """Read an index file. With `entry_bytes`, only the first and the last entry are read, which have this size."""
         path = self._path(suffix)
         try:
             return parse(_ends(self._files.disk, path, entry_bytes) if entry_bytes else self._files.disk.read(path))

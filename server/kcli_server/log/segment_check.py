@@ -58,7 +58,7 @@ class CheckedSegment:
 
 @dataclass(frozen=True, slots=True)
 class CheckSegment:
-    """epochs, producers: the state of the log where the segment begins."""
+    """A job that checks one segment. `epochs` and `producers` are the state of the log where it begins."""
 
     location: SegmentLocation
     epochs: list[tuple[int, int]]

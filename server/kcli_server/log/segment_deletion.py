@@ -97,7 +97,7 @@ def _deletable(log: DeletableLog, timestamp_ms: int) -> int:
 
 class SegmentDeletion:
     def __init__(self, log: DeletableLog, segments: list[LogSegment]) -> None:
-        """segments: the oldest ones of the log, but not all of them"""
+        """`segments` are the oldest ones of the log, but not all of them."""
         self._log, self._segments = log, segments
         self._is_syncing = self._is_running = False
 

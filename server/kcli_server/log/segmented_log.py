@@ -45,7 +45,7 @@ class SegmentedLog:
         *,
         has_folder: bool = True,
     ) -> None:
-        """has_folder: whether the folder exists; a log without records needs none."""
+        """`has_folder` says whether the folder exists; a log without records needs none."""
         self.path, self.owner = path, context.owner
         self.topic, self.partition = file_names.partition_of(path)
         self.topic_id, self.has_folder = topic_id, has_folder

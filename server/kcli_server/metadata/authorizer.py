@@ -17,7 +17,10 @@ ANY_NAME = "hardcode"  # Apache Kafka uses this name to find out whether resourc
 
 
 class AuthorizationResult(NamedTuple):
-    """acl: the one that decided; None: `rule` did, which has Apache Kafka's name."""
+    """Whether an action is allowed, and the ACL that decided.
+
+    If none did, `rule` has Apache Kafka's name for the rule that did.
+    """
 
     allowed: bool
     acl: Acl | None = None
@@ -45,7 +48,7 @@ class StandardAuthorizer:
     def __init__(
         self, acls: Iterable[Acl], super_users: frozenset[str] = frozenset(), *, otherwise: bool = False
     ) -> None:
-        """otherwise: the result for a resource without any ACL (allow.everyone.if.no.acl.found)."""
+        """`otherwise` is the result for a resource without any ACL (allow.everyone.if.no.acl.found)."""
         self._super_users = super_users
         self._default = DEFAULT_ALLOW if otherwise else DEFAULT_DENY
         self._literal: dict[tuple[int, str], list[Acl]] = {}  # by resource type and name
@@ -104,7 +107,10 @@ class StandardAuthorizer:
 
 
 def _applies_to(acl: Acl, principal: str, host: str) -> bool:
-    """host: of the client, as Java writes it. ACLs may contain a range, or an IPv6 address in any form."""
+    """Whether an ACL is for this client, whose host is given as Java writes it.
+
+    ACLs may contain a range, or an IPv6 address in any form.
+    """
     if acl.principal not in (principal, EVERYBODY):
         return False
     if acl.host in (WILDCARD, host):

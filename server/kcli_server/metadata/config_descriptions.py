@@ -210,6 +210,6 @@ def _describe(
 
 
 def select_configs(configs: Iterable[DescribedConfig], names: Iterable[str] | None) -> list[DescribedConfig]:
-    """names: the requested ones; None: all."""
+    """The settings with the requested names, or all if `names` is None."""
     requested = None if names is None else set(names)
     return [config for config in configs if requested is None or config.name in requested]

@@ -29,7 +29,7 @@ RECOVERED, RECOVERING = 0, 1
 
 @dataclass(frozen=True, slots=True)
 class Partition:
-    """directories: of `replicas`, in the same order."""
+    """The replicas and the leader of a partition. `directories` is in the order of `replicas`."""
 
     replicas: tuple[NodeId, ...]
     isr: tuple[NodeId, ...]
@@ -104,7 +104,10 @@ class Resource(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Image:
-    """offset, epoch, timestamp_ms: of the last record; -1 before the first."""
+    """The cluster's metadata at one offset.
+
+    `offset`, `epoch` and `timestamp_ms` are those of the last record, or -1 before the first.
+    """
 
     offset: int = -1
     epoch: int = -1

@@ -40,7 +40,7 @@ def _process() -> CollectorRegistry:
 
 @dataclass(frozen=True)
 class Pages:
-    """state: returns the node's BrokerState"""
+    """The pages of a node's metrics listener. `state` returns the node's BrokerState."""
 
     broker: Broker
     quorum: MetadataQuorum

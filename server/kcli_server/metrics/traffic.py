@@ -76,7 +76,11 @@ def of_sessions(broker: Broker) -> Iterator[Metric]:
 
 
 def of_requests(broker: Broker, delays_ms: list[float]) -> Iterator[Metric]:
-    """delays_ms: of the event loop. Requests wait in the kernel's buffers meanwhile, which are this broker's queue."""
+    """The metrics of requests.
+
+    `delays_ms` are those of the event loop. Requests wait in the kernel's buffers meanwhile, which are this broker's
+    queue.
+    """
     requests = [(title, version, served) for name, version, served in broker.request_metrics for title in titles(name)]
     versions, errors = Counter[tuple[str, int]](), Counter[tuple[str, str]]()
     for title, version, served in requests:

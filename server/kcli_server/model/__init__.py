@@ -1,1 +1,1 @@
-"""The types all other packages share, such as ids, errors and settings. It imports none of them."""
+"""The types all other packages share, such as settings, features and listeners. It imports none of them."""

@@ -21,7 +21,7 @@ class Entry(NamedTuple):
 
 
 class Now(NamedTuple):
-    """ms: monotonic, for timers. timestamp_ms: the wall clock, for records."""
+    """The time by two clocks: `ms` is monotonic, for timers, and `timestamp_ms` is the wall clock, for records."""
 
     ms: int
     timestamp_ms: int

@@ -63,12 +63,12 @@ class DurationHistogram:
         return {ms: times for ms, times in counts.items() if times}
 
     def summary(self, count: int, now_ms: int) -> DurationSummary:
-        """count: as for `recent`."""
+        """Summarize durations, each of which comes with its number of events."""
         return summary(count, self.recent(count, now_ms).items())
 
 
 def summary(count: int, times: Iterable[tuple[float, int]]) -> DurationSummary:
-    """times: each duration, with its number of events"""
+    """Summarize the recent durations. `count` is as for `recent`."""
     durations = sorted(times)
     recent = sum(n for _, n in durations)
     if not recent:

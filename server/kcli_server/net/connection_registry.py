@@ -42,8 +42,9 @@ class RegisteredConnection(Protocol):
 
 class ConnectionRegistry:
     def __init__(self, limits: ConnectionLimits, seconds_to_hold: Callable[[str], float] = lambda address: 0.0) -> None:
-        """seconds_to_hold: how long to keep a new connection from an address before it is closed, if that address
-        connects more often than its quota allows; 0 if it does not
+        """`seconds_to_hold` says how long to keep a new connection from an address before closing it.
+
+        That is 0 unless the address connects more often than its quota allows.
         """
         self._limits, self._seconds_to_hold = limits, seconds_to_hold
         self._idle_sweeps: dict[RegisteredConnection, int] = {}  # how many sweeps found it idle

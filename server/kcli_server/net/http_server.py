@@ -23,7 +23,10 @@ LINGER_SECONDS = 2  # after a refusal: a client that is still sending would get 
 
 
 class HttpRequest(NamedTuple):
-    """headers: by their names in lower case. host, certificate: of the client; the certificate is verified, in DER"""
+    """A request, whose headers have their names in lower case.
+
+    `host` and `certificate` are the client's; the certificate is verified, and in DER.
+    """
 
     method: str
     target: str
@@ -34,7 +37,7 @@ class HttpRequest(NamedTuple):
 
 
 class HttpResponse(NamedTuple):
-    """content: in portions; other clients are served in between"""
+    """A response whose content is sent in portions, between which other clients are served."""
 
     status: int
     kind: str
@@ -43,7 +46,7 @@ class HttpResponse(NamedTuple):
 
 
 class HttpServer:
-    """answer: is cancelled if the client disconnects"""
+    """Serves each request with `answer`, which is cancelled if the client disconnects."""
 
     def __init__(
         self, answer: Callable[[HttpRequest], Awaitable[HttpResponse]], *, max_connections: int, max_body_bytes: int

@@ -97,7 +97,7 @@ class NodeClient:
         limits: NodeClientLimits | None = None,
         traffic: NodeTraffic | None = None,
     ) -> None:
-        """traffic: counts the requests and responses"""
+        """`traffic` counts the requests and responses."""
         self.host = host
         self.port = port
         self._network = network

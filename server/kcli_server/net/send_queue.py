@@ -21,7 +21,7 @@ _FORGETS_LIMIT = (3, 12) <= sys.version_info < (3, 12, 9) or (3, 13) <= sys.vers
 
 
 class SendQueue:
-    """is_full: the client has not read everything that was sent"""
+    """The responses that wait to be sent to a client. It `is_full` while the client has not read all that was sent."""
 
     __slots__ = (
         "_cached_bytes",

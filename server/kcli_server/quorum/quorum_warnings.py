@@ -57,7 +57,7 @@ class QuorumWarnings:
             )
 
     def voters(self, registered: Voter | None) -> None:
-        """`registered`: the voter with this node's id, according to the log."""
+        """Warn if `registered`, the log's voter with this node's id, has another directory."""
         if registered is None or registered.key == self._me:
             self._said.pop("directory", None)
             return

@@ -16,7 +16,7 @@ class ProcessingTime:
     __slots__ = ("_elapsed", "_started", "_time")
 
     def __init__(self, time: Callable[[], float]) -> None:
-        """time: in seconds, monotonic."""
+        """`time` returns the monotonic time in seconds."""
         self._time = time
         self._elapsed = 0.0
         self._started: float | None = None

@@ -84,7 +84,7 @@ class LogView:
         return OffsetAndEpoch(end, self._epoch_before_start)
 
     def holds(self, position: OffsetAndEpoch) -> bool:
-        """True if a log that ends at `place` is a prefix of this one."""
+        """True if a log that ends at `position` is a prefix of this one."""
         end = self.end_of(position.epoch)
         return end.epoch == position.epoch and self.start_offset <= position.offset <= end.offset
 

@@ -49,7 +49,10 @@ class Pulse(Protocol):
 
 @dataclass(slots=True)
 class _Follower:
-    """rests_in: a session in which it is idle: it has all records, so its fetches do not name the partition."""
+    """What the leader knows of a follower.
+
+    `rests_in` is a session in which it is idle: it has all records, so its fetches do not name the partition.
+    """
 
     leo: int = 0
     fetched_ms: int = 0

@@ -40,7 +40,7 @@ class ReplicationThrottle:
         return max(int(self._worth(LEAST_MS)), 1)
 
     def set_rate(self, rate: int, now_ms: int) -> None:
-        """rate: bytes a second; UNLIMITED: no throttle. An excess from the old rate is still waited for."""
+        """Set the bytes a second, or UNLIMITED. An excess from the old rate is still waited for."""
         if rate != self.rate:
             self._allowance = min(self._update_allowance(now_ms), 0.0)
             self.rate = rate
@@ -96,7 +96,7 @@ class Throttled:
         return indexes is None or index in indexes
 
     def set(self, topic: str, replicas: Sequence[str]) -> None:
-        """replicas: `*`, or pairs PARTITION:BROKER, of which those with this node count; none: not throttled."""
+        """Set the throttled replicas of a topic: none, `*`, or pairs PARTITION:BROKER, of which this node's count."""
         self._topics.pop(topic, None)
         if EVERYWHERE in replicas:
             self._topics[topic] = None

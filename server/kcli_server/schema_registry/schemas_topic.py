@@ -46,7 +46,10 @@ class UnusableTopic(Exception):
 
 
 class _Append(NamedTuple):
-    """replayed: the records that were read with this producer id; they may be those of another node"""
+    """Records on their way to the topic.
+
+    `replayed` has those that were read with this producer id; they may be those of another node.
+    """
 
     producer_id: int
     sent: list[Entry]

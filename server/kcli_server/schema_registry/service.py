@@ -42,7 +42,7 @@ TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 
 
 class SchemaRegistry:
-    """is_ready: whether the broker serves clients. Raises SecurityError."""
+    """The schema registry of a node. `is_ready` says whether the broker serves clients. Raises SecurityError."""
 
     def __init__(self, broker: Broker, is_ready: Callable[[], bool]) -> None:
         self._cluster_id, self._is_ready = broker.cluster_id, is_ready

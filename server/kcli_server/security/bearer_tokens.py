@@ -16,7 +16,7 @@ class TokenRefused(Exception):
 
 
 class TokenOwner(NamedTuple):
-    """expires_s: when the token expires, by the wall clock"""
+    """Whose token it is, and when it expires by the wall clock."""
 
     name: str
     expires_s: float

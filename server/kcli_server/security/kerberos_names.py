@@ -39,7 +39,7 @@ class Rule(NamedTuple):
 
 class KerberosNames:
     def __init__(self, rules: Sequence[str], realm: str) -> None:
-        """realm: the default realm. Raises SecurityError."""
+        """Parse the rules; `realm` is the default realm. Raises SecurityError."""
         self._realm, self._rules = realm, [_rule(text.strip()) for text in rules]
 
     def user_name(self, principal: str) -> str | None:

@@ -26,7 +26,7 @@ ALGORITHMS = frozenset(
 
 
 class Key(NamedTuple):
-    """members: the key's JSON object; key: the object that verifies signatures"""
+    """The members of a key's JSON object, and the object that verifies signatures with it."""
 
     members: Mapping[str, Any]
     key: Any

@@ -31,7 +31,10 @@ class KeySetAddress:
     """The address of the keys: a URL of the authorization server, or a file."""
 
     def __init__(self, url: str, trust: Mapping[str, str]) -> None:
-        """trust: TLS settings with Kafka's names; empty: the system's trusted certificates. Raises SecurityError."""
+        """`trust` has TLS settings with Kafka's names; without any, the system's certificates are trusted.
+
+        Raises SecurityError.
+        """
         try:
             parts = urlsplit(url)
         except ValueError:

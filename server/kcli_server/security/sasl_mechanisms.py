@@ -38,7 +38,7 @@ Reply = bytes | AuthenticatedUser  # the next message to the client, or the end 
 
 
 class Mechanism(Protocol):
-    """refusal: the message for a client whose log-in fails"""
+    """The server's side of a SASL exchange. `refusal` is the message for a client whose log-in fails."""
 
     refusal: str
 
@@ -48,7 +48,7 @@ class Mechanism(Protocol):
 
 
 class Plain:
-    """accounts: passwords by name. Source: RFC 4616."""
+    """SASL/PLAIN (RFC 4616), for `accounts` that have passwords by name."""
 
     refusal = INVALID_PASSWORD
 

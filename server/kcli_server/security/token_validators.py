@@ -24,7 +24,7 @@ class UnsecuredTokenValidator:
     """Accepts tokens without a signature."""
 
     def __init__(self, options: Mapping[str, str]) -> None:
-        """options: those of the listener's JAAS entry. Raises SecurityError."""
+        """Read the options of the listener's JAAS entry. Raises SecurityError."""
         own_options = {name.removeprefix("unsecuredValidator"): text.strip() for name, text in options.items()}
         self._subject = own_options.get("PrincipalClaimName") or "sub"
         self._scope = own_options.get("ScopeClaimName") or "scope"

@@ -84,7 +84,7 @@ class DeadRecords(NamedTuple):
 
 
 class Acknowledgement(NamedTuple):
-    """types: one for each record, or one for all."""
+    """The acknowledgement of a range of records, with one type for each record, or one for all."""
 
     first_offset: int
     last_offset: int
@@ -167,7 +167,7 @@ class RecordDeliveries:
     """
 
     def __init__(self, start_offset: int, state_batches: Iterable[StateBatch] = ()) -> None:
-        """state_batches: as the share coordinator stores them, in order."""
+        """`state_batches` are in order, as the share coordinator stores them."""
         self.start_offset = self.end_offset = start_offset
         self._log_start_offset = 0
         self._batches: list[InFlightBatch] = []

@@ -28,7 +28,7 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class ShareCoordinatorSettings:
-    """updates: between two snapshots of a state. upkeep_ms: between two checks for redundant records."""
+    """The number of updates between two snapshots of a state, and the time between checks for redundant records."""
 
     updates: int = 500
     upkeep_ms: int = 300_000
@@ -76,7 +76,7 @@ class StoredShareState:
 
 class ShareCoordinatorShard:
     def __init__(self, settings: ShareCoordinatorSettings, exists: Callable[[UUID, int], bool]) -> None:
-        """exists: whether a topic has this partition, at any time."""
+        """`exists` says whether a topic has this partition at the time of the call."""
         self._settings = settings
         self._exists = exists
         self.states: dict[SharePartitionKey, StoredShareState] = {}
@@ -127,7 +127,9 @@ class ShareCoordinatorShard:
     def initialize_states(
         self, requests: Iterable[tuple[SharePartitionKey, int, int]], now: Now
     ) -> Decision[list[Rejected | None]]:
-        """requests: with state epochs and start offsets. Errors: FENCED_STATE_EPOCH, UNKNOWN_TOPIC_OR_PARTITION.
+        """Give share partitions their state epochs and start offsets.
+
+        Errors: FENCED_STATE_EPOCH, UNKNOWN_TOPIC_OR_PARTITION.
 
         A request without a start offset does not change an existing state: the group coordinator may have missed, or
         lost, the response to an earlier request, and members may have started to read since.
@@ -171,7 +173,9 @@ class ShareCoordinatorShard:
     def read_states(
         self, requests: Iterable[tuple[SharePartitionKey, int]], now: Now
     ) -> Decision[list["SnapshotValue | Rejected | None"]]:
-        """requests: with the leader epoch of the reader, which fences older leaders; -1: the reader is no leader.
+        """Read the states of share partitions.
+
+        The leader epoch in a request fences older leaders; it is -1 if the reader is no leader.
 
         Errors: FENCED_LEADER_EPOCH, INVALID_REQUEST (it was never initialized), UNKNOWN_TOPIC_OR_PARTITION.
         """

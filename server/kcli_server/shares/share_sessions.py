@@ -48,7 +48,7 @@ class ShareSession:
 
 
 class ShareSessionCache:
-    """limit: group.share.max.share.sessions."""
+    """The share sessions of a broker, whose `limit` is group.share.max.share.sessions."""
 
     def __init__(self, limit: int) -> None:
         self._limit = limit

@@ -41,7 +41,7 @@ class SendMarkers:
 
 
 class TransactionStateManager:
-    """transaction_version: the cluster's transaction.version, at any time."""
+    """The transactions of one shard. `transaction_version` returns the cluster's current transaction.version."""
 
     def __init__(self, settings: TransactionSettings, transaction_version: Callable[[], int]) -> None:
         self.transactions: dict[str, TransactionMetadata] = {}
@@ -85,7 +85,7 @@ class TransactionStateManager:
         return previous_epoch if is_current else NO_EPOCH
 
     def remember_previous_epoch(self, transactional_id: str, txn: TransactionMetadata, previous_epoch: int) -> None:
-        """previous_epoch: the one before that of `txn`. It is valid once `txn` has been replayed."""
+        """Note the epoch before that of `txn`. It is valid once `txn` has been replayed."""
         self._previous_epochs[transactional_id] = txn.producer_id, txn.producer_epoch, previous_epoch
 
     def record_transition(

@@ -1,1 +1,1 @@
-"""Other hosts, by the system's own ssh: lines to run there, our own hands at work there, many hosts at once."""
+"""Works on other hosts through the system's ssh: it runs commands and kcli's agent there, on many hosts at once."""

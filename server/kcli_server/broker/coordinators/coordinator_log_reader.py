@@ -59,8 +59,9 @@ class CoordinatorLogReader:
         clock: Clock,
         load_bytes: int,
     ) -> None:
-        """find: this node's replica, or raises Rejected. connections: used for nothing else, since much
-        is transferred.
+        """`find` returns this node's replica, or raises Rejected.
+
+        The `connections` must be used for nothing else, since much is transferred.
         """
         self._node_id = node_id
         self._topic = topic

@@ -49,7 +49,7 @@ class LegacyGroupMigration:
         self.done: set[tuple[UUID, int]] = set()
 
     def of_shard(self, partition: Partition, partitions: int) -> "ShardMigration":
-        """partitions: how many partitions the topic has."""
+        """The migration for one partition of a topic that has so many `partitions`."""
         return ShardMigration(self, partition, partitions)
 
 

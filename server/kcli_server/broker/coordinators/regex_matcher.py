@@ -22,7 +22,7 @@ MAX_CACHE_SIZE = 5_000_000  # characters of expressions, plus topics that they m
 
 
 class KnownMatches(NamedTuple):
-    """topics: those that an expression matches among the first `checked` names of `RegexMatcher._names`."""
+    """The topics that an expression matches among the first `checked` names of `RegexMatcher._names`."""
 
     checked: int
     topics: frozenset[str]
@@ -33,7 +33,7 @@ class KnownMatches(NamedTuple):
 
 class RegexMatcher:
     def __init__(self, work: ProcessQueue, clock: Clock, topics: Callable[[], Mapping[str, Any]]) -> None:
-        """topics: returns all existing topics, by name."""
+        """`topics` returns all existing topics, by name."""
         self._work, self._clock, self._current_topics = work, clock, topics
         self._cache: dict[str, KnownMatches] = {}  # by expression, the most recently used last
         self._size = 0

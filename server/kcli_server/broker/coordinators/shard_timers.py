@@ -45,7 +45,7 @@ class ShardTimers:
         self._wake_ms = 0
 
     def set(self, key: Hashable, at_ms: int, *, stay: bool = False) -> None:
-        """stay: do not change a timer that is set already."""
+        """Set a timer. With `stay`, one that is set already keeps its time."""
         if stay and key in self._due:
             return
         self._due[key] = at_ms

@@ -37,7 +37,7 @@ RETRIABLE = (
 
 
 class _Api(NamedTuple):
-    """answer: a method of ShareCoordinator."""
+    """One of the requests about share states. `answer` is the method of ShareCoordinator that handles it."""
 
     key: int
     request: Any
@@ -64,7 +64,7 @@ class ShareStateClient:
         clock: Clock,
         create_topic: Callable[[], Awaitable[object]],
     ) -> None:
-        """create_topic: creates __share_group_state, which the first share group needs."""
+        """`create_topic` creates __share_group_state, which the first share group needs."""
         self._node_id = node_id
         self._image = image
         self._coordinator = coordinator
@@ -73,7 +73,9 @@ class ShareStateClient:
         self._create_topic = create_topic
 
     async def initialize(self, states: Mapping[SharePartitionKey, tuple[int, int]]) -> None:
-        """states: state epochs and start offsets; offset -1: the group's settings decide when it begins to read.
+        """Give share partitions their state epochs and start offsets.
+
+        With the offset -1, the group's settings decide where it begins to read. Raises Rejected with the first error.
 
         Raises Rejected: the first error.
         """

@@ -45,7 +45,10 @@ class TxnCoordinator:
         producer_ids: ProducerIdManager,
         clock: Clock,
     ) -> None:
-        """markers: writes the markers of partitions that this broker leads. Other brokers get them through `peers`."""
+        """`markers` writes the markers of partitions that this broker leads.
+
+        Other brokers get theirs through `peers`.
+        """
         number = config.number
         self._image, self._producer_ids, self._clock = image, producer_ids, clock
         self._settings = TransactionSettings(
@@ -135,7 +138,10 @@ class TxnCoordinator:
         version: int,
         patience_ms: int = PATIENCE_MS,
     ) -> None:
-        """patience_ms: how long to wait for the end of the last transaction. Raises Rejected like `add_partitions`."""
+        """Add partitions to a transaction, waiting up to `patience_ms` for the end of the last one.
+
+        Raises Rejected like `add_partitions`.
+        """
 
         async def ask() -> None:
             await self._shard(transactional_id).decide(

@@ -60,7 +60,7 @@ class TxnMarkerWriter:
         clock: Clock,
         patience_ms: int,
     ) -> None:
-        """find: returns the replica on this node, or raises Rejected. patience_ms: the timeout for replication."""
+        """`find` returns the replica on this node, or raises Rejected. `patience_ms` is the timeout for replication."""
         self._find = find
         self._groups = groups
         self._clock = clock

@@ -68,7 +68,7 @@ class TxnVerification:
         backoff_ms: int,
         patience_ms: int,
     ) -> None:
-        """backoff_ms, patience_ms: how often and how long to retry while the producer's last transaction is ending."""
+        """While a producer's last transaction ends, a request is retried every `backoff_ms`, for `patience_ms`."""
         self._node_id = node_id
         self._image = image
         self._peers = peers

@@ -38,7 +38,7 @@ Key = tuple[UUID, int]  # topic id, partition
 
 class AssignmentsManager:
     def __init__(self, node: NodeId, broker_epoch: Callable[[], BrokerEpoch], send: Send) -> None:
-        """send: sends a request to the active controller. Raises Rejected."""
+        """`send` sends a request to the active controller, or raises Rejected."""
         self._node_id = node
         self._broker_epoch = broker_epoch
         self._send_request = send

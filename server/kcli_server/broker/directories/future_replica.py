@@ -29,7 +29,7 @@ ANY_EPOCH = LeaderEpoch(0)  # the leader is this node itself
 
 
 class FutureReplica:
-    """caught_up: the last step found nothing left to copy."""
+    """Copies a replica into another log directory. It is `caught_up` if the last step found nothing left to copy."""
 
     def __init__(self, partition: Partition, log: PartitionLog, clock: Clock) -> None:
         self.partition, self.log, self._clock = partition, log, clock

@@ -18,7 +18,11 @@ from kcli_server.replication.replication_throttle import ReplicationThrottle
 
 
 class ReplicaDirectories:
-    """assignments: reports directories to the controller; moves: replicas that are moving to another directory."""
+    """Keeps track of the log directories of this broker's replicas.
+
+    assignments  reports the directories to the controller
+    moves        the replicas that are moving to another directory
+    """
 
     def __init__(
         self,
@@ -27,7 +31,7 @@ class ReplicaDirectories:
         throttle: ReplicationThrottle,
         moved: Callable[[Partition], None],
     ) -> None:
-        """throttle, moved: see `ReplicaMoves`."""
+        """`throttle` and `moved` are passed on to `ReplicaMoves`."""
         self._node_id = environment.node_id
         self._logs = environment.logs
         self._image = environment.image

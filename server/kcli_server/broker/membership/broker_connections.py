@@ -15,7 +15,7 @@ Address = tuple[str, int]
 
 class BrokerConnections:
     def __init__(self, network: Network | None, client_id: str, address_of: Callable[[NodeId], Address | None]) -> None:
-        """address_of: the address of a broker for other brokers; None: the metadata has none."""
+        """`address_of` returns a broker's address for other brokers, or None if the metadata has none."""
         self._network, self._client_id, self._address_of = network, client_id, address_of
         self._connections: dict[NodeId, NodeClient] = {}
 

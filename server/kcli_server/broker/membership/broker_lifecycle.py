@@ -42,7 +42,7 @@ RETRIABLE = (ErrorCode.NOT_CONTROLLER, ErrorCode.DUPLICATE_BROKER_REGISTRATION, 
 
 
 class BrokerLifecycle:
-    """broker_epoch: the epoch of this registration, or UNREGISTERED."""
+    """Keeps this broker registered. `broker_epoch` is the epoch of its registration, or UNREGISTERED."""
 
     def __init__(
         self,
@@ -124,7 +124,10 @@ class BrokerLifecycle:
         )
 
     async def _register(self, previous_epoch: int) -> None:
-        """previous_epoch: the registration since which no record can have been lost, or -1. Raises Rejected."""
+        """Register this broker with the active controller.
+
+        `previous_epoch` is the registration since which no record can have been lost, or -1. Raises Rejected.
+        """
         names = [listener.name for listener in self._config.advertised_listeners]
         request = broker_registration.BrokerRegistrationRequest(
             self._node_id,

@@ -11,7 +11,7 @@ from kcli_server.ports import READS
 
 
 async def load_into_cache(logs: LogManager, parts: Sequence[UncachedPart], enough_bytes: float = math.inf) -> None:
-    """enough_bytes: parts that begin beyond this total are left out"""
+    """Read parts of logs into the page cache in a thread, except those that begin beyond `enough_bytes` in total."""
     sizes_before = accumulate((part.size for part in parts), initial=0)
     parts = [part for part, size in zip(parts, sizes_before, strict=False) if size < enough_bytes]
     loaded = asyncio.Event()

@@ -74,7 +74,7 @@ class Partition:
         metrics: BrokerTopicMetrics | None = None,
         hw: int | None = None,
     ) -> None:
-        """hw: the high watermark; default: the one from the log's checkpoint."""
+        """Without `hw`, the high watermark is the one from the log's checkpoint."""
         self.topic = topic
         self.topic_id = topic_id
         self.index = index
@@ -243,8 +243,8 @@ class Partition:
         """Check and accept a batch. It is in the log after the next `write`; until then its buffer must not change.
 
         zstd      whether the client's version of Produce allows this compression
-        examined  the result of the examination that an earlier TakesLong asked for
-        raises    Rejected, also for an invalid batch and for NOT_ENOUGH_REPLICAS; TakesLong
+        examined  the result of the examination that an earlier NeedsExamination asked for
+        raises    Rejected, also for an invalid batch and for NOT_ENOUGH_REPLICAS; NeedsExamination
         """
         leader = self.require_leader()
         timestamp_ms = self._clock.timestamp_ms()

@@ -137,7 +137,7 @@ class ReplicationWait:
     """A produce request that waits for the high watermarks of several partitions, or until its time is over."""
 
     def __init__(self, waits: Collection[tuple[OffsetWaiters, int]], timeout_ms: int) -> None:
-        """waits: for each partition, its waiters, and the offset that the high watermark must reach."""
+        """`waits` has the waiters of each partition, and the offset that its high watermark must reach."""
         loop = asyncio.get_running_loop()
         self._future: asyncio.Future[None] = loop.create_future()
         self._remaining = len(waits)

@@ -30,7 +30,7 @@ REMEMBERED_MS = 120_000  # delivery.timeout.ms: then its producer gives up
 
 
 class _ProducerPartition(NamedTuple):
-    """topic: id or name, as in the request; one producer always uses the same."""
+    """A producer in a partition. The topic is an id or a name, as in the request; one producer always uses the same."""
 
     topic: str | UUID
     partition: int

@@ -42,7 +42,7 @@ Proposal = tuple[Partition, PartitionLeader, ProposeIsr]
 
 class AlterPartitionManager:
     def __init__(self, node: NodeId, broker_epoch: Callable[[], BrokerEpoch], send: Send) -> None:
-        """send: sends a request to the active controller. Raises Rejected, Unreachable."""
+        """`send` sends a request to the active controller, or raises Rejected or Unreachable."""
         self._node_id = node
         self._broker_epoch = broker_epoch
         self._send_request = send

@@ -92,7 +92,7 @@ class ReplicaFetcherManager:
         address_of: Callable[[NodeId], Address | None],
         connect: Callable[[str, int], NodeClient],
     ) -> None:
-        """address_of: the address of a broker for other brokers; None while the metadata has none."""
+        """`address_of` returns a broker's address for other brokers, or None while the metadata has none."""
         self._environment = environment
         self._address_of = address_of
         self._connect = connect

@@ -26,7 +26,7 @@ LEADERS, FOLLOWERS = "leader.replication.throttled.replicas", "follower.replicat
 
 class ReplicationThrottles:
     def __init__(self, node: NodeId, credit_ms: int, moves_credit_ms: int) -> None:
-        """credit_ms: see `ReplicationThrottle`."""
+        """`ReplicationThrottle` explains the credit."""
         self._node = node
         self.leader = ReplicationThrottle(credit_ms)
         self.follower = ReplicationThrottle(credit_ms)

@@ -38,7 +38,7 @@ class MetadataView:
     """Describes partitions as the clients of one listener see them; caches what many partitions have in common."""
 
     def __init__(self, image: Image, listener: str, disconnected: Collection[NodeId] = ()) -> None:
-        """disconnected: brokers that seem to have just stopped, although the metadata does not say so yet."""
+        """The `disconnected` brokers seem to have just stopped, although the metadata does not say so yet."""
         self._image = image
         self._listener = listener
         self._disconnected = disconnected

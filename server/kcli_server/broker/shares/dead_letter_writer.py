@@ -64,7 +64,7 @@ RETRIABLE = frozenset(
 
 @dataclass(slots=True)
 class DeadLetterCounts:
-    """requests, failed_requests: sent to leaders of dead-letter partitions. written, lost: letters."""
+    """Counts the requests to the leaders of dead-letter partitions, and the letters that were written or lost."""
 
     requests: int = 0
     failed_requests: int = 0

@@ -85,7 +85,10 @@ class SharePartitionLeader:
         clock: Clock,
         closed: "Callable[[SharePartitionLeader], None]",
     ) -> None:
-        """first_offset: where a group begins to read. closed: called when this object cannot be used any more."""
+        """`first_offset` finds where the group begins to read.
+
+        `closed` is called when this object cannot be used any more.
+        """
         self.group_id = group_id
         self.partition = partition
         self.epoch = partition.leader_epoch

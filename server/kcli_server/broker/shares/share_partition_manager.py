@@ -27,7 +27,7 @@ class SharePartitionManager:
         clock: Clock,
         most_sessions: int,
     ) -> None:
-        """limits: the settings of a group. first_offset: where a group begins to read a partition."""
+        """`limits` returns the settings of a group, and `first_offset` finds where it begins to read a partition."""
         self._states = states
         self._limits = limits
         self._first_offset = first_offset

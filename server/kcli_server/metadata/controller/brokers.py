@@ -322,7 +322,10 @@ def require_broker(image: Image, broker_id: NodeId, epoch: int) -> Broker:
 
 
 def _next_state(broker: Broker, request: BrokerHeartbeatRequest, *, is_caught_up: bool, is_needed: bool) -> _NextState:
-    """is_needed: it leads partitions, or other brokers still believe that it does."""
+    """The state of a broker after this heartbeat.
+
+    It `is_needed` if it leads partitions, or other brokers still believe that it does.
+    """
     if broker.fenced:
         wants_to_stay = request.want_fence or request.want_shut_down
         return _NextState(

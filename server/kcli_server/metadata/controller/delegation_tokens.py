@@ -43,7 +43,7 @@ def create_token(
     now_ms: int,
     new_id: Callable[[], str],
 ) -> ControllerResult[CreateDelegationTokenResponse]:
-    """max_lifetime_ms: as requested; 0 or less: the longest allowed one. Raises Rejected."""
+    """Issue a token. A `max_lifetime_ms` of 0 or less asks for the longest allowed one. Raises Rejected."""
     secret = lifetimes.key()
     if image.metadata_version < TOKENS_SINCE:
         raise Rejected(ErrorCode.UNSUPPORTED_VERSION)

@@ -82,7 +82,10 @@ def update_features(
 def _check_update(
     update: FeatureUpdateKey, levels: Mapping[str, int], new_levels: Mapping[str, int], unsupported: str | None
 ) -> None:
-    """unsupported: the error message if a node does not support the level. Raises Rejected(INVALID_UPDATE_VERSION)."""
+    """Check that a feature can get the requested level.
+
+    `unsupported` is the error message if a node does not support it. Raises Rejected(INVALID_UPDATE_VERSION).
+    """
     upgrade = Upgrade.SAFE_DOWNGRADE if update.allow_downgrade else update.upgrade_type
     feature, level = update.feature, update.max_version_level
     current = levels.get(feature, 0)

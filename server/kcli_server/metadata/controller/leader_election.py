@@ -28,7 +28,12 @@ SHRINK_WITHOUT_EPOCH_SINCE = LEVELS["3.6-IV0"]
 
 
 class Election(Enum):
-    """online: keep the leader while it may lead. preferred: the first replica, if it may. unclean: any, if needed."""
+    """How the leader of a partition is chosen.
+
+    ONLINE     keeps the leader while it may lead
+    PREFERRED  takes the first replica, if it may lead
+    UNCLEAN    takes any replica, if that is needed
+    """
 
     ONLINE = "online"
     PREFERRED = "preferred"
@@ -271,7 +276,7 @@ class ElectionRulesCache:
     """The rules for thousands of partitions: those with the same replicas share them."""
 
     def __init__(self, image: Image, removed: Collection[NodeId] = (), add: NodeId | None = None) -> None:
-        """removed, add: as for `leadership_check`."""
+        """`removed` and `add` are as for `leadership_check`."""
         self._image = image
         self._removed = removed
         self._add = add

@@ -128,7 +128,7 @@ class _TopicRules:
         return election_rules(self._image, self._static, self._topic)
 
     def for_partition(self, partition: Partition, election: Election | None = None) -> ElectionRules:
-        """election: default: by the topic's settings."""
+        """The rules for one partition. Without `election`, the topic's settings decide on the kind."""
         can_lead = leadership_check(self._image, partition)
         return replace(self._shared, can_lead=can_lead, election=election or self._shared.election)
 

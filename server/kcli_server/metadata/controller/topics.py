@@ -266,7 +266,7 @@ def _existing_topic_id(image: Image, row: DeleteTopicState) -> TopicId | None:
 
 
 def _check_deletion(row: DeleteTopicState, topic_id: TopicId | None, count: int) -> None:
-    """count: how often the request names this topic. Raises Rejected."""
+    """Check one topic of a deletion, which the request names `count` times. Raises Rejected."""
     has_name, has_id = row.name is not None, row.topic_id != ZERO_UUID
     if has_name and has_id:
         raise Rejected(ErrorCode.INVALID_REQUEST, "You may not specify both topic name and topic id.")

@@ -26,7 +26,7 @@ class Contradiction(NamedTuple):
 
 
 def contradictions(number: Callable[[str], int]) -> Iterator[Contradiction]:
-    """number: returns the value of a broker setting"""
+    """The settings of groups that contradict each other. `number` returns the value of a broker setting."""
 
     def compare(first: str, second: str, *, holds: bool, words: str) -> Iterator[Contradiction]:
         if not holds:

@@ -27,7 +27,10 @@ class NeedsExamination(Exception):
 
 
 class Decision(NamedTuple):
-    """response: a JSON value, bytes to send as they are, or None for no content. It waits for the records' commit."""
+    """A response, and the records for whose commit it waits.
+
+    The response is a JSON value, bytes to send as they are, or None for no content.
+    """
 
     response: object
     records: Sequence[Entry] = ()

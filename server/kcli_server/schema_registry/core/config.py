@@ -21,7 +21,7 @@ Value = str | bool | Metadata | RuleSet
 
 @dataclass(frozen=True)
 class Config:
-    """values: those that are set, by their names in records"""
+    """The values of a configuration that are set, by their names in records."""
 
     values: Mapping[str, Value] = field(default_factory=dict)
 

@@ -51,7 +51,7 @@ class Metadata:
 
 @dataclass(frozen=True)
 class Rule:
-    """texts: the fields of `_RULE_TEXTS`; those that are not set are empty"""
+    """A rule of a data contract. `texts` has the fields of `_RULE_TEXTS`; those that are not set are empty."""
 
     texts: Mapping[str, str]
     tags: list[str]
@@ -84,7 +84,7 @@ class Rule:
 
 @dataclass(frozen=True)
 class RuleSet:
-    """rules: for each phase of `_MODES_BY_PHASE`"""
+    """The rules of a schema, for each phase of `_MODES_BY_PHASE`."""
 
     rules: Mapping[str, list[Rule]]
     enable_at: str | None

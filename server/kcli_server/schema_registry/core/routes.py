@@ -57,7 +57,7 @@ class Route(NamedTuple):
 
 
 def find_route(method: str, target: str) -> Route:
-    """target: the path and the query, as in the request. Raises RegistryError."""
+    """The route for a method and a target, which is the path with the query. Raises RegistryError."""
     path, _, query = target.partition("?")
     segments = [unquote(segment) for segment in path.strip("/").split("/")] if path.strip("/") else []
     for pattern, handlers in _PATTERNS:

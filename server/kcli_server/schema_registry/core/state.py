@@ -50,7 +50,7 @@ class RegistryState:
         return [versions[number] for number in sorted(versions) if deleted or not versions[number].deleted]
 
     def version(self, subject: str, number: int, *, deleted: bool = False) -> Version | None:
-        """number: LATEST is the last one that is not deleted."""
+        """A version of a subject, if it exists. LATEST is the last one that is not deleted."""
         if number == LATEST:
             return next(reversed(self.versions(subject)), None)
         version = self._subjects.get(subject, {}).get(number)

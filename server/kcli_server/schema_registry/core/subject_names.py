@@ -37,7 +37,7 @@ def relative_to(parent: str, subject: str) -> str:
 
 
 def is_in_scope(subject: str, scope: str) -> bool:
-    """scope: a subject, or a context (`:.test:`); empty for the default context."""
+    """Whether a subject is in a scope: a subject, a context (`:.test:`), or empty for the default context."""
     context, name = split(scope)
     return subject == scope if name else context_of(subject) == context
 

@@ -19,7 +19,7 @@ class VersionKey(NamedTuple):
 
 
 class Reference(NamedTuple):
-    """name: under which the schema imports the other one"""
+    """The version of a subject that a schema imports under `name`."""
 
     name: str
     subject: str
@@ -77,7 +77,11 @@ class Schema:
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """deleted: softly; it can still be read by its id. timestamp_ms: of its record; None: it is not written yet"""
+    """One version of a subject.
+
+    deleted       whether it is softly deleted; it can still be read by its id
+    timestamp_ms  that of its record, or None if it is not written yet
+    """
 
     subject: str
     version: int

@@ -10,7 +10,10 @@ _BASE64 = re.compile(r"[A-Za-z0-9+/]+=*")
 
 
 class Source(NamedTuple):
-    """imports: name and text of all schemas that it refers to, directly or not; each comes after those that it needs"""
+    """A schema, with the name and the text of all schemas that it refers to, directly or not.
+
+    Each of the `imports` comes after those that it needs.
+    """
 
     type: str
     text: str
@@ -29,7 +32,10 @@ class Style(Enum):
 
 
 class Incompatibility(NamedTuple):
-    """kind: Confluent's name for it. description: `{reader}` and `{writer}` stand for "new" and "old", in any order"""
+    """A reason why two schemas are not compatible, whose `kind` has Confluent's name.
+
+    In the description, `{reader}` and `{writer}` stand for "new" and "old", in either order.
+    """
 
     kind: str
     description: str

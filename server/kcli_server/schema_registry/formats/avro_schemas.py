@@ -107,7 +107,10 @@ class _IndexedRecord(RecordSchema):
 
 
 def _describe(reader: Schema, writer: Schema, messages: set[str], path: str) -> Iterator[Incompatibility]:
-    """messages: the library's, about this pair itself; for a missing default, the name of the field"""
+    """Turn the library's messages about this very pair of schemas into incompatibilities.
+
+    For a missing default, the message is the name of the field.
+    """
     if isinstance(reader, UnionSchema):
         missing = ", ".join(sorted({message.split()[-1].lower() for message in messages}))
         description = f"The {{reader}} schema is missing a type inside a union field at path '{path}'"

@@ -43,7 +43,7 @@ IS_CLOSED = "The {reader} schema has a closed content model, and lacks this part
 
 
 class Conflict(NamedTuple):
-    """path: from the compared constraints to the keyword"""
+    """A conflict at the keyword to which `path` leads from the compared constraints."""
 
     kind: str
     path: tuple[str, ...]
@@ -55,7 +55,7 @@ def _below(path: tuple[str, ...], conflicts: Iterable[Conflict]) -> Iterator[Con
 
 
 class Comparison:
-    """lenient: properties may be added and removed whatever the content model is"""
+    """Compares constraints. If `lenient`, properties may be added and removed whatever the content model is."""
 
     def __init__(self, *, lenient: bool) -> None:
         self._lenient = lenient
@@ -163,7 +163,7 @@ class Comparison:
             yield from self._removed("PROPERTY", replacement, removed)
 
     def _removed(self, part: str, replacement: Constraint, removed: Constraint) -> Iterator[Conflict]:
-        """replacement: what the reader allows in the place of a property or an item that it does not list"""
+        """The conflicts of a property or an item in whose place the reader allows only `replacement`."""
         if conflicts := self.conflicts(replacement, removed):
             if replacement.kind == NOTHING:
                 yield Conflict(f"{part}_REMOVED_FROM_CLOSED_CONTENT_MODEL", (), IS_CLOSED)

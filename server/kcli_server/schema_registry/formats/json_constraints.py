@@ -40,7 +40,11 @@ _WITH_NAMED_SCHEMAS = ("properties", "patternProperties", "dependencies", "depen
 
 
 class Constraint:
-    """kind: a type of JSON, a combination, `enum`, `const`, `not`, `if`, ANYTHING or NOTHING
+    """One demand that a JSON schema makes of a value.
+
+    kind      a type of JSON, a combination, `enum`, `const`, `not`, `if`, ANYTHING or NOTHING
+    keywords  those of the schema that it is a part of
+    branches  those of a combination, without duplicates
 
     keywords: of the schema that it is a part of. branches: of a combination, without duplicates
     """

@@ -47,7 +47,7 @@ def _without_compiling_options(source: Source, style: Style) -> str:
 
 
 def validate(source: Source, *, is_strict: bool) -> None:
-    """source: as it would be stored. Records can be written and read with it only if that text compiles, too."""
+    """Check that the schema also compiles as it would be stored; else no records could be written or read with it."""
     _compile(source)
 
 
