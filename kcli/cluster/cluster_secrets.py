@@ -15,7 +15,10 @@ CERTIFICATE_BEGIN = "-----BEGIN CERTIFICATE-----"
 
 
 def create_secrets(hosts: Collection[str]) -> Secrets:
-    """hosts: names and addresses of the nodes for clients, in addition to those of this machine"""
+    """New certificates and passwords for a cluster.
+
+    `hosts` has the nodes' names and addresses for clients, in addition to those of this machine.
+    """
     authority = certificate_authority.create("kcli cluster")
     names = {*LOOPBACK, socket.gethostname(), *hosts} - {"", "0.0.0.0", "::"}
     key, certificate = certificate_authority.issue(authority, NODE, sorted(names)).split(CERTIFICATE_BEGIN, 1)

@@ -19,7 +19,7 @@ NODE_JAAS_SETTING = f"listener.name.sasl_ssl.{MECHANISM.lower()}.sasl.jaas.confi
 
 
 class Secrets(NamedTuple):
-    """authority, key, certificate: PEM texts. passwords: by user"""
+    """The authority, the key and the certificate of a cluster as PEM texts, and the password of each user."""
 
     authority: str
     key: str

@@ -121,7 +121,10 @@ def summary(
 
 
 def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: str) -> dict[str, object]:
-    """partition: the network partition in force, as `kcli cluster partition` reads it; empty: none"""
+    """The status of a cluster as JSON data.
+
+    `partition` is the network partition in force, as `kcli cluster partition` reads it, or empty.
+    """
     registry_urls = node_settings.registry_urls([row.node for row in rows])
     return {
         "directory": path,

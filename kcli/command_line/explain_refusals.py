@@ -50,7 +50,10 @@ class RefusalListener:
         self._rights.on_response(api, response, lambda: protocol.decode_request(api, version, b"".join(request)))
 
     def lines(self, *, failed: bool) -> Iterator[str]:
-        """failed: whether the command has failed. If not, refusals for internal topics did not matter to it."""
+        """The lines about missing rights.
+
+        Unless the command has `failed`, refusals for internal topics are left out.
+        """
         if self._settings is None:
             return  # no broker was reached
         missing = [right for right in self._rights.missing if failed or right.name not in INTERNAL_TOPICS]

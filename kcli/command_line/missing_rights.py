@@ -93,7 +93,7 @@ class MissingRights:
         self.missing: dict[MissingRight, None] = {}
 
     def on_response(self, api_key: int, response: Any, read_request: Callable[[], Any]) -> None:
-        """read_request: decodes the request, which is seldom needed."""
+        """Note the refusals in a response. `read_request` decodes the request, which is seldom needed."""
         if api_key == METADATA:
             self._topic_names |= {topic.topic_id: topic.name for topic in response.topics if topic.name}
             self._requested_topics |= {topic.name: None for topic in read_request().topics or () if topic.name}
@@ -105,7 +105,10 @@ class MissingRights:
                 self.missing[right] = None
 
     def _rights(self, api_key: int, kind: str, messages: tuple[Any, ...]) -> Iterator[MissingRight]:
-        """messages: the part of the response with the error code, the parts around it, and the request."""
+        """The rights whose lack explains a refusal.
+
+        `messages` has the part of the response with the error code, the parts around it, and the request.
+        """
         if kind == "CLUSTER":
             if api_key == INIT_PRODUCER_ID and self._purpose == "WRITE" and self._requested_topics:
                 # The right to write to a topic includes IDEMPOTENT_WRITE.

@@ -82,7 +82,7 @@ def text(
 
 
 def finding_lines(finding: Finding, cluster_options: Sequence[str], columns: int | None = None) -> list[str]:
-    """columns: the width of the terminal; None: the lines are not wrapped"""
+    """The lines of a finding, wrapped to the width of the terminal unless `columns` is None."""
     message = format_message(finding.message, finding.facts)
     lines = wrap_sentence(f"{finding.severity:{len(INDENT) - 2}}  {finding.check}: {message}", columns, INDENT)
     if finding.advice:

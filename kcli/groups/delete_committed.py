@@ -29,7 +29,7 @@ def partitions_of_topics(admin: Admin, topics: Iterable[str]) -> tuple[tuple[Top
 def delete_offsets(
     admin: Admin, name: str, partitions: Sequence[TopicPartition], missing: Mapping[str, Refused]
 ) -> Report:
-    """missing: topics that do not exist"""
+    """Delete the committed offsets of a group. `missing` has the topics that do not exist."""
     committed = lookup.committed_offsets(admin, [name], {})[name]
     answers: dict[TopicPartition, Refused | None] = dict.fromkeys(partitions)
     group_error = None

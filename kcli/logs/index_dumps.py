@@ -26,7 +26,11 @@ Pairs = dict[str, list[tuple[int, int]]]  # by file
 
 
 class DumpMode(NamedTuple):
-    """sanity: only check what a broker checks at its start; verify: check the entries, and do not print them."""
+    """What is done with an index instead of printing it.
+
+    sanity  check only what a broker checks at its start
+    verify  check the entries
+    """
 
     sanity: bool
     verify: bool

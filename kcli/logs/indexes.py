@@ -25,14 +25,14 @@ OFFSET_BYTES, TIME_BYTES, TXN_BYTES = _OFFSET.size, _TIME.size, _TXN.size
 
 
 class OffsetEntry(NamedTuple):
-    """`offset`: the last offset of the batch at `position`."""
+    """The last offset of the batch at `position`."""
 
     offset: int
     position: int
 
 
 class TimeEntry(NamedTuple):
-    """`offset`: the last offset of the batch with the largest timestamp so far."""
+    """The largest timestamp so far, and the last offset of the batch that has it."""
 
     timestamp_ms: int
     offset: int

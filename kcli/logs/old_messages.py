@@ -21,7 +21,7 @@ MIN_SIZE = 26  # of a message without key and value
 
 
 class OldMessage(NamedTuple):
-    """`data`: the message, preceded by its offset and length."""
+    """A message in format 0 or 1. In `data`, its offset and length precede it."""
 
     data: bytes
     offset: int
@@ -48,7 +48,7 @@ class OldMessage(NamedTuple):
 
 
 def read_message(data: bytes) -> OldMessage:
-    """Raises Unreadable."""
+    """Read the header of a message in format 0 or 1. Raises UnreadableBatch."""
     if len(data) < _FRONT.size:
         raise UnreadableBatch(f"A message of {len(data)} bytes is too short")
     offset, _, crc, magic, attributes = _FRONT.unpack_from(data)

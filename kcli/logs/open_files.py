@@ -10,7 +10,7 @@ from kcli.logs.batches import Read
 
 
 class OpenFile(NamedTuple):
-    """`size`: when it was opened; a broker may continue to write."""
+    """A file, and its size when it was opened; a broker may continue to write."""
 
     path: str
     size: int

@@ -16,7 +16,7 @@ DEPTH = 3  # levels of folders below --dir: the cluster, its nodes, their data
 
 
 class Segment(NamedTuple):
-    """`base`: its first offset, which is its name. `stem`: the path of its files without their suffixes."""
+    """A segment, whose name is its first offset `base`. `stem` is the path of its files without their suffixes."""
 
     base: int
     stem: str

@@ -15,7 +15,12 @@ from kcli_protocol.records.batch import CODEC_MASK, CODECS, MAGIC, Header
 
 
 class TextOptions(NamedTuple):
-    """deep: print records, too; metadata: print their metadata; contents: the format of keys and values, or None."""
+    """What is printed of a segment.
+
+    deep      whether records are printed, too
+    metadata  whether their metadata is printed
+    contents  the format of keys and values, or None
+    """
 
     deep: bool
     metadata: bool

@@ -32,7 +32,7 @@ MAX_LINES = 20  # of a failure
 
 
 class Result(NamedTuple):
-    """made: the changes that the cluster has accepted. failures: why the run has stopped; empty if it is done"""
+    """The changes that the cluster has accepted, and why the run has stopped; no `failures` if it is done."""
 
     made: tuple[Change, ...] = ()
     failures: tuple[str, ...] = ()
@@ -47,7 +47,7 @@ class Execution:
         self._stop_requests = StopRequests()
 
     def run(self, credentials: Credentials, expected: Edits) -> Result:
-        """expected: what has to be in the cluster at the end, besides the results of the plan's changes"""
+        """Carry out the plan. `expected` has to be in the cluster at the end, besides the results of its changes."""
         failures, exit_code, outcome = tuple[str, ...](), SUCCESS, journal.STOPPED
         try:
             with self._stop_requests:
@@ -72,7 +72,7 @@ class Execution:
         replicas.clear_throttles(self._admin, undo.moved_topics(self._recorder.record))
 
     def _apply(self, batch: Sequence[Change], credentials: Credentials, progress: str) -> None:
-        """Raises Failure, Stopped."""
+        """Make a batch of changes, unless somebody else has changed their resources. Raises Failure, Stopped."""
         state = read_state(self._admin, [change.resource for change in batch])
         changes, conflicts = diff.still_to_do(batch, self._plan.seen, state)
         conflicts += self._no_longer_empty(changes)

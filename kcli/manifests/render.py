@@ -167,7 +167,7 @@ def refused(plan: Plan) -> tuple[str, ...]:
 
 
 def progress(step: Step, number: int, total: int) -> str:
-    """number: of the batch that begins, from 1 to `total`"""
+    """The line for the batch that begins, whose `number` is from 1 to `total`."""
     return f"[{number}/{total}] {ACTIVITIES[step]}"
 
 

@@ -27,7 +27,7 @@ class Undelivered(Exception):
 
 
 class AlertReceiver(NamedTuple):
-    """`name`: for messages. `document`: the text that the program reads for an alert."""
+    """A program that delivers alerts, with its name for messages. `document` makes the text that it reads."""
 
     name: str
     program: Sequence[str]

@@ -33,7 +33,10 @@ class AlertRule(NamedTuple):
 
 
 class Alert(NamedTuple):
-    """`about`: a group, topic or disk; empty for the whole cluster. `lasting`: that of its rule."""
+    """An alert `about` a group, a topic or a disk, or about the whole cluster if that is empty.
+
+    `lasting` is that of its rule.
+    """
 
     when: str
     about: str = ""

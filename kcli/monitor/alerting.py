@@ -20,7 +20,7 @@ MAX_SENT = 100  # sent alerts that the page shows
 
 
 class MailSettings(NamedTuple):
-    """`server`: host:port of a mail server that needs no login."""
+    """Where alerts are mailed. `server` is host:port of a mail server that needs no login."""
 
     server: str
     sender: str

@@ -15,7 +15,7 @@ Row = dict[str, Any]
 
 
 class AuditedCommand(NamedTuple):
-    """id: the same in all lines about one command. user, address: who has sent the request, and from where"""
+    """A command, who has sent its request, and from where. The id is the same in all lines about one command."""
 
     id: str
     user: str

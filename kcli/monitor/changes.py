@@ -13,7 +13,7 @@ Changes = list[tuple[str, str]]  # tone and text of each
 
 
 class ClusterChange(NamedTuple):
-    """`tone`: GOOD, NEUTRAL or BAD. The same change of many partitions is one change."""
+    """A change whose `tone` is GOOD, NEUTRAL or BAD. The same change of many partitions is one change."""
 
     at_ms: int
     tone: str

@@ -26,7 +26,10 @@ class TooManyCommands(Failure):
 
 
 class ChangeStatus(NamedTuple):
-    """undo: the fields of the form that reverts the change; None: there is nothing that can be undone"""
+    """How far a change has come.
+
+    `undo` has the fields of the form that reverts it, or is None if nothing can be undone.
+    """
 
     state: str
     output: str

@@ -176,7 +176,7 @@ def quorum(quorum: Quorum | None) -> Row | None:
 
 
 def alerts(rules: Iterable[AlertRule], active: Mapping[Alert, ActiveAlert], sent: Sequence[AlertNews]) -> Row:
-    """sent: the newest last."""
+    """The rules, the active alerts, and the alerts that were sent, of which `sent` has the newest last."""
     return {
         "rules": [rule._asdict() for rule in rules],
         "standing": [
@@ -278,7 +278,7 @@ def topic_details(topic: Topic, state: ClusterState, earlier: Sample, cluster_op
 
 
 def group_row(group: GroupLag, earlier: Sample) -> Row:
-    """earlier: a sample from a while ago, which shows the trend."""
+    """The row of a group. The `earlier` sample, from a while ago, shows the trend."""
     earlier_lag = earlier.get(Series(samples.GROUP, group.group, samples.LAG))
     return {
         **lag_render.group_data(group),

@@ -27,7 +27,7 @@ class TooManyPasswordChecks(Exception):
 
 
 class User(NamedTuple):
-    """name: as it was typed with the password. role: None if the password has none"""
+    """The name that was typed with a password, and the role of that password if it has one."""
 
     name: str
     role: str | None

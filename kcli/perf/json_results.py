@@ -100,7 +100,7 @@ def latency_result(run: LatencyResult, options: Mapping[str, Any], client: Mappi
 
 
 def producer_result(run: ProducerResult, options: Mapping[str, Any], client: Mapping[str, str]) -> dict[str, Any]:
-    """`options`: those of the run; `client`: the producer's settings."""
+    """The JSON result of a run with these options, whose producer had the settings `client`."""
     stats = run.stats
     return {
         "tool": "producer-perf-test",
@@ -123,7 +123,7 @@ def producer_result(run: ProducerResult, options: Mapping[str, Any], client: Map
 
 
 def consumer_result(run: ConsumerResult, options: Mapping[str, Any], client: Mapping[str, str]) -> dict[str, Any]:
-    """`options`: those of the run; `client`: the consumer's settings."""
+    """The JSON result of a run with these options, whose consumer had the settings `client`."""
     return {
         "tool": "consumer-perf-test",
         **machine_data(),
@@ -141,7 +141,7 @@ def consumer_result(run: ConsumerResult, options: Mapping[str, Any], client: Map
 def share_consumer_result(
     run: ShareConsumersResult, options: Mapping[str, Any], client: Mapping[str, str]
 ) -> dict[str, Any]:
-    """`options`: those of the run; `client`: the settings of its consumers."""
+    """The JSON result of a run with these options, whose consumers had the settings `client`."""
     records, size = (
         sum(consumer.records for consumer in run.consumers),
         sum(consumer.bytes for consumer in run.consumers),

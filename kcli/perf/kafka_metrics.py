@@ -181,7 +181,7 @@ def _all(
     elapsed_ms: float,
     started_ms: int,
 ) -> Mapping[str, float | str]:
-    """`lists`: for each kind of scope, the name of a group and its metrics."""
+    """All metrics by Kafka's names. For each kind of scope, `groups` has the name of a group and its metrics."""
     client_tag = f"client-id={client['client.id']}"
     metrics: dict[str, float | str] = {
         f"app-info:start-time-ms:{{{client_tag}}}": str(started_ms),

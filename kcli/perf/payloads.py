@@ -31,7 +31,7 @@ Values = Callable[[int, int], list[bytes]]  # (index of the first record, count)
 
 
 class Payloads(NamedTuple):
-    """`size`: of each value, if all are equal; `largest`: the maximum size of a value.
+    """The values of a run's records, the size of each if all are equal, and the largest size.
 
     keys  the keys of the same records, called after `values`; None: they have none
     """

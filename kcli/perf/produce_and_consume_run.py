@@ -32,7 +32,12 @@ QUIET_MS = 10_000.0  # how long to wait for missing records
 
 
 class ProduceAndConsumeResult(NamedTuple):
-    """`written`: acknowledged records; `read`: the end-to-end latencies; `foreign`: records from other producers."""
+    """The result of a run.
+
+    written  the acknowledged records
+    read     the end-to-end latencies
+    foreign  the records from other producers
+    """
 
     written: RunStats
     read: Latencies

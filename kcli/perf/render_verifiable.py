@@ -57,7 +57,10 @@ def partitions(timestamp_ms: int, name: str, keys: Iterable[TopicPartition]) -> 
 
 
 def consumed(timestamp_ms: int, count: int, offsets: Mapping[TopicPartition, tuple[int, int, int]]) -> bytes:
-    """`count`: the polled records; `offsets`: the number of used ones, the first and the last offset, by partition."""
+    """The event for `count` polled records.
+
+    For each partition, `offsets` has the number of used records, and their first and last offset.
+    """
     rows = [
         {"topic": topic, "partition": partition, "count": used, "minOffset": first, "maxOffset": last}
         for (topic, partition), (used, first, last) in offsets.items()

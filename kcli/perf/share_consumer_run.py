@@ -42,7 +42,11 @@ class ShareConsumerResult(NamedTuple):
 
 
 class ShareConsumersResult(NamedTuple):
-    """`timed_out`: no records came for too long. `stopped`: what ended the run early."""
+    """The result of a run.
+
+    timed_out  whether no records came for too long
+    stopped    what ended the run early
+    """
 
     consumers: tuple[ShareConsumerResult, ...]
     elapsed_ms: float

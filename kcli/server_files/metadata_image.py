@@ -34,7 +34,10 @@ FOLDER = file_names.folder(METADATA_TOPIC, 0)
 
 
 class LoadedImage(NamedTuple):
-    """unsaid: the brokers that have not said whether any directory is cordoned, as those before Kafka 4.3."""
+    """An image, and the troubles in reading it.
+
+    `unsaid` has the brokers that have not said whether any directory is cordoned, as those before Kafka 4.3.
+    """
 
     image: Image
     troubles: tuple[str, ...]

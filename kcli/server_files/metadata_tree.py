@@ -33,7 +33,7 @@ LATEST_S = 253_402_300_799  # the end of the year 9999, which is as far as dates
 
 
 def image_tree(image: Image, unsaid: Collection[int] = ()) -> MetadataDirectory:
-    """unsaid: the brokers that have not said whether any directory is cordoned"""
+    """An image as a tree. `unsaid` has the brokers that have not said whether any directory is cordoned."""
     return _static({"image": _image(image, unsaid), "local": _static({"version": KAFKA_VERSION, "commitId": COMMIT})})
 
 

@@ -37,7 +37,7 @@ def formatting(kind: str, directory: str, release: str) -> str:
 def formatted_data(
     rows: Sequence[tuple[str, str, str]], unreadable: Sequence[str], cluster_id: str, levels: Sequence[FeatureLevel]
 ) -> object:
-    """rows: (directory, kind, directory id)."""
+    """The result of formatting as JSON data. Each row has a directory, its kind and its id."""
     return {
         "clusterId": cluster_id,
         "features": {feature.name: feature.level for feature in levels},

@@ -236,7 +236,7 @@ class BrokerConnections:
             self._connections.pop(ANY).close()
 
     def _open(self, address: Address, deadline: float, broker: int | None) -> BlockingConnection:
-        """broker: the one that the metadata has at this address; None: it is an address of the user"""
+        """Open a connection to the `broker` that the metadata has at this address; None for an address of the user."""
         timeout = max(0.001, min(self._connect_ms / 1000, deadline - self.clock()))
         connection = BlockingConnection(
             address, self._connection.settings, timeout, self._request_timeout_s(deadline), self.ports

@@ -25,7 +25,7 @@ ADDRESS, CHOSEN = "KCLI_BOOTSTRAP_SERVER", "KCLI_CONTEXT"  # variables
 
 
 class Contexts(NamedTuple):
-    """`named`: the settings of each context, which are those of KEYS that are set."""
+    """The name of the current context, and for each context those settings of KEYS that are set."""
 
     current: str | None
     named: dict[str, dict[str, str]]

@@ -349,7 +349,10 @@ class Fetcher:
         questions: Mapping[TopicPartition, tuple[_PartitionState, LogPosition, int]],
         ends: Mapping[TopicPartition, EpochEnd],
     ) -> None:
-        """questions: each partition's state, the position that was asked about, and the epoch of its leader"""
+        """Handle the leaders' answers about where epochs end.
+
+        `questions` has each partition's state, the position that was asked about, and the epoch of its leader.
+        """
         for key, end in ends.items():
             state, position, leader_epoch = questions[key]
             state.wait_until_ms = 0

@@ -15,7 +15,7 @@ class VisibleBatches:
     """Filters the batches of one partition in one response, which must be passed in order."""
 
     def __init__(self, aborted: Iterable[tuple[int, int]]) -> None:
-        """`aborted`: (producer id, first offset)."""
+        """`aborted` has the producer id and the first offset of each aborted transaction."""
         self._aborted = deque(sorted(aborted, key=lambda row: row[1]))
         self._aborted_producers: set[int] = set()
 

@@ -22,7 +22,7 @@ class Broker(NamedTuple):
 
 
 class Cluster(NamedTuple):
-    """controller: a broker that accepts requests for the controller; None if there is none"""
+    """A cluster's id and brokers. `controller` is a broker that accepts requests for the controller, if any does."""
 
     id: str | None
     controller: int | None
@@ -30,7 +30,10 @@ class Cluster(NamedTuple):
 
 
 class Partition(NamedTuple):
-    """leader: None if there is none. elr, last_known_elr: None if the broker is too old to report them"""
+    """The leader of a partition, if it has one, and its replicas.
+
+    `elr` and `last_known_elr` are None if the broker is too old to report them.
+    """
 
     id: int
     leader: int | None
@@ -43,7 +46,7 @@ class Partition(NamedTuple):
 
 
 class Topic(NamedTuple):
-    """partitions: sorted by id. id: ZERO_ID if the broker does not support topic ids"""
+    """A topic with its partitions in the order of their ids. Its id is ZERO_ID if the broker has no topic ids."""
 
     name: str
     id: str

@@ -47,7 +47,7 @@ class ResourcePattern(NamedTuple):
 
 
 class AclEntry(NamedTuple):
-    """permission: ALLOW or DENY. host: an address, or EVERY"""
+    """Who may do what, or may not. The permission is ALLOW or DENY, and the host is an address or EVERY."""
 
     principal: str
     host: str

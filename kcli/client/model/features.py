@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 
 class Feature(NamedTuple):
-    """lowest, highest: the levels that the broker supports. level: the cluster's level; 0 if the feature is off"""
+    """The range of a feature's levels that the broker supports, and the cluster's level, which is 0 if it is off."""
 
     name: str
     lowest: int
@@ -13,7 +13,7 @@ class Feature(NamedTuple):
 
 
 class Features(NamedTuple):
-    """epoch: grows with each change of a feature level; None: there has been no change"""
+    """The features of a cluster. `epoch` grows with each change of a level, and is None before the first."""
 
     features: tuple[Feature, ...]
     epoch: int | None

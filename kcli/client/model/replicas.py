@@ -42,7 +42,10 @@ class BatchDifference(NamedTuple):
 
 
 class BatchComparison(NamedTuple):
-    """next_offset: where to continue; None: the replicas have no more batches in common"""
+    """The differences so far, and where to continue.
+
+    `next_offset` is None if the replicas have no more batches in common.
+    """
 
     next_offset: int | None
     differences: tuple[BatchDifference, ...]

@@ -4,7 +4,11 @@ from typing import NamedTuple
 
 
 class DelegationToken(NamedTuple):
-    """hmac: the secret in base64, used as the SCRAM password. latest_ms: the token cannot be renewed beyond it"""
+    """A delegation token.
+
+    hmac       the secret in base64, used as the SCRAM password
+    latest_ms  the time beyond which the token cannot be renewed
+    """
 
     id: str
     hmac: str

@@ -168,7 +168,10 @@ class ProducerSettings(NamedTuple):
 
     @classmethod
     def of(cls, texts: Mapping[str, str], *, transactions: bool = False) -> Self:
-        """`transactions`: whether this tool supports a transactional.id. Raises Failure."""
+        """Read the settings of a producer.
+
+        `transactions` says whether this tool supports a transactional.id. Raises Failure.
+        """
         refuse_unsupported(texts)
         properties, d = TypedSettings(texts), cls()
         if texts.get("transactional.id") is not None and not transactions:

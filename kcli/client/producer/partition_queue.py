@@ -78,7 +78,7 @@ class Outcome(Enum):
 
 
 class BufferUse:
-    """`held_bytes`: in closed batches of a producer that are not in a log yet; `delivered_bytes`: in those that are."""
+    """The bytes of a producer's closed batches, which are held until they are in a log, and then delivered."""
 
     __slots__ = ("delivered_bytes", "held_bytes")
 

@@ -51,7 +51,7 @@ class FailedRecords(NamedTuple):
 
 
 class Sender:
-    """`offsets`: whether delivered batches are reported with their offsets."""
+    """Sends a producer's batches. With `offsets`, delivered batches are reported with their offsets."""
 
     def __init__(
         self,

@@ -17,7 +17,7 @@ SUGGESTED = ("topics", "groups", "client-metrics")  # entities whose names may b
 
 
 def describe(admin: Admin, entities: ConfigEntities, *, every: bool, controllers: bool) -> Report:
-    """controllers: whether the command is connected to controllers"""
+    """Describe quotas or settings. `controllers` says whether the command is connected to controllers."""
     if entities.has_quotas:
         return _describe_quotas(admin, entities)
     return _describe_settings(admin, entities, every=every, controllers=controllers)

@@ -14,7 +14,10 @@ KINDS = {USER: "user-principal", CLIENT: "client-id", IP: "ip"}
 
 
 def heading(kind: str, name: str, *, every: bool) -> str:
-    """kind: a value of --entity-type. every: whether settings with default values are included"""
+    """The line above the settings of an entity, whose `kind` is a value of --entity-type.
+
+    `every` says whether settings with default values are included.
+    """
     if not name:
         return f"Default configs for {kind} in the cluster are:\n"
     return f"{'All' if every else 'Dynamic'} configs for {kind[:-1]} {name} are:\n"

@@ -19,7 +19,7 @@ NOT_TOPIC_SETTINGS = ("topic", "partitions", "replication.factor")
 
 
 class InternalTopic(NamedTuple):
-    """notes: the lines about settings of the worker that do not apply to this topic"""
+    """A topic to create, and lines about those settings of the worker that do not apply to it."""
 
     topic: NewTopic
     notes: tuple[str, ...]

@@ -34,7 +34,7 @@ class GroupPrinter(Printer, GroupListener):
         check: Callable[[], None],
         now_ms: Callable[[], float],
     ) -> None:
-        """check: raises Stopped when the run has to end"""
+        """`check` raises Stopped when the run has to end."""
         super().__init__(formatter, record_filter, remaining, skip=skip)
         self._out = out
         self._check = check

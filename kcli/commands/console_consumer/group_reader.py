@@ -30,7 +30,7 @@ class MemberReader(TaskReader):
         check: Callable[[], None],
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
-        """check: raises Stopped when the run has to end"""
+        """`check` raises Stopped when the run has to end."""
         super().__init__(task, network)
         self._out = out
         self._check = check

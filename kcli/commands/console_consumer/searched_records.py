@@ -30,7 +30,10 @@ class Coverage(NamedTuple):
 
 
 class SearchedRecords:
-    """hidden_matches: how many records match in a part that is not printed, by the name of that part"""
+    """Counts the records of a search.
+
+    `hidden_matches` has how many match in a part that is not printed, by the name of that part.
+    """
 
     def __init__(self) -> None:
         self.hidden_matches = Counter[str]()

@@ -29,7 +29,7 @@ _KEY_FORMATS = {"StringSerializer": "text", "IntegerSerializer": "int", "LongSer
 
 
 class ConfluentReader:
-    """schema_type: that of the script; properties: those of the reader, with the topic"""
+    """Reads lines as Confluent's script for this type of schema does. The properties include the topic."""
 
     def __init__(self, schema_type: str, properties: Mapping[str, str], registry: RegistryClient) -> None:
         self._schema_type, self._properties, self._registry = schema_type, properties, registry

@@ -19,7 +19,10 @@ LOW_BITS = 0xFFFFFFFF
 
 
 def compare(sent: Sequence[Batch], stored: Sequence[tuple[int, FetchedBatch]]) -> Comparison:
-    """stored: each batch with the index of its first record among those that were sent"""
+    """Compare the checksums of what was sent and what is stored.
+
+    Each stored batch comes with the index of its first record among those that were sent.
+    """
     records = different = source_sum = target_sum = 0
     for count, source_crc, target_crc in _checksums(sent, stored):
         records += count

@@ -41,7 +41,11 @@ class CopiesDiffer(Failure):
 
 
 class CopyTask(NamedTuple):
-    """rate: the most bytes a second; verify: whether to read back what was written"""
+    """What to copy, and how.
+
+    rate    the most bytes a second
+    verify  whether to read back what was written
+    """
 
     routes: Mapping[str, Route]
     filter: RecordFilter
@@ -129,7 +133,7 @@ class Copier:
         ranges: Sequence[OffsetRange],
         damaged: list[tuple[FetchedBatch, Corrupt]],
     ) -> Packed:
-        """damaged: the reader's list of batches with a wrong CRC, which is emptied"""
+        """Pack batches for the target. `damaged` is the reader's list of batches with a wrong CRC, and is emptied."""
         packed = packing.pack(batches, routes, self._task.filter, self._task.translate)
         ends = {part.key: part.end for part in ranges}
         for batch, damage in damaged:

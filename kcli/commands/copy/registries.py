@@ -26,7 +26,7 @@ class SchemasDiffer(Setup):
 
 
 class _SourceSchema(NamedTuple):
-    """subject, version: where the source has it, without the context; None and 0 if that is unknown"""
+    """A schema, and its subject (without the context) and version at the source; None and 0 if those are unknown."""
 
     schema: Schema
     subject: str | None

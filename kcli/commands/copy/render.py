@@ -262,7 +262,7 @@ def _left_line(left: LeftRecords) -> str:
 
 
 def data(plan: CopyPlan, result: CopyResult | None) -> dict[str, object]:
-    """result: None for a dry run"""
+    """The plan and the result of a copy as JSON data. A dry run has no result."""
     new_topics = {topic.name for topic in plan.new_topics}
     return {
         "dryRun": result is None,

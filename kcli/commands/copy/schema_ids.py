@@ -16,7 +16,7 @@ class SchemaUse(NamedTuple):
 
 
 class Registered(NamedTuple):
-    """guid: None if the registry has no GUIDs"""
+    """The id of a registered schema, and its GUID if the registry has GUIDs."""
 
     id: int
     guid: str | None

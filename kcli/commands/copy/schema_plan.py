@@ -26,7 +26,11 @@ LAST_OFFSETS = 10
 
 
 class SchemaRequest(NamedTuple):
-    """registers: --schemas was given. new_filter makes the copy's filter with a decoder."""
+    """What a copy is asked to do about schemas.
+
+    registers   whether --schemas was given
+    new_filter  makes the copy's filter with a decoder
+    """
 
     source: NamedCluster
     target: NamedCluster

@@ -30,7 +30,7 @@ Place = tuple[str | None, int | None, int | None]
 
 
 class OriginSettings(NamedTuple):
-    """max_bytes: of a batch; None: unknown"""
+    """Whether a topic is compacted, and the size of its largest batch if that is known."""
 
     is_compacted: bool = False
     max_bytes: int | None = None

@@ -144,7 +144,7 @@ def _requested_levels(
 def _change(
     admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, dry_run: bool, undoes: str | None = None
 ) -> Report:
-    """mode: upgrade, downgrade or unsafe"""
+    """Set the levels of features. `mode` is upgrade, downgrade or unsafe."""
     features = admin.describe_features().features
     current = {feature.name: feature.level for feature in features}
     former = {name: current[name] for name in levels if name in current}

@@ -230,7 +230,7 @@ def _prepare_all(sessions: Sessions, changes: PlannedChanges, hosts: Sequence[Ho
 
 
 def _prepare(sessions: Sessions, host: Host, changes: PlannedChanges, archives: str, subfolder: str) -> None:
-    """archives: the folder with the packed programs. Raises Failure."""
+    """Prepare a host for its change. `archives` is the folder with the packed programs. Raises Failure."""
     cluster, change, session = sessions.cluster, changes.by_host[host.name], sessions.on(host)
     home = cluster.directory
     if change.install:

@@ -61,7 +61,7 @@ class DescriptionChange:
     """A change of the description that is written later. Whether it is possible is checked at once."""
 
     def __init__(self, path: str, document: dict[str, Any]) -> None:
-        """document: the new content. Raises Failure."""
+        """Prepare to give the file the content `document`. Raises Failure."""
         documents.check(document, "hosts", path)
         self._path = os.path.realpath(path)
         with open(self._path, "rb") as file:

@@ -162,7 +162,7 @@ class HostState(NamedTuple):
 
 
 class HostFindings(NamedTuple):
-    """wrong: problems that prevent changes to the cluster. notes: less important ones"""
+    """The problems of a host. What is `wrong` prevents changes to the cluster; the `notes` do not."""
 
     wrong: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()

@@ -23,7 +23,7 @@ class Exit(Exception):
 
 
 class Session:
-    """typed: whether the shell is interactive; width: of the screen, 0 without one"""
+    """A shell, which is `typed` if it is interactive. `width` returns that of the screen, or 0 without one."""
 
     def __init__(self, root: MetadataDirectory, *, typed: bool = False, width: Callable[[], int] = lambda: 0) -> None:
         self.root = root

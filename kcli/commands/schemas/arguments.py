@@ -25,7 +25,7 @@ Readable = RegistryClient | FolderReader
 
 
 class SchemaFile(NamedTuple):
-    """type: None: it follows from the file. references: as they were typed"""
+    """A schema file with its references as they were typed. If `type` is None, it follows from the file."""
 
     path: str
     type: str | None
@@ -112,7 +112,7 @@ def schema_file(*, required: bool = True) -> options.Decorator:
 
 
 def load(registry: Readable, subject: str, file: SchemaFile, latest: SchemaVersion | None) -> Schema:
-    """latest: of the subject that the schema is for. Raises Failure."""
+    """Read a schema from its file. `latest` is the latest version of the subject that it is for. Raises Failure."""
     try:
         text = read_schema_file("/dev/stdin" if file.path == "-" else file.path)
     except InvalidSchema as error:

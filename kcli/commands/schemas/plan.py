@@ -23,7 +23,7 @@ _TYPES_OF_ONE_FORMAT = {
 
 
 class Deletion(NamedTuple):
-    """active: the versions that are not deleted yet; hidden: those that are deleted softly, and are to go for good"""
+    """The versions to delete: the `active` ones, and the `hidden` ones, which are softly deleted already."""
 
     active: list[int]
     hidden: list[int]
@@ -83,7 +83,7 @@ def used_references(previous: Schema, text: str) -> list[Reference]:
 
 
 def matching(subjects: Collection[str], pattern: str | None) -> list[str]:
-    """pattern: a part of the name, or the whole name with * and ?"""
+    """The subjects that match a pattern, which is a part of the name, or the whole name with * and ?."""
     if pattern is not None and ("*" in pattern or "?" in pattern):
         return sorted(subject for subject in subjects if fnmatchcase(subject, pattern))
     return sorted(subject for subject in subjects if (pattern or "") in subject)
@@ -106,7 +106,10 @@ def version_before(subject: str, versions: Sequence[int], version: int) -> int:
 def deletion(
     subject: str, active: Sequence[int], existing: Sequence[int], version: int | str | None, *, permanent: bool
 ) -> Deletion:
-    """existing: with the softly deleted versions. version: None: all. Raises Setup: there is nothing to delete."""
+    """Plan the deletion of one version, or of all if `version` is None.
+
+    `existing` includes the softly deleted versions. Raises Setup if there is nothing to delete.
+    """
     if version == LATEST and not active:
         raise Setup(f"{subject} has no latest version: all were deleted", "Name the version by its number.")
     chosen = existing if version is None else [max(active) if version == LATEST else int(version)]

@@ -24,7 +24,10 @@ _CONTEXT = ("{oldSchema", "{validateFields", "{compatibility")
 
 
 class SubjectRow(NamedTuple):
-    """latest, compatibility: None: the subject is deleted, or `failure` says why they are unknown"""
+    """A subject in the list.
+
+    `latest` and `compatibility` are None if it is deleted, or `failure` says why they are unknown.
+    """
 
     subject: str
     is_deleted: bool = False
@@ -129,7 +132,7 @@ def version(shown: SchemaVersion, versions: Sequence[int], compatibility: str | 
 def schema_of_id(
     name: int | str, schema: Schema, users: Sequence[tuple[str, int]] | None, *, with_heading: bool
 ) -> Report:
-    """name: the id or the GUID. users: the subjects and versions that have it; None: they are not known"""
+    """Show the schema with this id or GUID, and the subjects and versions that have it, if they are known."""
     places = ", ".join(f"{subject} version {number}" for subject, number in users or ())
     heading = f"Schema {name}: {schema.type}" + (f"; {places}" if places else "")
     data = {

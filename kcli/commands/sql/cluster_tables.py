@@ -14,7 +14,11 @@ Rows = Iterator[tuple[object, ...]]
 
 
 class ClusterTable(NamedTuple):
-    """columns: as in CREATE TABLE. read: returns the rows, and adds what it cannot read to its second argument"""
+    """A table about the cluster.
+
+    columns  as in CREATE TABLE
+    read     returns the rows, and adds what it cannot read to its second argument
+    """
 
     columns: str
     read: Callable[[Admin, Failed], Rows]

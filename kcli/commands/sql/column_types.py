@@ -74,7 +74,7 @@ class TypeChooser:
         self.warnings: list[str] = []
 
     def of_documents(self, declared: Declared, fields: Collection[str] | None) -> str:
-        """fields: those that the statement uses; None: all. Raises Failure."""
+        """The column type for the `fields` that the statement uses, or for all if that is None. Raises Failure."""
         # Finding the structure of some fields is several times as fast as finding that of all.
         observed: Structure = {name: self._values.structure((name,)) for name in fields or ()}
         assert isinstance(observed, dict)
@@ -102,7 +102,7 @@ class TypeChooser:
         around: Sequence[Fields] = (),
         used_fields: Collection[str] | None = None,
     ) -> str:
-        """around: the records that contain this value"""
+        """The type of the value at a path. `around` has the records that contain it."""
         records = [other for other in declared if isinstance(other, Fields)]
         maps = [other for other in declared if isinstance(other, Entries) and not self._typing.is_plain]
         if observed == JSON and (records or maps):
@@ -226,7 +226,10 @@ class TypeChooser:
         return DOUBLE
 
     def _time(self, path: Path, sql_type: str, *, is_optional: bool = False) -> str:
-        """is_optional: a schema also allows other texts"""
+        """The type for a text that a schema declares as a time.
+
+        It `is_optional` if a schema also allows other texts.
+        """
         if self._typing.is_plain or self._is_used(self._typing.usage.as_text, path):
             return TEXT
         misfits = self._values.misfits(path, sql_type)

@@ -73,7 +73,11 @@ _JSON_FORMATS = {"date-time": "TIMESTAMPTZ", "date": "DATE"}
 
 
 def of_avro(text: str, references: Iterable[str] = ()) -> Declared:
-    """references: the texts of schemas whose types it uses, each after those that it uses. Raises InvalidSchema."""
+    """The types that an Avro schema declares.
+
+    `references` has the texts of the schemas whose types it uses, each after those that it uses itself. Raises
+    InvalidSchema.
+    """
     named: dict[str, Declared] = {}
     try:
         return [_avro_type(json.loads(schema), "", named) for schema in (*references, text)][-1]
@@ -166,7 +170,10 @@ def _protobuf_item(member: "FieldDescriptor", named: dict[str, Declared]) -> Dec
 
 
 def of_json_schema(text: str, references: Mapping[str, str]) -> Declared:
-    """references: the texts of the schemas that it refers to, by name. Raises InvalidSchema."""
+    """The types that a JSON Schema declares.
+
+    `references` has the texts of the schemas that it refers to, by name. Raises InvalidSchema.
+    """
     from referencing import Registry, Resource
     from referencing.exceptions import Unresolvable
     from referencing.jsonschema import DRAFT7
@@ -188,7 +195,7 @@ def of_json_schema(text: str, references: Mapping[str, str]) -> Declared:
 
 
 def _json_type(schema: Any, resolver: "Resolver[Any]", visited: dict[int, Declared]) -> Declared:
-    """visited: the alternatives of each part of the schema, by its identity"""
+    """The alternatives that a part of a schema allows. `visited` has those of earlier parts, by their identity."""
     if not isinstance(schema, dict):
         return []
     if id(schema) in visited:

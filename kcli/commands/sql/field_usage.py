@@ -40,7 +40,10 @@ class FieldUsage(NamedTuple):
 
 
 def refers_to(reference: Names, field: Names) -> bool:
-    """field: begins with key or value. A reference may begin with its table, or with an alias."""
+    """Whether a reference in a statement names a field, which begins with key or value.
+
+    A reference may begin with its table, or with an alias.
+    """
     typed, actual = ([name.lower() for name in names] for names in (reference, field))
     if any(name in PARTS for name in typed[:2]) and len(typed) > 1:
         return typed[-len(actual) :] == actual

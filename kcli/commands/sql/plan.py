@@ -45,7 +45,7 @@ class Needs(NamedTuple):
 
 
 def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Needs:
-    """statement: with its names quoted. Raises Failure: it cannot work on topics."""
+    """What a statement, whose names are quoted, needs of the topics. Raises Failure if it cannot work on topics."""
     explain = EXPLAIN.match(statement)
     tree = _parse(statement[explain.end() :] if explain else statement)
     if tree is None:

@@ -27,7 +27,10 @@ SHOW_TABLES = ["show", "tables"]
 
 
 class Session:
-    """table_names: the topics, the user's own tables and those about the cluster, as of the last statement"""
+    """Runs statements, one after the other.
+
+    `table_names` has the topics, the user's own tables and those about the cluster, as of the last statement.
+    """
 
     def __init__(
         self, tables: Database, connection: Connection, admin: Admin, read_options: ReadOptions, output: str

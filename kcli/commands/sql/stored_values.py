@@ -50,7 +50,10 @@ class Survey(NamedTuple):
 
 
 class StoredValues:
-    """document: an expression for a row of the table, whose value is JSON. The table must not change any more."""
+    """Answers questions about the JSON values in a table, which must not change any more.
+
+    `document` is an expression for the value of a row.
+    """
 
     def __init__(self, database: duckdb.DuckDBPyConnection, table: str, document: str) -> None:
         self._database, self._table, self.document = database, table, document

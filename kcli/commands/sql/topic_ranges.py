@@ -51,7 +51,7 @@ def _within(log: OffsetRange, window: Window) -> OffsetRange:
 
 
 def _from(offset_range: OffsetRange, offset: int) -> OffsetRange:
-    """offset: -1 if no record is new enough"""
+    """The part of a range from `offset` on, which is -1 if no record is new enough."""
     return offset_range._replace(start=offset_range.end if offset < 0 else max(offset_range.start, offset))
 
 

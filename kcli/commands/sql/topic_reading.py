@@ -35,7 +35,12 @@ ENDS_BY_TIME = "Reading ends a minute after the time range. To find records that
 
 
 class ReadOptions(NamedTuple):
-    """max_bytes: statements that need more are refused. rate: bytes per second. yes: do not ask before large reads"""
+    """How topics are read.
+
+    max_bytes  statements that need more are refused
+    rate       the most bytes a second
+    yes        whether large reads begin without a question
+    """
 
     committed: bool = True
     read_to_end: bool = False

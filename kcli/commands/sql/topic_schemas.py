@@ -80,7 +80,10 @@ class TopicSchemas:
 
 
 def _declared(schema: Schema, references: dict[str, str], messages: frozenset[str]) -> Declared:
-    """messages: the Protobuf messages that records name. Raises InvalidSchema."""
+    """The types that a schema declares.
+
+    `messages` are the Protobuf messages that records name. Raises InvalidSchema.
+    """
     if schema.type == AVRO:
         return declared_types.of_avro(schema.text, references.values())
     if schema.type == JSON:

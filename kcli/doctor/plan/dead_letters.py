@@ -32,7 +32,7 @@ def dead_letters(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> Iterator[Finding]:
-    """setups: of the groups that name the same topic."""
+    """The problems of one dead-letter topic, given the setups of the groups that name it."""
     topic, settings = setups[0].topic, setups[0].topic_settings
     facts: dict[str, Fact] = {"groups": names(setup.group for setup in setups), "topic": Name(topic)}
     prefixes = _broker_values(snapshot, PREFIX)

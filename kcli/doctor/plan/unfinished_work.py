@@ -72,7 +72,7 @@ def transactions(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _open_transaction(transaction: BlockingTransaction, *, is_idle: bool) -> Finding:
-    """is_idle: its producer has stopped writing."""
+    """The finding for an open transaction, which `is_idle` if its producer has stopped writing."""
     facts: dict[str, Fact] = {
         "transaction": Name(transaction.id),
         "open": Duration(transaction.open_ms),

@@ -77,7 +77,7 @@ class KnownLog(NamedTuple):
 
 
 class UnreadRecords(NamedTuple):
-    """`records`: their number.
+    """How many records a group has not read, and since when.
 
     exact     whether they were counted; otherwise offsets were counted after the piece that was read
     since_ms  the timestamp of the oldest one; None: it is unknown, or there are none

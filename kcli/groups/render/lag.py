@@ -53,7 +53,7 @@ def groups(lags: Sequence[GroupLag], window: Window | None = None) -> str:
 
 
 def partitions(lags: Sequence[GroupLag], format_time: Callable[[int], str], window: Window | None = None) -> str:
-    """format_time: takes a time in ms."""
+    """The table of each partition's lag. `format_time` takes a time in milliseconds."""
     rows: Rows = [("GROUP", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", SINCE)]
     rows += [
         (

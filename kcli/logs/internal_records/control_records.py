@@ -15,7 +15,7 @@ _NAMES = ("ABORT", "COMMIT", "LeaderChange", "SnapshotHeader", "SnapshotFooter",
 
 
 class ControlRecord(NamedTuple):
-    """data: None for a type that Kafka 4.4.0 does not know."""
+    """A decoded control record. `data` is None for a type that Kafka 4.4.0 does not know."""
 
     number: int
     name: str

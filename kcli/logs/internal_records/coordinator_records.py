@@ -23,7 +23,7 @@ STATUS_NAMES = (
 
 
 class CoordinatorRecord(NamedTuple):
-    """number: the record type. value: None for a tombstone, whose version is -1."""
+    """A decoded record, whose type is `number`. A tombstone has no value, and the version -1."""
 
     number: int
     key: dict[str, Any]

@@ -126,7 +126,7 @@ def _sentence(pattern: ResourcePattern, operations: tuple[str, ...], host: str, 
 
 
 def is_denial(sentence: str) -> bool:
-    """sentence: of `sentence_of`"""
+    """Whether a sentence that `sentence_of` has made denies a right."""
     return sentence.startswith("deny ")
 
 

@@ -25,7 +25,11 @@ BROKER_RETENTION = tuple(BROKER_SOURCES)
 
 
 class RetentionLoss(NamedTuple):
-    """limits: those that are lower than before. is_unknown: a value that decides is not known"""
+    """How a change makes a topic keep less.
+
+    limits      those that are lower than before
+    is_unknown  whether a value that decides is not known
+    """
 
     limits: RetentionLimits
     starts_compaction: bool
@@ -54,7 +58,7 @@ def retention_loss(change: Change, before: Values, defaults: Values) -> Retentio
 
 
 def of_retention(loss: RetentionLoss, expired: int | None) -> Cost:
-    """expired: the number of records that are older than the new limit, if it is known"""
+    """The cost of a lower retention. `expired` counts the records older than the new limit, if that is known."""
     notes = []
     if loss.limits.ms is not None:
         count = "an unknown number" if expired is None else expired

@@ -88,7 +88,10 @@ def _prepare(node: Node, path: Path, environment: Mapping[str, str], problems: l
 
 
 def _merge(earlier: Node, later: Node, path: Path, replaced: list[Problem] | None) -> Node:
-    """replaced: gets a warning for each list of ACLs that loses sentences; None: lists add up"""
+    """Merge a later layer into an earlier one.
+
+    `replaced` gets a warning for each list of ACLs that loses sentences; if it is None, lists add up.
+    """
     if isinstance(earlier.value, Mapping) and isinstance(later.value, Mapping):
         children = dict(earlier.value)
         for key, child in later.value.items():

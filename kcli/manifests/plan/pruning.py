@@ -20,7 +20,11 @@ MAY_BE_CUT = "`manages` is not at the end of its file, so a file that was cut of
 
 
 class Login(NamedTuple):
-    """principal: None if only the brokers know it. mechanism: of SASL, in capitals; None: unknown"""
+    """How kcli itself has logged in.
+
+    principal  None if only the brokers know it
+    mechanism  that of SASL, in capitals; None if it is unknown
+    """
 
     principal: str | None
     mechanism: str | None = None

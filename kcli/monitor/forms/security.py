@@ -73,7 +73,7 @@ def _add_acl(fields: Fields) -> FormCommand:
 
 
 def _acl_sentences(fields: Fields, principal: str, operations: Mapping[str, Sequence[str]]) -> Words:
-    """operations: by the kind of resource"""
+    """The sentences of the ACLs that a form asks for. `operations` are by the kind of resource."""
     permission, host = "DENY" if fields["may"] == "DENY" else "ALLOW", text(fields, "host") or EVERY
     match = "PREFIXED" if fields.get("prefixed") else "LITERAL"
     patterns = {kind: ResourcePattern(kind, text(fields, "name"), match) for kind in operations}

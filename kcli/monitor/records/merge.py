@@ -23,7 +23,11 @@ class Match(NamedTuple, Generic[Item]):
 
 
 class _Partition(Generic[Item]):
-    """unread: the offsets that no piece has covered. reached_ms: the time at the far end of the last piece"""
+    """How far a partition has been searched.
+
+    unread      the offsets that no piece has covered
+    reached_ms  the time at the far end of the last piece
+    """
 
     def __init__(self, unread: OffsetRange, step: int) -> None:
         self.unread, self.step = unread, step
@@ -32,7 +36,10 @@ class _Partition(Generic[Item]):
 
 
 class Merge(Generic[Item]):
-    """limit: the number of matches that are needed. It sets the size of the first pieces."""
+    """Merges the matches of several partitions.
+
+    `limit` is the number of matches that are needed, and sets the size of the first pieces.
+    """
 
     def __init__(self, ranges: Sequence[OffsetRange], limit: int, *, backwards: bool) -> None:
         step = max(1, 2 * limit // max(1, len(ranges)))

@@ -18,7 +18,7 @@ CUT_CHARACTERS, CUT_HEADERS = 2_000, 20
 
 
 class RecordRows:
-    """whole: whether even large records are complete"""
+    """Makes the page's rows of records. With `whole`, even large records are complete."""
 
     def __init__(self, topic: str, decoder: RecordDecoder, cluster_options: Sequence[str], *, whole: bool) -> None:
         self._topic, self._cluster_options, self._whole = topic, cluster_options, whole

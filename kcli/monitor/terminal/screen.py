@@ -31,7 +31,11 @@ Item = TypeVar("Item")
 
 
 class Screen:
-    """typed: the text of a filter while the user types it, else None. window: the size between the two bars"""
+    """What the terminal shows.
+
+    typed   the text of a filter while the user types it, else None
+    window  returns the size between the two bars
+    """
 
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, window: Callable[[], Window]) -> None:
         self._poll_loop, self._original_cluster, self._window = poll_loop, cluster, window

@@ -84,7 +84,10 @@ class DecodingFormatter(Formatter):
     def _count_plain(
         self, topic: str, partition: int, part: str, count: int, records: Callable[[], Sequence[Record]]
     ) -> None:
-        """records: the `count` records whose key or value names no schema, and maybe some in which it is null"""
+        """Count records whose key or value names no schema.
+
+        `records` returns these `count` records, and maybe some in which that part is null.
+        """
         if count and part == VALUE and self._first_plain_value is None:
             self._first_plain_value = next(record.value for record in records() if record.value is not None)
         self._census.add_plain(

@@ -18,7 +18,10 @@ OWN_SUBJECT = "topic"
 
 
 def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
-    """automatic: what happens without a format; value_schema, key_schema: the help of these options"""
+    """Declare the options for formats and schemas.
+
+    `automatic` says what happens without a format; `value_schema` and `key_schema` are the help of these options.
+    """
     names, others = click.Choice(formats.NAMES), ", ".join(formats.NAMES[1:])
     return together(
         click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),

@@ -15,7 +15,7 @@ MAX_NAMED = 3  # records, for the keys and for the values of each topic
 
 @dataclass
 class _Counts:
-    """places: the partitions and offsets of the first records without a schema"""
+    """The counts of records. `places` has the partitions and offsets of the first ones without a schema."""
 
     decoded: int = 0
     undecodable: int = 0

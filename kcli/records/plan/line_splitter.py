@@ -18,7 +18,11 @@ LONGEST_MARK = max(map(len, MARKS))
 
 
 class LineSplitter:
-    """`ending`: one of ENDINGS; None: as in Java. `notice`: a message for the user about the input."""
+    """Splits input into lines.
+
+    ending  one of ENDINGS, or None to split as Java does
+    notice  a message for the user about the input
+    """
 
     def __init__(self, ending: str | None) -> None:
         if ending not in (None, *ENDINGS):

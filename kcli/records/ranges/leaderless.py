@@ -14,7 +14,7 @@ class LeaderlessPartitions:
     """Warns of partitions that have no leader: their records do not come."""
 
     def __init__(self, network: Network, fetcher: Fetcher, pending: Callable[[], Collection[TopicPartition]]) -> None:
-        """pending: partitions that the fetcher does not have yet, since their start offsets are still unknown"""
+        """`pending` returns the partitions that the fetcher does not have yet, for lack of their start offsets."""
         self._network = network
         self._fetcher = fetcher
         self._pending = pending

@@ -116,9 +116,9 @@ class SchemaSource(Protocol):
         ...
 
     def schema_by_guid(self, guid: str, subject: str = "") -> Schema:
-        """subject: chooses the context of its references, if several contexts have the schema"""
+        """The schema with this GUID. If several contexts have it, `subject` chooses the context of its references."""
         ...
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
-        """deleted: also find a version that was deleted, but not permanently"""
+        """A version of a subject. With `deleted`, a softly deleted one is found, too."""
         ...

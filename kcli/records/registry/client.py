@@ -37,7 +37,7 @@ class _UnknownPath(RegistryUnreachable):
 
 
 class RegistryClient:
-    """settings: those of a Connection, with schema.registry.url. Raises Setup: one of them is invalid.
+    """A client for the schema.registry.url in the settings of a Connection. Raises Setup if one of them is invalid.
 
     All requests raise RegistryRefused and RegistryUnreachable. Several threads may use one client.
     """
@@ -79,7 +79,7 @@ class RegistryClient:
         return self._read(lambda rows: sorted((str(row["context"]), int(row["id"])) for row in rows), "GET", path)
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
-        """deleted: also find a version that was deleted, but not permanently"""
+        """A version of a subject. With `deleted`, a softly deleted one is found, too."""
         path = f"/subjects/{_segment(subject)}/versions/{_segment(version)}"
         return self._read(_schema_version, "GET", path, deleted=deleted)
 

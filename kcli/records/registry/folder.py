@@ -52,7 +52,7 @@ class SchemaFolder:
         return self._schema(guid, subject, sorted(context for context, name in self.schemas if name == guid))
 
     def _schema(self, schema_id: SchemaId, subject: str, other_contexts: list[str]) -> Schema:
-        """other_contexts: where to look if no subject of this name has the schema"""
+        """The schema with this id. If no subject of this name has it, it is looked for in `other_contexts`."""
         contexts = sorted(
             context_of(name)
             for (name, _), row in self.versions.items()

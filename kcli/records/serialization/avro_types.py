@@ -43,7 +43,10 @@ class AvroType:
     json_types: tuple[type, ...] = (dict,)
 
     def bare_schema(self, names: dict["AvroType", str]) -> BareSchema:
-        """names: those of the named types that the bare schema defines already; this one is added"""
+        """The bare schema of this type.
+
+        `names` has the named types that the bare schema defines already; this one is added.
+        """
         raise NotImplementedError
 
     def to_json(self, datum: Any) -> JsonValue:
@@ -131,7 +134,10 @@ class Record(AvroType):
         self._converted: list[tuple[str, AvroType]] = []
 
     def set_fields(self, fields: Mapping[str, AvroType], defaults: Mapping[str, Callable[[], object]]) -> None:
-        """defaults: make the datum of a field that is left out; they raise InvalidValue"""
+        """Set the record's fields.
+
+        Each of `defaults` makes the datum of a field that is left out, or raises InvalidValue.
+        """
         self.fields, self._defaults = fields, defaults
         self._converted = [(name, field) for name, field in fields.items() if not field.is_json]
         self.is_json = not self._converted

@@ -34,7 +34,7 @@ class UnknownSchema(Setup):
 
 
 class FoundSchema(NamedTuple):
-    """version: in its subject; None: it was named by its id"""
+    """A schema with its id, and its version in its subject unless it was named by its id."""
 
     id: int
     schema: Schema
@@ -42,7 +42,7 @@ class FoundSchema(NamedTuple):
 
 
 class Encoder(NamedTuple):
-    """prefix: the frame that names the schema
+    """Encodes keys or values, after the `prefix`, which is the frame that names the schema.
 
     header       the value of a header that names it instead
     indexes      those of a Protobuf message in its schema
@@ -138,7 +138,7 @@ def schema_encoder(
 
 
 def _protobuf_encoder(messages: "ProtobufSchema", message_type: str | None, schema_id: int | None) -> Encoder:
-    """schema_id: None for records without a frame. Raises InvalidSchema."""
+    """The encoder for a Protobuf message. Without `schema_id`, records get no frame. Raises InvalidSchema."""
 
     def encoder_at(indexes: tuple[int, ...]) -> Encoder:
         prefix = b"" if schema_id is None else framing.prefix(schema_id, indexes)

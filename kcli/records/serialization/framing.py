@@ -21,7 +21,7 @@ _MAX_VARINT_BYTES = 10
 
 
 class Frame(NamedTuple):
-    """schema_id: a number, or a GUID
+    """The id of a record's schema, which is a number or a GUID, and the encoded data.
 
     body            what follows a prefix, or all data if a header names the schema
     header_indexes  what follows the id in that header; None: there is a prefix instead

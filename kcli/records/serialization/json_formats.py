@@ -19,7 +19,7 @@ _JSON_POINTER = r"(?:/(?:[^~/]|~[01])*)*"
 
 
 class TextFormat(NamedTuple):
-    """parse: raises ValueError for a text that matches the pattern, and is still invalid"""
+    """A format of texts. `parse` raises ValueError for a text that matches the pattern, and is still invalid."""
 
     example: str
     pattern: str

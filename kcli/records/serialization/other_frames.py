@@ -14,7 +14,7 @@ MAX_DECOMPRESSED_BYTES = 64 << 20
 
 
 class OtherFrame(NamedTuple):
-    """start: its first bytes; size: that of the whole prefix"""
+    """A frame that begins with the bytes `start`, and whose whole prefix has `size` bytes."""
 
     name: str
     start: bytes

@@ -85,7 +85,7 @@ class ProtobufSchema:
         return self._codec(name)
 
     def indexes_of(self, name: str | None) -> Indexes:
-        """name: of a message, with or without its package; None: the first. Raises InvalidSchema."""
+        """The indexes of a message, named with or without its package; None means the first. Raises InvalidSchema."""
         if not self._names:
             raise InvalidSchema("it has no message")
         if name is None:

@@ -51,7 +51,10 @@ _PLACE = re.compile(r"^(Failed to parse \w+ field: )+| at [\w.\[\]-]+?\.*$|\.+$"
 
 
 class _Style(NamedTuple):
-    """is_lenient: whether a field that has no standard form gets another one, instead of raising an error"""
+    """How messages become JSON.
+
+    If `is_lenient`, a field that has no standard form gets another one, instead of raising an error.
+    """
 
     notation: Notation
     is_lenient: bool

@@ -20,7 +20,7 @@ OTHER_LOSS = "the cluster loses the records in it"
 
 
 def is_internal(name: str, *, flagged: bool = False) -> bool:
-    """flagged: whether the brokers report the topic as internal"""
+    """Whether a topic is internal by its name, or `flagged` as internal by the brokers."""
     return flagged or name in LOSSES
 
 

@@ -13,7 +13,7 @@ class FindCoordinator(NamedTuple):
 
 
 class JoinGroup(NamedTuple):
-    """`owned`: the partitions that the member has, or had, since `generation`."""
+    """Join the group. `owned` has the partitions that the member has, or had, since `generation`."""
 
     member_id: str
     topics: tuple[str, ...]
@@ -80,7 +80,7 @@ class ExplainDelay(NamedTuple):
 
 
 class Fail(NamedTuple):
-    """`unreadable`: partitions that were assigned, and have no offset at which to start."""
+    """End with a failure. The `unreadable` partitions were assigned, and have no offset at which to start."""
 
     failure: Failure
     unreadable: frozenset[TopicPartition] = frozenset()

@@ -66,7 +66,7 @@ class GroupReader:
         listener: GroupListener | None = None,
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
-        """random_bytes: returns this number of random bytes."""
+        """`random_bytes` returns as many random bytes as it is asked for."""
         self._network, self._fetcher, self._selection, self._settings = network, fetcher, selection, settings
         self._listener, self._random_bytes = listener or GroupListener(), random_bytes
         self._member: ClassicMember | None = None  # None: there is no metadata yet

@@ -39,7 +39,7 @@ class JoinResult(NamedTuple):
 
 
 def join_request(settings: GroupSettings, member_id: str, subscriptions: Mapping[str, bytes]) -> JoinGroupRequest:
-    """`subscriptions`: the member's metadata for the leader, by assignor, preferred one first."""
+    """A JoinGroup request with the member's metadata for each assignor, the preferred one first."""
     protocols = [JoinGroupRequestProtocol(assignor, data) for assignor, data in subscriptions.items()]
     return JoinGroupRequest(
         settings.group, settings.session_ms, settings.poll_ms, member_id, settings.instance, PROTOCOL_TYPE, protocols

@@ -72,7 +72,7 @@ class ShareReader:
         on_acknowledged: OnAcknowledged = lambda key, marks, error: None,
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
-        """random_bytes: returns this number of random bytes."""
+        """`random_bytes` returns as many random bytes as it is asked for."""
         self._network, self._settings, self._topic, self._on_acknowledged = network, settings, topic, on_acknowledged
         self._id = urlsafe_b64encode(random_bytes(ID_BYTES)).decode().rstrip("=")
         self._member = ShareMember(settings.group, settings.backoff_ms)

@@ -15,7 +15,7 @@ MODES = ("batch_optimized", "record_limit")
 
 
 class ShareSettings(NamedTuple):
-    """strict: acquire at most `records` at a time, not whole batches."""
+    """The settings of a share consumer. If `strict`, it acquires at most `records` at a time, not whole batches."""
 
     group: str
     records: int = 500

@@ -180,7 +180,10 @@ class Transaction:
         return self._continue(now_ms)
 
     def on_producer_id(self, now_ms: float, error: int, standing: ProducerEpoch, *, implicit: bool) -> list[Request]:
-        """`implicit`: whether the cluster uses the newer protocol version."""
+        """Handle the response to InitProducerId.
+
+        `implicit` says whether the cluster uses the newer protocol version.
+        """
         if error:
             return self._on_error(now_ms, error)
         self.producer, self.announces_implicitly, self.phase = standing, implicit, Phase.READY
@@ -199,7 +202,7 @@ class Transaction:
         return self._continue(now_ms)
 
     def on_transaction_ended(self, now_ms: float, error: int, standing: ProducerEpoch) -> list[Request]:
-        """`standing`: the producer's epoch from now on, if the response has one."""
+        """Handle the response to EndTxn, which may have the producer's epoch from now on."""
         if error:
             return self._on_error(now_ms, error)
         if standing.id >= 0:

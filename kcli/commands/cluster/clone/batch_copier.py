@@ -26,7 +26,11 @@ _partition_of = attrgetter("topic", "partition")
 
 
 class BatchCopier:
-    """records, bytes: copied so far, by partition. is_full: it has stopped at `max_bytes`."""
+    """Copies batches into the logs of a stopped cluster.
+
+    records, bytes  how many were copied so far, by partition
+    is_full         whether it has stopped at `max_bytes`
+    """
 
     def __init__(
         self, local: StoppedCluster, schemas: SchemaCopier | None, *, committed: bool, max_bytes: int | None

@@ -115,7 +115,11 @@ class CopiedPartition(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """deleted: at the source, before it was read. groups: in how many partitions each has an offset."""
+    """What a run has cloned.
+
+    deleted  the ranges that the source deleted before they were read
+    groups   for each group, in how many partitions it has an offset
+    """
 
     source: str
     partitions: Sequence[CopiedPartition]

@@ -64,7 +64,7 @@ def yaml_name(name: str) -> str:
 
 
 def parse_description(document: Any) -> HostsCluster:
-    """document: a valid one by the schema. Raises Failure: the cluster could not work."""
+    """The cluster of a document that is valid by the schema. Raises Failure if the cluster could not work."""
     port, controller_port = document.get("port", PORT), document.get("controller_port", CONTROLLER_PORT)
     nodes_of = {name: _nodes(name, host, port, controller_port) for name, host in document["hosts"].items()}
     _check(nodes_of)

@@ -54,7 +54,7 @@ def initial_controllers(cluster: HostsCluster, voters: Mapping[int, str]) -> str
 
 
 def plan_voter_changes(cluster: HostsCluster, quorum: Quorum | None) -> VoterChanges:
-    """quorum: None if no node reports it, e.g. because none runs yet"""
+    """The voters to add and to remove. `quorum` is None if no node reports it, for example because none runs yet."""
     if quorum is None or not cluster.dynamic:
         return VoterChanges()
     described = {host.members[0].node.id for host in cluster.voters}

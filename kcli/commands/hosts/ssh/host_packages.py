@@ -13,7 +13,7 @@ OLDEST_GLIBC = 17  # the oldest 2.x for which wheels are still published
 
 
 class Platform(NamedTuple):
-    """python_minor: 11 for Python 3.11. libc: (2, 36) for glibc 2.36"""
+    """What a host's wheels must fit. `python_minor` is 11 for Python 3.11, and `libc` is (2, 36) for glibc 2.36."""
 
     python_minor: int
     machine: str

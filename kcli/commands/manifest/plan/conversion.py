@@ -116,7 +116,7 @@ class Conversion:
         return sorted({*self._problems, *others})
 
     def topic(self, source: Source, name: str, fields: Mapping[str, Source]) -> None:
-        """fields: partitions, replicas and settings"""
+        """Add a topic, whose `fields` are its partitions, replicas and settings."""
         kind, resource = Topics(), Resource(TOPICS, name)
         if kind.name_problem(name):
             self.skip(source, f"a manifest cannot have a topic called '{name}'")
@@ -148,7 +148,7 @@ class Conversion:
         self.state.setdefault(Resource(USERS, name), {})[mechanism.upper()] = UNSPECIFIED
 
     def quotas(self, entity: Entity, quotas: Mapping[str, Source]) -> None:
-        """quotas: by their names in Kafka, also in camel case; others stay unused"""
+        """Add the quotas that have their names in Kafka, also in camel case. Others stay unused."""
         for key, source in quotas.items():
             name = re.sub("[A-Z]", lambda capital: f"_{capital[0].lower()}", key)
             try:
@@ -160,7 +160,7 @@ class Conversion:
 
 
 def _acls(principal: str, grant: Grant) -> list[Acl]:
-    """Raises ValueError."""
+    """The ACLs that give a principal this grant. Raises ValueError."""
     kind, match, permission = acl_sentences.kind_of(grant.kind), grant.match.upper(), grant.permission.upper()
     match = PREFIXED if match == "PREFIX" else match
     name = grant.name or (CLUSTER if kind == "CLUSTER" else "")

@@ -47,7 +47,7 @@ def _project(conversion: Conversion, project: Source, prefix: str, plans: Mappin
 def _topic(
     conversion: Conversion, topic: Source, name: str, owners: Sequence[Source], plans: Mapping[str, Source]
 ) -> None:
-    """owners: whose consumers and producers may use it"""
+    """Add a topic, and ACLs for the consumers and producers that `owners` list."""
     plan, settings = topic["plan"].text(), topic["config"].items()
     if plan in plans:
         plans[plan].ignore("alias")

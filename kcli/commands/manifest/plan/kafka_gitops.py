@@ -51,7 +51,7 @@ def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
 
 
 def _service(name: str, service: Source, describes: bool) -> Iterator[Grant]:
-    """describes: whether DESCRIBE is granted on each topic, too. Raises ValueError."""
+    """The grants of a service. With `describes`, DESCRIBE is granted on each topic, too. Raises ValueError."""
     kind = service["type"].text()
     yield from _topics(service, describes)
     if kind == "application":

@@ -13,7 +13,7 @@ from kcli.manifests.plan import layers
 
 
 class Update:
-    """notes: after `document`, what was not brought up to date"""
+    """Brings a manifest up to date. After `document`, `notes` says what was left as it is."""
 
     def __init__(
         self, manifest: Manifest, state: State, environment: Mapping[str, str], releases: Mapping[str, int]
@@ -23,7 +23,7 @@ class Update:
         self.notes = list[str]()
 
     def document(self, written: Mapping[str, Value]) -> Document:
-        """written: what the file says now"""
+        """The new content of a file that says `written` now."""
         document = dict(written)
         for section in KINDS:
             old = _mapping(written.get(section))
