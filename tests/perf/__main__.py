@@ -12,6 +12,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from tests.perf import (
+    balancing,
     cloning,
     cluster,
     compaction,
@@ -66,6 +67,7 @@ SECTIONS: dict[str, Section] = {
     "cluster-many": cluster.many,
     "cluster-power": power.power,
     "manifests": manifests.manifests,
+    "balance": balancing.plans,
     "reassign-plan": reassign.planning,
     "reassign-tools": reassign.tools,
     "groups-consumers": groups.consumers,
