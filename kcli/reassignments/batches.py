@@ -1,4 +1,4 @@
-"""Carry out a plan in batches and wait for them; a run can be stopped at any time and resumed later.
+"""Carry out a plan, some partitions at a time, and wait for it; a run can be stopped at any time and resumed later.
 
 The decisions are in plan/next_batch.py; this module queries the cluster and sends the requests. Throttles are removed
 however the run ends, except after SIGKILL: the next command that sees them says so.
@@ -6,25 +6,30 @@ however the run ends, except after SIGKILL: the next command that sees them says
 
 import sys
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import ANY, PlanProgress, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.command_line import suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.progress import print_message, write_stderr
 from kcli.errors import Failure, Refused, Setup, Unreachable
 from kcli.reassignments import queries, render, render_batches, throttles
+from kcli.reassignments.copy_watch import CopyWatch
 from kcli.reassignments.journal import JOURNAL, record
 from kcli.reassignments.log_dir_moves import move_log_dirs
 from kcli.reassignments.model import ReplicaMove, Replicas
 from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan import checks, next_batch
+from kcli.reassignments.plan.auto_throttle import AutoThrottle
+from kcli.reassignments.plan.copies import Copy, busiest_writes, throttle_warnings
 from kcli.reassignments.plan.next_batch import ClusterState, Pace, RunState
-from kcli.reassignments.plan.partition_status import log_dir_statuses
-from kcli.reassignments.plan.throttles import replication_routes
+from kcli.reassignments.plan.partition_status import log_dir_statuses, replica_sizes
+from kcli.reassignments.plan.throttles import Routes, brokers_on, replication_routes
+from kcli.reassignments.rates import write_rates
+from kcli.reassignments.run_throttle import RunThrottle
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
@@ -37,11 +42,12 @@ CONFLICT_ADVICE = "Wait for it, or cancel it; --force continues in spite of it."
 class ApplyOptions(NamedTuple):
     """The options of `apply`.
 
-    throttle     bytes per second; negative: do not change the settings
-    watch        show the progress whenever the cluster is queried
-    elect        elect the preferred leaders that the plan has changed
-    interval_ms  between two queries
-    force        also if the plan is for another cluster, or the cluster has changed since
+    throttle       bytes per second; negative: do not change the settings
+    watch          show the progress whenever the cluster is queried
+    elect          elect the preferred leaders that the plan has changed
+    interval_ms    between two queries
+    force          also if the plan is for another cluster, or the cluster has changed since
+    auto_throttle  choose the throttle, and adjust it to what the cluster can take
     """
 
     pace: Pace = Pace()
@@ -50,6 +56,11 @@ class ApplyOptions(NamedTuple):
     elect: bool = True
     interval_ms: int = 1000
     force: bool = False
+    auto_throttle: bool = False
+
+    @property
+    def is_throttled(self) -> bool:
+        return self.auto_throttle or self.throttle >= 0
 
 
 class Task(NamedTuple):
@@ -62,6 +73,7 @@ class Task(NamedTuple):
     title   what it is. Then the moves are shown first, and the user is asked. None: that has been done
     yes     do not ask
     advises whether to print the commands of `kcli reassign` that resume it and roll it back
+    rates   the write rates, if they have been measured for the plan and the user has seen the warnings about them
     """
 
     resume: tuple[str, ...] = ()
@@ -71,6 +83,7 @@ class Task(NamedTuple):
     title: str | None = None
     yes: bool = False
     advises: bool = True
+    rates: Mapping[TopicPartition, int] | None = None
 
 
 class Observation(NamedTuple):
@@ -107,26 +120,27 @@ class _Run:
         self._entry: str | None = None  # of the journal
         self._elected: list[TopicPartition] = []
         self._election_failures: tuple[str, ...] = ()
-        self._throttled: frozenset[int] | None = None  # brokers; None: this run has set no throttles
         self._cleared = throttles.ClearedThrottles()
         self._first = self._observe()
         if not options.force:
             self._check_fit()
         replicas = self._first.cluster.replicas
         self._before = {key: task.before.get(key, replicas[key]) for key in self._keys}
-        state = RunState(tuple(sorted(plan.targets)), self._query_sizes(), self._find_under_replicated())
+        self._observation = self._first
+        min_isr = queries.min_in_sync_replicas(admin, {topic for topic, _ in self._keys})
+        state = RunState(plan.targets, self._query_sizes(), self._find_under_replicated(), min_isr=min_isr)
         self._bytes_to_copy = {
             target.key: next_batch.bytes_to_copy(target, self._before[target.key], state.sizes)
             for target in state.targets
         }
-        self._started_at = time.monotonic()
-        self._copied_before = 0
         self._decision = next_batch.decide(state, self._first.cluster, options.pace, _now_ms())
+        self._rates = self._measure_write_rates()
+        self._throttle = RunThrottle(admin, brokers_on(self._routes(plan.targets)))
 
     def _observe(self) -> Observation:
         moves = self._admin.list_partition_reassignments()
-        names = None if self._options.pace.abort else sorted({target.topic for target in self._plan.targets})
-        topics = self._admin.describe_topics(names)
+        needs_all_topics = self._options.pace.abort or self._options.auto_throttle
+        topics = self._admin.describe_topics(None if needs_all_topics else sorted({topic for topic, _ in self._keys}))
         log_dirs = queries.describe_log_dirs(self._admin, {broker for _, _, broker in self._plan.directories})
         statuses = log_dir_statuses(self._plan.directories, log_dirs)
         return Observation(next_batch.cluster_state(topics, moves, statuses), topics, moves)
@@ -142,16 +156,34 @@ class _Run:
 
     def _query_sizes(self) -> dict[TopicPartition, int]:
         """Bytes of the leaders' replicas."""
-        keys = {*self._keys}
-        leaders = {key: leader for key, leader in _leaders(self._first.topics).items() if key in keys}
-        log_dirs = queries.describe_log_dirs(self._admin, {leader for leader in leaders.values() if leader is not None})
+        leaders = {key: leader for key in self._keys if (leader := self._first.cluster.leaders[key]) is not None}
+        sizes = replica_sizes(queries.describe_log_dirs(self._admin, leaders.values()))
+        return {key: sizes[*key, leader] for key, leader in leaders.items() if (*key, leader) in sizes}
+
+    def _measure_write_rates(self) -> dict[TopicPartition, int]:
+        """That takes a moment, so it is done only if there is a throttle which the writes could use up."""
+        if self._task.rates is not None:
+            return dict(self._task.rates)
+        cluster = self._first.cluster
+        keys = [target.key for target in self._plan.targets if {*target.replicas} - {*cluster.replicas[target.key]}]
+        if not (keys and self._options.is_throttled):
+            return {}
+        return write_rates(self._admin, {key: cluster.leaders[key] for key in keys})
+
+    def _copies(self) -> dict[TopicPartition, Copy]:
+        """What the plan copies, from the replicas that its partitions had when this run began."""
+        state, replicas = self._decision.state._replace(write_rates=self._rates), self._first.cluster.replicas
         return {
-            (stored.topic, stored.partition): stored.size
-            for broker, directories in log_dirs.items()
-            for directory in directories or ()
-            for stored in directory.replicas
-            if leaders.get((stored.topic, stored.partition)) == broker and not stored.future
+            target.key: state.copy_of(target, replicas[target.key], self._observation.cluster)
+            for target in state.targets
         }
+
+    def _routes(self, targets: Iterable[TargetReplicas]) -> Routes:
+        """The routes of these targets and of the moves in progress, without those that others have begun meanwhile."""
+        replicas, moves = self._observation.cluster.replicas, self._observation.moves
+        topics = {topic for topic, _ in self._keys} | {move.topic for move in self._first.moves}
+        existing = [target for target in targets if target.key in replicas]
+        return replication_routes([move for move in moves if move.topic in topics], existing, replicas)
 
     def _find_under_replicated(self) -> frozenset[TopicPartition]:
         """Partitions outside the plan that are under-replicated before the run."""
@@ -162,8 +194,19 @@ class _Run:
 
     def ask_user(self) -> None:
         """Show what will move, and ask the user. Raises Setup: the user does not agree."""
-        if self._task.title is None or self._decision.finished:
+        if self._decision.finished:
             return
+        if self._task.title is not None:
+            self._show_moves(self._task.title)
+        if self._task.rates is None and self._options.throttle >= 0:
+            for warning in throttle_warnings(self._copies().values(), self._options.throttle):
+                print_message(f"Warning: {warning}")
+        if self._task.title is None or self._task.yes or not sys.stdin.isatty():
+            return
+        if not ask("Carry it out?", subject=Subject(self._admin, {topic for topic, _ in self._keys})):
+            raise Setup("Nothing was changed.")
+
+    def _show_moves(self, title: str) -> None:
         replicas, sizes, done = self._first.cluster.replicas, self._decision.state.sizes, {*self._decision.done}
         moves = [
             ReplicaMove(target.key, replicas[target.key], target.replicas, sizes.get(target.key))
@@ -172,10 +215,7 @@ class _Run:
         ]
         broker = self._cluster.brokers[0]
         where = f"on the cluster {self._cluster.id or 'without an id'} ({broker.host}:{broker.port})"
-        write_stderr(render_batches.moves(f"{self._task.title} {where}", moves) + "\n")
-        subject = Subject(self._admin, {move.topic for move in self._plan.targets})
-        if not self._task.yes and sys.stdin.isatty() and not ask("Carry it out?", subject=subject):
-            raise Setup("Nothing was changed.")
+        write_stderr(render_batches.moves(f"{title} {where}", moves) + "\n")
 
     def run(self, stop_requests: StopRequests) -> tuple[str, int]:
         """Carry out the plan. Returns the outcome (done, failed, stopped, interrupted) and the exit code."""
@@ -199,8 +239,9 @@ class _Run:
             if not self._decision.finished:
                 self._entry = resumed_entry or self._record()
                 is_new_entry = resumed_entry is None
-                if self._options.throttle >= 0:
-                    self._set_throttles()
+                self._begin_throttle()
+                # The first moves depend on the throttle. This is no second look at under-replicated partitions.
+                self._decide(self._decision.state._replace(suspected=frozenset()))
             self._move_batches(stop_requests)
             if self._decision.must_stop:
                 self._cancel_moves()
@@ -210,7 +251,8 @@ class _Run:
                 self._elect_leaders()
             return ("failed" if self._decision.state.failed or self._election_failures else "done"), 0
         except Stopped as stopped:
-            for line in render_batches.interrupted(self._decision.moving, throttled=self._throttled is not None):
+            is_throttled = self._throttle.throttled is not None
+            for line in render_batches.interrupted(self._decision.moving, throttled=is_throttled):
                 print_message(line)
             self._suggest_commands()
             return "interrupted", stopped.exit_code
@@ -237,15 +279,24 @@ class _Run:
         targets = {target.key: target.replicas for target in self._plan.targets}
         return last.id if last and {target.key: target.replicas for target in last.plan} == targets else None
 
-    def _set_throttles(self) -> None:
-        data_routes = replication_routes(self._first.moves, self._plan.targets, self._first.cluster.replicas)
-        self._throttled = frozenset(self._alive)  # if the next line fails, any of them may have a throttle
-        self._throttled = throttles.set_throttles(self._admin, data_routes, self._options.throttle, self._alive)
+    def _begin_throttle(self) -> None:
+        if self._options.auto_throttle:
+            copies, first_keys = self._copies(), [*self._decision.moving, *(row.key for row in self._decision.submit)]
+            auto = AutoThrottle.above(busiest_writes(copies[key] for key in first_keys))
+            print_message(render_batches.auto_throttle_begins(auto.rate))
+            self._throttle.begin(auto, self._alive)
+        elif self._options.throttle >= 0:
+            self._throttle.begin(self._options.throttle, self._alive)
+        elif self._decision.moving:
+            self._throttle.take_over()
+
+    def _decide(self, state: RunState) -> None:
+        state = state._replace(write_rates=self._rates, throttle=self._throttle.rate)
+        self._decision = next_batch.decide(state, self._observation.cluster, self._options.pace, _now_ms())
 
     def _move_batches(self, stop_requests: StopRequests) -> None:
-        """Submit batches and wait for them, until all is done or the run must stop."""
-        self._started_at = time.monotonic()
-        self._copied_before = self._copied_bytes(self._first) if self._options.watch else 0
+        """Submit partitions whenever there is room for them, until all is done or the run must stop."""
+        watch = CopyWatch(self._admin, self._throttle, self._bytes_to_copy, is_shown=self._options.watch)
         bar = ProgressBar()
         deadline: float | None = None
         waiting_lines: list[str] = []
@@ -255,16 +306,17 @@ class _Run:
                 try:
                     self._submit()
                     stop_requests.sleep(self._options.interval_ms / 1000)
-                    observation = self._observe()
-                    self._decision = next_batch.decide(
-                        self._decision.state, observation.cluster, self._options.pace, _now_ms()
-                    )
+                    self._observation = self._observe()
+                    self._decide(self._decision.state)
                     printed, waiting_lines = waiting_lines, render_batches.waiting(self._decision.waiting)
                     for line in waiting_lines:
                         if line not in printed:
                             print_message(line)
+                    if not self._decision.must_stop:
+                        watch.look(self._copies, self._decision, self._observation.topics, _now_ms())
+                        self._rates |= watch.write_rates
                     if self._options.watch:
-                        bar.update(self._progress(observation))
+                        bar.update(watch.progress)
                     deadline = None
                 except Unreachable:
                     deadline = deadline or time.monotonic() + UNREACHABLE_S
@@ -277,16 +329,20 @@ class _Run:
 
     def _submit(self) -> None:
         batch = self._decision.submit
+        if batch:
+            self._throttle.follow_user()
+        self._throttle.apply_to(self._routes(batch))
         if not batch:
             return
         keys = [target.key for target in batch]
         remaining = len(self._decision.state.targets) - len(self._decision.done) - len(keys)
+        remaining -= len(self._decision.moving) + len(self._decision.state.failed)
         print_message(render_batches.submitted(keys, remaining))
         responses = self._admin.alter_partition_reassignments({target.key: target.replicas for target in batch})
         refused = {key: refusal.message for key, refusal in responses.items() if refusal is not None}
         moving = tuple(key for key in keys if key not in refused)
         state = self._decision.state.after_submission(keys, refused)
-        self._decision = self._decision._replace(state=state, submit=(), moving=moving)
+        self._decision = self._decision._replace(state=state, submit=(), moving=(*self._decision.moving, *moving))
         log_dirs = {key: path for key, path in self._plan.directories.items() if key[:2] in moving}
         if log_dirs:
             move_log_dirs(self._admin, log_dirs, LOG_DIRS_TIMEOUT_MS)
@@ -331,32 +387,14 @@ class _Run:
     def _clear_throttles(self) -> None:
         """Clear the throttles of this run, or of one that was killed; not those of other reassignments."""
         try:
-            if self._throttled is None and self._admin.list_partition_reassignments():
+            if self._throttle.throttled is None and self._admin.list_partition_reassignments():
                 return
-            self._cleared = throttles.clear_throttles_silently(self._admin, self._plan, self._throttled)
+            self._cleared = throttles.clear_throttles_silently(self._admin, self._plan, self._throttle.throttled)
         except Failure as failure:
             remaining = throttles.uncleared_throttle("the plan", failure.message)
             self._cleared = throttles.ClearedThrottles(remaining=(remaining,))
         for line in self._cleared.remaining:
             print_message(line)
-
-    def _copied_bytes(self, observation: Observation) -> int:
-        """Bytes that have been copied for the plan."""
-        moving = {*self._decision.moving}
-        moves = [move for move in observation.moves if (move.topic, move.partition) in moving]
-        in_progress = queries.measure_copies(self._admin, moves, _leaders(observation.topics)).copied
-        return in_progress + sum(self._bytes_to_copy[key] for key in self._decision.done)
-
-    def _progress(self, observation: Observation) -> PlanProgress:
-        copied = self._copied_bytes(observation)
-        return next_batch.estimate_progress(
-            len(self._decision.done),
-            len(self._bytes_to_copy),
-            copied,
-            sum(self._bytes_to_copy.values()),
-            copied - self._copied_before,
-            int((time.monotonic() - self._started_at) * 1000),
-        )
 
     def report(self, outcome: str, exit_code: int) -> Report:
         decision, failed = self._decision, self._decision.state.failed
@@ -367,14 +405,14 @@ class _Run:
             "journal": self._entry,
             "outcome": outcome,
             "partitions": len(self._keys),
-            "done": [render.row_data(key) for key in decision.done],
+            "done": [render.row_data(key) for key in sorted(done)],
             "left": [render.row_data(key) for key in self._keys if key not in done],
             "failed": [render.row_data(key, message=failed[key]) for key in sorted(failed)],
             "underReplicated": [render.row_data(key) for key in decision.under_replicated],
             "awaited": [render.row_data(key, brokers=[*decision.waiting[key]]) for key in sorted(decision.waiting)],
             "elected": [render.row_data(key) for key in sorted(self._elected)],
             "bytes": sum(self._bytes_to_copy.values()),
-            "throttle": self._options.throttle if self._options.throttle >= 0 else None,
+            "throttle": self._last_rate(),
             "clearedThrottles": self._cleared.data,
         }
         text = ""
@@ -385,9 +423,10 @@ class _Run:
         failures = (*render_batches.failures(failed), *self._election_failures)
         return Report(text, data, failures, has_failed, exit_code)
 
-
-def _leaders(topics: tuple[Topic, ...]) -> dict[TopicPartition, int | None]:
-    return {(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions}
+    def _last_rate(self) -> int | None:
+        if self._throttle.throttled is not None:
+            return self._throttle.rate
+        return self._options.throttle if self._options.throttle >= 0 else None
 
 
 def _now_ms() -> int:

@@ -8,19 +8,34 @@ import click
 
 from kcli.command_line.options import together
 from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.plan.copies import MOVES_PER_BROKER
 from kcli.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
 from kcli.reassignments.throttles import parse_rate_option
 
 ABORT_CONDITIONS = ("under-replicated", "none")
+AUTO = "auto"
 INTERVAL_MS = 1000
 PACE_OPTIONS = (
-    click.option("--throttle", default="-1", metavar="BYTES/S", help="Limit for copying: 5000000, 50MB, 1GiB/s."),
+    click.option(
+        "--throttle",
+        default="-1",
+        metavar="BYTES/S",
+        help=f"Limit for copying: 5000000, 50MB, 1GiB/s; or {AUTO}: as fast as all other replicas keep up.",
+    ),
+    click.option(
+        "--moves-per-broker",
+        type=click.IntRange(1),
+        default=MOVES_PER_BROKER,
+        metavar="N",
+        help="Partitions of 1 MB or more that one broker sends or receives at the same time. "
+        f"Default: {MOVES_PER_BROKER}.",
+    ),
     click.option(
         "--batch-size",
         type=click.IntRange(1),
         default=BATCH_SIZE,
         metavar="N",
-        help=f"Partitions that move at the same time. Default: {BATCH_SIZE}.",
+        help=f"Partitions that move at the same time, in all. Default: {BATCH_SIZE}.",
     ),
     click.option(
         "--max-moving-bytes",
@@ -80,9 +95,13 @@ def with_pace_options(function: Callable[..., Any]) -> Callable[..., Any]:
             None if max_bytes is None else parse_rate_option("max-moving-bytes", max_bytes),
             values.pop("abort_on") == ABORT_CONDITIONS[0],
             values.pop("broker_timeout"),
+            values.pop("moves_per_broker"),
         )
-        throttle = parse_rate_option("throttle", values.pop("throttle"))
-        return function(apply_options=ApplyOptions(pace, throttle, interval_ms=values.pop("interval")), **values)
+        throttle = values.pop("throttle")
+        is_auto = throttle.strip().lower() == AUTO
+        rate = -1 if is_auto else parse_rate_option("throttle", throttle)
+        apply_options = ApplyOptions(pace, rate, interval_ms=values.pop("interval"), auto_throttle=is_auto)
+        return function(apply_options=apply_options, **values)
 
     decorated: Callable[..., Any] = together(*PACE_OPTIONS)(run)
     return decorated

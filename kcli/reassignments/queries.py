@@ -9,6 +9,7 @@ from kcli.errors import Refused, Unreachable, few_of
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan.partition_status import LogDirs, copy_progress, replicas_by_partition
 from kcli.text import spelling
+from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
 
 MAX_NAMED = 20  # partitions in a message
@@ -57,12 +58,27 @@ def log_dirs_of_replicas(admin: Admin, cluster: Cluster, replicas: Iterable[Repl
     return describe_log_dirs(admin, alive & {broker for row in replicas for broker in row})
 
 
-def change_settings(admin: Admin, changes: Mapping[ConfigResource, list[SettingChange]]) -> None:
-    """Raises Refused: one of the changes was refused."""
+def change_settings(
+    admin: Admin, changes: Mapping[ConfigResource, list[SettingChange]], *, ignored: ErrorCode | None = None
+) -> None:
+    """Make these changes, and raise the first refusal whose code is not `ignored`."""
     if changes:
         for refused in admin.incremental_alter_configs(changes).values():
-            if refused is not None:
+            if refused is not None and refused.code != ignored:
                 raise refused
+
+
+def min_in_sync_replicas(admin: Admin, topics: Collection[str]) -> dict[str, int]:
+    """min.insync.replicas of those topics whose settings this user may read."""
+    resources = [ConfigResource("topic", name) for name in sorted(topics)]
+    configs = admin.describe_configs(resources, [MIN_ISR]) if topics else {}
+    return {
+        resource.name: int(setting.value)
+        for resource, settings in configs.items()
+        if isinstance(settings, tuple)
+        for setting in settings
+        if setting.name == MIN_ISR and setting.value is not None
+    }
 
 
 def measure_copies(

@@ -36,7 +36,7 @@ Refusals = Mapping[TopicPartition, Refused]
 
 
 def document(targets: Iterable[TargetReplicas]) -> dict[str, object]:
-    """A reassignment document, with keys and partitions in Kafka's order."""
+    """A reassignment document, with keys in Kafka's order. The partitions keep theirs, in which they are to move."""
     rows = [
         {
             "topic": target.topic,
@@ -44,7 +44,7 @@ def document(targets: Iterable[TargetReplicas]) -> dict[str, object]:
             "replicas": list(target.replicas),
             "log_dirs": list(target.log_dirs),
         }
-        for target in sorted(targets)
+        for target in targets
     ]
     return {"version": VERSION, "partitions": rows}
 
@@ -60,7 +60,7 @@ def _compact(value: object) -> str:
 
 
 def _document_text(targets: Iterable[TargetReplicas]) -> str:
-    """`document` as text. Large documents repeat the same topics and lists, so each of them is serialized only once."""
+    """`document` as text, sorted. Large documents repeat topics and lists, so each of them is serialized only once."""
     texts: dict[object, str] = {}
 
     def text(value: object) -> str:

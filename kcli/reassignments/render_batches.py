@@ -135,22 +135,30 @@ def resumed(done: int, moving: Sequence[TopicPartition]) -> list[str]:
 
 
 def progress(current: PlanProgress) -> str:
-    percentage = f" ({100 * current.copied // current.total}%)" if current.total else ""
+    percentage = f" ({_percentage(current)})" if current.total else ""
     return (
         f"{current.partitions} of {count_of(current.of_partitions, 'partition')}, "
         f"{format_size(current.copied)} of {format_size(current.total)} copied{percentage}{_rate(current)}"
     )
 
 
+def _percentage(current: PlanProgress) -> str:
+    """It stays below 100 until all partitions are in place: a replica that lacks nothing has yet to join the ISR."""
+    done, total = (current.copied, current.total) if current.total else (current.partitions, current.of_partitions)
+    return f"{min(100 * done // max(total, 1), 100 if current.partitions == current.of_partitions else 99)}%"
+
+
 def _rate(current: PlanProgress) -> str:
     rate = f", {format_size(current.rate)}/s" if current.rate is not None else ""
+    if current.falling_behind:
+        return f"{rate}, falling behind"
     return rate + (f", {format_duration(current.seconds)} left" if current.seconds else "")
 
 
 def bar(current: PlanProgress, columns: int = 120) -> str:
     """A progress bar with a text, in one line of at most `columns`: a longer one could not be overwritten."""
     done, total = (current.copied, current.total) if current.total else (current.partitions, current.of_partitions)
-    percentage = f"{100 * done // max(total, 1)}%"
+    percentage = _percentage(current)
     texts = (
         progress(current),
         f"{current.partitions} of {current.of_partitions}, {percentage}{_rate(current)}",
@@ -159,6 +167,23 @@ def bar(current: PlanProgress, columns: int = 120) -> str:
     text = next((text for text in texts if len(text) + MIN_BAR_WIDTH + 3 <= columns), percentage)
     width = max(min(BAR_WIDTH, columns - len(text) - 3), 0)
     return f"{format_bar(done, total, width)} {text}"[:columns]
+
+
+def falling_behind(keys: Sequence[TopicPartition]) -> str:
+    return f"the new replicas of {names(keys)} fall behind: more is written than is copied."
+
+
+def auto_throttle_begins(rate: int) -> str:
+    return f"The throttle begins at {format_size(rate)}/s."
+
+
+def throttle_adjusted(rate: int, *, lagging: bool) -> str:
+    return f"{'Other replicas lag. ' if lagging else ''}The throttle is {format_size(rate)}/s now."
+
+
+def throttle_adopted(rate: int | None, *, was_auto: bool) -> str:
+    change = "cleared" if rate is None else f"set to {format_size(rate)}/s"
+    return f"The throttle has been {change} from elsewhere{', and is no longer adjusted' if was_auto else ''}."
 
 
 def stopped_for_others(

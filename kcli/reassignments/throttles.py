@@ -12,13 +12,17 @@ from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.output import print_text
 from kcli.reassignments.plan import throttles
+from kcli.reassignments.plan.copies import Copy, joint_throttle_warnings
+from kcli.reassignments.plan.partition_status import leaders_by_partition
 from kcli.reassignments.plan.throttles import Routes
 from kcli.reassignments.queries import change_settings
+from kcli.reassignments.rates import write_rates
 from kcli.report import Report
 from kcli.text.quantities import parse_rate
 from kcli_protocol.errors import ErrorCode
 
 NOWHERE = LeftoverThrottles((), ())
+RATE_ADVICE = "Write 50000000, 50MB or 1GiB/s."
 
 
 def parse_rate_option(option: str, text: str) -> int:
@@ -27,18 +31,17 @@ def parse_rate_option(option: str, text: str) -> int:
         return parse_rate(text)
     except ValueError as error:
         message = f"Cannot parse argument '{text}' of option {option}"
-        raise Failure(message, "Write 50000000, 50MB or 1GiB/s.") from error
+        raise Failure(message, RATE_ADVICE) from error
 
 
-def set_throttles(admin: Admin, routes: Routes, bytes_per_s: int, alive: Collection[int]) -> frozenset[int]:
-    """Throttle the replication along these routes. Returns the brokers that have a throttle now.
+def set_rates(admin: Admin, brokers: Collection[int], bytes_per_s: int, alive: Collection[int]) -> frozenset[int]:
+    """Limit what these brokers send and receive for throttled replicas. Returns those that have the limit now.
 
     Each broker stores this setting itself, so a dead broker gets none, which is reported; it copies nothing, either.
     """
-    change_settings(admin, throttles.topic_throttles(routes))
     changes = {
         int(resource.name): (resource, settings)
-        for resource, settings in throttles.broker_throttles(routes, bytes_per_s).items()
+        for resource, settings in throttles.broker_throttles(brokers, bytes_per_s).items()
     }
     responses = admin.incremental_alter_configs(dict(changes[broker] for broker in changes.keys() & {*alive}))
     throttled = set[int]()
@@ -51,6 +54,27 @@ def set_throttles(admin: Admin, routes: Routes, bytes_per_s: int, alive: Collect
         else:
             raise refused
     return frozenset(throttled)
+
+
+def query_rates(admin: Admin, brokers: Collection[int]) -> dict[int, int | None]:
+    """The throttle of each broker in bytes per second; None if it has none. One that does not answer is absent."""
+    resources = [ConfigResource("broker", str(broker)) for broker in sorted(brokers)]
+    return throttles.broker_rates(admin.describe_configs(resources, throttles.RATE_SETTINGS)) if resources else {}
+
+
+def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
+    """Print a warning if the partitions on these routes are written too fast to move together at this rate."""
+    routes = {key: route for key, route in routes.items() if route.destinations}
+    if not routes:
+        return
+    leaders = leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in routes})))
+    rates = write_rates(admin, {key: leaders.get(key) for key in routes})
+    copies = [
+        Copy(key, leaders.get(key), route.destinations, len(route.sources) - 1, write_rate=rates.get(key, 0))
+        for key, route in routes.items()
+    ]
+    for warning in joint_throttle_warnings(copies, bytes_per_s):
+        print_safely(f"Warning: {warning}", err=True)
 
 
 class ClearedThrottles(NamedTuple):

@@ -145,7 +145,13 @@ class CopyProgress(NamedTuple):
 
 
 class PlanProgress(NamedTuple):
-    """The progress of a plan. rate: bytes per second. seconds: remaining time; None: unknown"""
+    """The progress of a plan.
+
+    total           the bytes that the new replicas must have, which grow while producers write
+    rate            bytes that are copied per second; None: unknown
+    seconds         remaining time; None: unknown
+    falling_behind  whether some new replicas lack more and more
+    """
 
     partitions: int
     of_partitions: int
@@ -153,6 +159,7 @@ class PlanProgress(NamedTuple):
     total: int
     rate: int | None
     seconds: int | None
+    falling_behind: bool = False
 
 
 class LeftoverThrottles(NamedTuple):

@@ -16,7 +16,7 @@ from kcli.reassignments.model import Replicas
 from kcli.reassignments.output import PlainFailure, print_text
 from kcli.reassignments.plan import checks, throttles
 from kcli.reassignments.plan.partition_status import current_targets, replicas_if_cancelled
-from kcli.reassignments.throttles import clear_throttles_silently, set_throttles, uncleared_throttle
+from kcli.reassignments.throttles import clear_throttles_silently, set_rates, uncleared_throttle, warn_of_write_rates
 from kcli.report import Report
 
 
@@ -55,6 +55,8 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     checks.check_log_dirs(plan, {**log_dirs, **queries.describe_log_dirs(admin, other_brokers)})
     current = current_targets(plan.targets, replicas, log_dirs)
     print_text(render.before(current))
+    if options.throttle >= 0:
+        warn_of_write_rates(admin, throttles.replication_routes(moves, plan.targets, replicas), options.throttle)
     entry = record("execute", cluster.id, plan.targets, _former_targets(current, moves))
     is_sent = False
     try:
@@ -130,7 +132,9 @@ def _set_throttles(
     if options.throttle >= 0 or options.log_dir_throttle >= 0:
         print_text(render.KEEP_VERIFYING)
     if options.throttle >= 0:
-        set_throttles(admin, throttles.replication_routes(moves, plan.targets, replicas), options.throttle, alive)
+        routes = throttles.replication_routes(moves, plan.targets, replicas)
+        queries.change_settings(admin, throttles.topic_throttles(routes))
+        set_rates(admin, throttles.brokers_on(routes), options.throttle, alive)
         print_text(render.throttled("inter-broker", options.throttle))
     if options.log_dir_throttle >= 0:
         brokers = {broker for _, _, broker in plan.directories}

@@ -47,7 +47,7 @@ def generate(
         print_safely(f"Broker {broker} is not used: it is not in the cluster, or not alive.", err=True)
     log_dirs = queries.log_dirs_of_replicas(admin, cluster, replicas.values())
     brokers = assignment.usable_brokers(cluster.brokers, chosen_brokers, rack_aware=rack_aware)
-    proposed = assignment.propose(topics, brokers, random.Random(seed).randrange)
+    proposed = tuple(sorted(assignment.propose(topics, brokers, random.Random(seed).randrange)))
     current = current_targets(proposed, replicas, log_dirs)
     if plan_file is not None:
         write_plan(plan_file, ReassignmentPlan(proposed, cluster.id, replicas))

@@ -8,6 +8,7 @@ MODULES = {
     "balance": "planners",
     "place": "planners",
     "apply": "apply",
+    "throttle": "throttle",
     "stop": "cancel",
     "history": "rollback",
     "rollback": "rollback",

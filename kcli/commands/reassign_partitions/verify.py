@@ -10,7 +10,12 @@ from kcli.command_line.progress import ProgressLine
 from kcli.errors import FAILED, SUCCESS
 from kcli.reassignments import queries, render
 from kcli.reassignments.output import print_text
-from kcli.reassignments.plan.partition_status import log_dir_statuses, partition_statuses, replicas_by_partition
+from kcli.reassignments.plan.partition_status import (
+    leaders_by_partition,
+    log_dir_statuses,
+    partition_statuses,
+    replicas_by_partition,
+)
 from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, warn_of_throttles
 from kcli.report import Report
 
@@ -109,5 +114,4 @@ def _copy_progress(admin: Admin, plan: ReassignmentPlan, status: PlanStatus) -> 
     keys = {target.key for target in plan.targets}
     moves = [move for move in status.moves if (move.topic, move.partition) in keys]
     topics = admin.describe_topics(sorted({move.topic for move in moves})) if moves else ()
-    leaders = {(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions}
-    return queries.measure_copies(admin, moves, leaders)
+    return queries.measure_copies(admin, moves, leaders_by_partition(topics))

@@ -2,7 +2,7 @@
 
 Every decision follows from the present state of the cluster: which partitions are where the plan wants them, and which
 are being moved. The process itself only remembers what it has submitted, so that another process can resume the plan.
-The next batch begins when no partition of the plan is moving any more.
+A partition begins to move as soon as its brokers have room for it, so that none waits for the slowest of a batch.
 
 A submitted partition that is neither in place nor moving was cancelled by another client; or the broker's information
 is old, since brokers learn of a change a moment after the controller. After MISSING_MOVE_MS it counts as failed.
@@ -11,12 +11,13 @@ A move to a broker that has died ends when that broker is back, or never. The us
 `Pace.broker_timeout_ms` the move is given up.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import DirectoryMoveStatus, PlanProgress, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import DirectoryMoveStatus, ReassignmentPlan, TargetReplicas
 from kcli.reassignments.model import Replicas
+from kcli.reassignments.plan.copies import MOVES_PER_BROKER, BrokerSlots, Copy
 
 MISSING_MOVE_MS, NOTICE_MS, BROKER_TIMEOUT_MS = 5_000, 10_000, 300_000
 BATCH_SIZE = 50
@@ -30,12 +31,14 @@ class Pace(NamedTuple):
     max_moving_bytes   bytes to copy; a larger partition moves alone; None: no limit
     abort              stop when other partitions become under-replicated, or brokers that moves wait for stay offline
     broker_timeout_ms  how long such a broker may be offline
+    moves_per_broker   partitions that one broker sends or receives, apart from small ones
     """
 
     batch_size: int = BATCH_SIZE
     max_moving_bytes: int | None = None
     abort: bool = True
     broker_timeout_ms: int = BROKER_TIMEOUT_MS
+    moves_per_broker: int = MOVES_PER_BROKER
 
 
 class ClusterState(NamedTuple):
@@ -47,6 +50,8 @@ class ClusterState(NamedTuple):
     moving_log_dirs   partitions of the plan with a replica that is moving to its log directory
     wrong_log_dirs    partitions of the plan with a replica in a wrong log directory that is not moving
     offline_brokers   for each partition, the offline brokers that its reassignment waits for
+    leaders           of each partition; None if it has none
+    in_sync           the number of in-sync replicas of each partition
     """
 
     replicas: Mapping[TopicPartition, Replicas]
@@ -55,11 +60,14 @@ class ClusterState(NamedTuple):
     moving_log_dirs: frozenset[TopicPartition] = frozenset()
     wrong_log_dirs: frozenset[TopicPartition] = frozenset()
     offline_brokers: Mapping[TopicPartition, Replicas] = {}
+    leaders: Mapping[TopicPartition, int | None] = {}
+    in_sync: Mapping[TopicPartition, int] = {}
 
 
 class RunState(NamedTuple):
     """What a run remembers between two decisions.
 
+    targets        in the order of the plan
     sizes          bytes of a replica of each partition, as far as they are known
     ignored        partitions that have been under-replicated since before the run
     suspected      partitions outside the plan that were under-replicated last time. One observation is not enough: the
@@ -67,6 +75,9 @@ class RunState(NamedTuple):
     missing_since  for each submitted partition, since when it has been neither in place nor moving
     failed         partitions that will not get to their place, and why
     offline_since  for each partition, since when it has been waiting for an offline broker
+    write_rates    bytes per second that are written to each partition, as far as they are known
+    min_isr        min.insync.replicas of each topic
+    throttle       bytes per second that each broker may send, and receive; None: no limit
     """
 
     targets: tuple[TargetReplicas, ...]
@@ -76,6 +87,18 @@ class RunState(NamedTuple):
     missing_since: Mapping[TopicPartition, int | None] = {}
     failed: Mapping[TopicPartition, str] = {}
     offline_since: Mapping[TopicPartition, int] = {}
+    write_rates: Mapping[TopicPartition, int] = {}
+    min_isr: Mapping[str, int] = {}
+    throttle: int | None = None
+
+    def copy_of(self, target: TargetReplicas, replicas: Replicas, cluster: ClusterState) -> Copy:
+        """What has to be copied to get a partition from these replicas to its target."""
+        key = target.key
+        followers = max(0, cluster.in_sync.get(key, len(replicas)) - 1)
+        size, write_rate = self.sizes.get(key, 0), self.write_rates.get(key, 0)
+        return Copy(
+            key, cluster.leaders.get(key), frozenset(target.replicas) - {*replicas}, followers, size, write_rate
+        )
 
     def after_submission(self, keys: Iterable[TopicPartition], refused: Mapping[TopicPartition, str]) -> "RunState":
         """The state after these partitions were submitted, and some of them refused."""
@@ -152,24 +175,48 @@ def decide(state: RunState, cluster: ClusterState, pace: Pace, now_ms: int) -> D
     given_up = [key for key, since in offline_since.items() if now_ms - since >= pace.broker_timeout_ms]
     if pace.abort and (under_replicated or given_up):
         return decision._replace(under_replicated=tuple(sorted(under_replicated)), given_up=tuple(sorted(given_up)))
-    submit = () if moving else next_batch(remaining, cluster, state.sizes, pace)
+    submit = next_batch(remaining, moving, state, cluster, pace)
     return decision._replace(submit=submit, finished=not moving and not submit)
 
 
 def next_batch(
-    targets: Sequence[TargetReplicas], cluster: ClusterState, sizes: Mapping[TopicPartition, int], pace: Pace
+    remaining: Sequence[TargetReplicas],
+    moving: Collection[TopicPartition],
+    state: RunState,
+    cluster: ClusterState,
+    pace: Pace,
 ) -> tuple[TargetReplicas, ...]:
-    """The first of `targets` that may move at once. Those that are moving to another place come first."""
+    """Those of `remaining` that may begin to move beside `moving`. If nothing moves, that is at least one.
+
+    One whose brokers are busy or offline is passed over. One that exceeds `max_moving_bytes` is not, or smaller ones
+    would keep it waiting until the end.
+    """
+    slots, moving_keys, moving_bytes = BrokerSlots(pace.moves_per_broker, state.throttle), {*moving}, 0
+    for target in state.targets:
+        if target.key in moving_keys:
+            copy = state.copy_of(target, cluster.replicas.get(target.key, ()), cluster)
+            slots.add(copy)
+            moving_bytes += copy.size * len(copy.destinations)
+    offline = {broker for key in moving for broker in cluster.offline_brokers.get(key, ())}
     batch = list[TargetReplicas]()
-    total = 0
-    for target in sorted(targets, key=lambda target: target.key not in cluster.destinations):
-        size = bytes_to_copy(target, cluster.replicas.get(target.key, ()), sizes)
-        is_too_large = pace.max_moving_bytes is not None and total + size > pace.max_moving_bytes
-        if batch and (is_too_large or len(batch) >= pace.batch_size):
+    for target in sorted(remaining, key=lambda target: _urgency(target, state, cluster)):
+        copy = state.copy_of(target, cluster.replicas.get(target.key, ()), cluster)
+        size, count = copy.size * len(copy.destinations), len(moving) + len(batch)
+        is_too_large = pace.max_moving_bytes is not None and moving_bytes + size > pace.max_moving_bytes
+        if count >= pace.batch_size or (count and is_too_large):
             break
-        batch.append(target)
-        total += size
+        if offline.isdisjoint(copy.destinations) and slots.admit(copy):
+            batch.append(target)
+            moving_bytes += size
     return tuple(batch)
+
+
+def _urgency(target: TargetReplicas, state: RunState, cluster: ClusterState) -> tuple[bool, int]:
+    """A sort key: first partitions that are moving to another place, then those below and at min.insync.replicas."""
+    spare_replicas = 1
+    if target.key in cluster.in_sync and target.topic in state.min_isr:
+        spare_replicas = min(1, cluster.in_sync[target.key] - state.min_isr[target.topic])
+    return target.key not in cluster.destinations, spare_replicas
 
 
 def bytes_to_copy(target: TargetReplicas, replicas: Replicas, sizes: Mapping[TopicPartition, int]) -> int:
@@ -184,9 +231,11 @@ def cluster_state(
     moves_by_key = {(move.topic, move.partition): move for move in moves}
     replicas = dict[TopicPartition, Replicas]()
     under_replicated, offline_brokers = set[TopicPartition](), dict[TopicPartition, Replicas]()
+    leaders, in_sync = dict[TopicPartition, int | None](), dict[TopicPartition, int]()
     for topic in topics:
         for partition in topic.partitions:
             key = (topic.name, partition.id)
+            leaders[key], in_sync[key] = partition.leader, len(partition.isr)
             move = moves_by_key.get(key)
             replicas[key] = partition.replicas
             if move is not None:
@@ -211,6 +260,8 @@ def cluster_state(
         moving_log_dirs,
         incomplete - moving_log_dirs,
         offline_brokers,
+        leaders,
+        in_sync,
     )
 
 
@@ -241,13 +292,3 @@ def partitions_to_elect(
         and partition.leader != partition.replicas[0]
         and partition.replicas[0] in partition.isr
     )
-
-
-def estimate_progress(
-    done: int, partitions: int, copied: int, total: int, copied_here: int, elapsed_ms: int
-) -> PlanProgress:
-    """copied_here: the bytes that were copied since this process began, `elapsed_ms` ago"""
-    rate = 1000 * copied_here // elapsed_ms if elapsed_ms > 0 and copied_here > 0 else None
-    remaining = max(total - copied, 0)
-    seconds = 0 if not remaining else -(-remaining // rate) if rate else None
-    return PlanProgress(done, partitions, min(copied, total), total, rate, seconds)

@@ -21,6 +21,10 @@ def replicas_by_partition(topics: Iterable[Topic]) -> dict[TopicPartition, Repli
     return {(name, partition.id): partition.replicas for name, _, partitions, _ in topics for partition in partitions}
 
 
+def leaders_by_partition(topics: Iterable[Topic]) -> dict[TopicPartition, int | None]:
+    return {(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions}
+
+
 def replicas_if_cancelled(move: Reassignment) -> Replicas:
     """The replicas of a partition if its reassignment is cancelled."""
     return tuple(broker for broker in move.replicas if broker not in move.adding)
@@ -79,17 +83,22 @@ def log_dir_statuses(targets: Mapping[ReplicaKey, str], log_dirs: LogDirs) -> tu
     )
 
 
-def copy_progress(
-    moves: Collection[Reassignment], leaders: Mapping[TopicPartition, int | None], log_dirs: LogDirs
-) -> CopyProgress:
-    """How much has been copied to new replicas: their sizes, compared with those of the leaders."""
-    sizes = {
+def replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
+    """The bytes of each replica, without the copies that are made for moves between log directories."""
+    return {
         (stored.topic, stored.partition, broker): stored.size
         for broker, directories in log_dirs.items()
         for directory in directories or ()
         for stored in directory.replicas
         if not stored.future
     }
+
+
+def copy_progress(
+    moves: Collection[Reassignment], leaders: Mapping[TopicPartition, int | None], log_dirs: LogDirs
+) -> CopyProgress:
+    """How much has been copied to new replicas: their sizes, compared with those of the leaders."""
+    sizes = replica_sizes(log_dirs)
     copied = total = replicas = 0
     for move in moves:
         key = (move.topic, move.partition)

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
 from kcli.reassignments.model import BrokerChange, BrokerLoad, MovePreview, ReplicaLayout, Replicas
+from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
 from kcli.reassignments.plan.replica_placement import BrokerLoads
 
 LOW_DISK_SPACE = 0.05  # of a disk: a warning is given if less than this stays free
@@ -21,7 +22,7 @@ def preview(
 ) -> MovePreview:
     """The effects of moves on the brokers, and warnings.
 
-    throttle  bytes per second that each broker may receive; None: no limit
+    throttle  bytes per second that each broker may send, and receive; None: no limit
     min_isr   min.insync.replicas of topics
     disks     (total, usable) bytes of the brokers that report them
     """
@@ -42,9 +43,20 @@ def preview(
         )
         for broker in sorted(layout.brokers)
     )
-    seconds = None if throttle is None else -(-max(incoming.values(), default=0) // throttle)
     warnings = (*_too_few_replicas(moves, min_isr), *_fewer_racks(layout, moves, after), *_low_disk_space(rows, disks))
+    seconds = None
+    if throttle is not None:
+        planned = [_copy(layout, key, replicas) for key, replicas in moves.items()]
+        seconds, warnings = copy_seconds(planned, throttle), (*warnings, *throttle_warnings(planned, throttle))
     return MovePreview(rows, len(moves), copies, sum(incoming.values()), seconds, warnings)
+
+
+def _copy(layout: ReplicaLayout, key: TopicPartition, target: Replicas) -> Copy:
+    """The layout does not name leaders, so the first replica in sync is taken for the leader."""
+    replicas = layout.partitions[key]
+    in_sync = [broker for broker in replicas if broker in layout.isr.get(key, replicas)]
+    leader, destinations = in_sync[0] if in_sync else None, frozenset(target) - {*replicas}
+    return Copy(key, leader, destinations, len(in_sync[1:]), layout.sizes.get(key, 0), layout.rates.get(key, 0))
 
 
 def _load(loads: BrokerLoads, broker: int) -> BrokerLoad:

@@ -17,7 +17,8 @@ from kcli.errors import Refused
 LEADER_RATE, FOLLOWER_RATE = "leader.replication.throttled.rate", "follower.replication.throttled.rate"
 DIRECTORY_RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
 LEADERS, FOLLOWERS = "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"
-BROKER_SETTINGS = (LEADER_RATE, FOLLOWER_RATE, DIRECTORY_RATE)
+RATE_SETTINGS = (LEADER_RATE, FOLLOWER_RATE)
+BROKER_SETTINGS = (*RATE_SETTINGS, DIRECTORY_RATE)
 TOPIC_SETTINGS = (LEADERS, FOLLOWERS)
 DYNAMIC_SOURCES = frozenset({"DYNAMIC_TOPIC_CONFIG", "DYNAMIC_BROKER_CONFIG"})
 
@@ -63,11 +64,26 @@ def topic_throttles(routes: Routes) -> Changes:
     }
 
 
-def broker_throttles(routes: Routes, bytes_per_s: int) -> Changes:
-    """The settings of all brokers on these routes."""
-    brokers = sorted({broker for route in routes.values() for brokers in route for broker in brokers})
+def brokers_on(routes: Routes) -> set[int]:
+    return {broker for route in routes.values() for brokers in route for broker in brokers}
+
+
+def broker_throttles(brokers: Collection[int], bytes_per_s: int) -> Changes:
+    """The settings of brokers that send or receive throttled replicas."""
     changes = [SettingChange(LEADER_RATE, str(bytes_per_s)), SettingChange(FOLLOWER_RATE, str(bytes_per_s))]
-    return {ConfigResource("broker", str(broker)): changes for broker in brokers}
+    return {ConfigResource("broker", str(broker)): changes for broker in sorted(brokers)}
+
+
+def broker_rates(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> dict[int, int | None]:
+    """The lower of each broker's two rates; None if it has none. A broker that does not reveal them is absent."""
+    rates = {}
+    for resource, rows in settings.items():
+        if isinstance(rows, Refused):
+            continue
+        values = [row.value for row in rows if row.name in RATE_SETTINGS and row.source in DYNAMIC_SOURCES]
+        if None not in values:
+            rates[int(resource.name)] = min((int(value) for value in values if value), default=None)
+    return rates
 
 
 def directory_throttles(brokers: Collection[int], bytes_per_s: int) -> Changes:

@@ -13,6 +13,16 @@ def test_progress_as_a_line_and_as_a_bar() -> None:
     assert render_batches.bar(empty) == f"[{'#' * 30}] 1 of 1 partition, 0 bytes of 0 bytes copied"
 
 
+def test_progress_is_below_100_percent_until_all_partitions_are_in_place() -> None:
+    assert render_batches.progress(PlanProgress(0, 1, 900, 900, None, 0)).endswith("copied (99%)")
+
+
+def test_progress_has_no_time_while_replicas_fall_behind() -> None:
+    assert render_batches.progress(PlanProgress(0, 1, 500, 900, 50, None, falling_behind=True)).endswith(
+        "(55%), 50 bytes/s, falling behind"
+    )
+
+
 def test_only_the_first_partitions_are_named() -> None:
     assert render_batches.names([("t", index) for index in range(12)]).endswith("t-9 and 2 more")
 

@@ -138,6 +138,70 @@ def test_throttles_of_a_killed_client_are_cleared(script: Script, tmp_path: Path
     assert not any(script.world.settings.values())
 
 
+def test_partitions_move_in_the_order_of_the_plan(world: World, tmp_path: Path) -> None:
+    rows = [{"topic": "orders", "partition": index, "replicas": [1, 4]} for index in (2, 0, 1)]
+    (tmp_path / "plan.json").write_text(json.dumps({"partitions": rows}))
+    _, err, _ = run(["reassign", "apply", "plan.json", "--interval", "1"], world, tmp_path)
+    assert "Moving orders-2, orders-0, orders-1.\n" in err
+    recorded = run_json("history", world, tmp_path)[0]["entries"][0]["plan"]["partitions"]
+    assert [row["partition"] for row in recorded] == [2, 0, 1]
+
+
+def settings_at(looks: int, world: World, name: str) -> dict[str, str]:
+    """The settings of a broker or topic, filled in at one of the next looks at the reassignments."""
+    settings = dict[str, str]()
+    world.later(looks, lambda: settings.update(world.settings[name]))
+    return settings
+
+
+def test_only_the_moving_partitions_are_throttled(world: World, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", world, tmp_path)
+    first, second = settings_at(2, world, "orders"), settings_at(5, world, "orders")
+    run_json("apply plan.json --throttle 9 --batch-size 1 --interval 1", world, tmp_path)
+    assert ([*first.values()], [*second.values()]) == (["0:2,0:3", "0:4"], ["1:2,1:3", "1:4"])
+
+
+def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", world, tmp_path)
+    settings = settings_at(2, world, "4")
+    data, code = run_json("apply plan.json --throttle auto --interval 1", world, tmp_path)
+    assert (code, settings[THROTTLES], data["throttle"]) == (0, "10000001", 10_000_001)
+    assert not any(world.settings.values())
+
+
+@pytest.mark.parametrize("option", ["", "--throttle=9", "--throttle=auto"])
+def test_a_run_keeps_a_rate_that_is_set_from_elsewhere(option: str, script: Script, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
+    script(f"at 2 set 4 {THROTTLES}=5000 follower.replication.throttled.rate=5000")
+    of_broker, of_topic = settings_at(8, script.world, "4"), settings_at(8, script.world, "orders")
+    _, err, code = run(f"reassign apply plan.json --batch-size 1 --interval 1 {option}".split(), script.world, tmp_path)
+    assert (code, err.count("The throttle has been set to 5.0 kB/s from elsewhere")) == (0, 1)
+    assert (of_broker[THROTTLES], of_topic["follower.replication.throttled.replicas"]) == ("5000", "2:4")
+    assert not any(script.world.settings.values())
+
+
+def test_throttle_changes_the_rate_of_the_moves_in_progress(script: Script, tmp_path: Path) -> None:
+    script("steps never\nmove orders 0 +4 -3")
+    data, code = run_json("throttle 80MB", script.world, tmp_path)
+    assert (code, data) == (0, {"action": "throttle", "throttle": 80_000_000, "brokers": [1, 2, 3, 4], "partitions": 1})
+    assert {script.world.settings[broker][THROTTLES] for broker in "1234"} == {"80000000"}
+    assert script.world.settings["orders"]["follower.replication.throttled.replicas"] == "0:4"
+
+
+@pytest.mark.parametrize(
+    ("rate", "message"),
+    [
+        ("80MB", "No reassignment is in progress"),
+        ("0", "The rate must be above 0"),
+        ("fast", "'fast' is not a rate\nWrite 50000000"),
+        ("auto", "'auto' is not a rate\nOnly the command that carries out a plan"),
+    ],
+)
+def test_throttle_refuses_what_it_cannot_do(rate: str, message: str, world: World, tmp_path: Path) -> None:
+    _, err, code = run(["reassign", "throttle", rate], world, tmp_path)
+    assert (code, err.startswith(message), any(world.settings.values())) == (1, True, False)
+
+
 def test_a_run_stops_if_other_partitions_become_under_replicated(script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script("steps never\nat 4 isr audit 0 2")

@@ -1,14 +1,16 @@
 """The decisions of a run that carries out a plan in batches."""
 
+from collections import Counter
 from random import Random
 
 from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli.client.model import Partition, Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import DirectoryMoveStatus, PlanProgress, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import DirectoryMoveStatus, ReassignmentPlan, TargetReplicas
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan import next_batch
+from kcli.reassignments.plan.copies import SMALL_BYTES
 from kcli.reassignments.plan.next_batch import (
     MISSING_MOVE_MS,
     MOVE_VANISHED,
@@ -47,18 +49,19 @@ class Cluster:
 @given(
     st.lists(st.tuples(REPLICA_LISTS, REPLICA_LISTS, st.integers(0, 50)), min_size=1, max_size=12),
     st.integers(1, 5),
-    st.none() | st.integers(1, 100),
+    st.none() | st.integers(1, 100 * SMALL_BYTES),
+    st.integers(1, 3),
     st.integers(0, 1 << 32),
 )
 def test_every_partition_is_submitted_once_within_the_limits(
-    rows: list[tuple[Replicas, Replicas, int]], batch_size: int, max_bytes: int | None, seed: int
+    rows: list[tuple[Replicas, Replicas, int]], batch_size: int, max_bytes: int | None, per_broker: int, seed: int
 ) -> None:
     keys = [("t", index) for index in range(len(rows))]
     rng = Random(seed)
     cluster = Cluster({key: row[0] for key, row in zip(keys, rows, strict=True)}, rng)
     targets = tuple(TargetReplicas(*key, row[1]) for key, row in zip(keys, rows, strict=True))
-    sizes = {key: row[2] for key, row in zip(keys, rows, strict=True)}
-    pace = Pace(batch_size, max_bytes)
+    sizes = {key: row[2] * SMALL_BYTES for key, row in zip(keys, rows, strict=True)}
+    pace = Pace(batch_size, max_bytes, moves_per_broker=per_broker)
     state, requested = RunState(targets, sizes), set[TopicPartition]()
     for now_ms in range(1000):
         if rng.random() < 0.1:  # the client is killed, and another one resumes the plan
@@ -69,10 +72,15 @@ def test_every_partition_is_submitted_once_within_the_limits(
             break
         assert requested.isdisjoint(submitted(decision)), "submitted twice"
         requested |= {*submitted(decision)}
-        cost = sum(next_batch.bytes_to_copy(target, cluster.replicas[target.key], sizes) for target in decision.submit)
         cluster.destinations |= {target.key: target.replicas for target in decision.submit}
+        copies = [
+            (broker, sizes[key])
+            for key, replicas in cluster.destinations.items()
+            for broker in {*replicas} - {*cluster.replicas[key]}
+        ]
         assert len(cluster.destinations) <= batch_size
-        assert max_bytes is None or cost <= max_bytes or len(decision.submit) == 1
+        assert max_bytes is None or sum(size for _, size in copies) <= max_bytes or len(cluster.destinations) == 1
+        assert max(Counter(broker for broker, size in copies if size).values(), default=0) <= per_broker
         state = decision.state.after_submission(submitted(decision), {})
     else:
         raise AssertionError("the run does not end")
@@ -90,9 +98,41 @@ def test_a_batch_is_limited_by_partitions_and_bytes() -> None:
     assert submitted(decide(STATE, cluster, Pace(9, 1), 0)) == [A], "a large partition moves alone"
 
 
-def test_the_next_batch_waits_until_nothing_moves() -> None:
-    decision = decide(STATE, ClusterState({**REPLICAS, A: (1, 4)}, {B: (2, 4)}), Pace(1), 0)
+def test_a_partition_begins_to_move_as_soon_as_there_is_room() -> None:
+    cluster = ClusterState({**REPLICAS, A: (1, 4)}, {B: (2, 4)})
+    decision = decide(STATE, cluster, Pace(1), 0)
     assert (decision.done, decision.moving, decision.submit, decision.finished) == ((A,), (B,), (), False)
+    assert submitted(decide(STATE, cluster, Pace(2), 0)) == [C]
+    assert submitted(decide(STATE, cluster, Pace(2, 24), 0)) == []
+
+
+def test_a_partition_whose_brokers_are_busy_is_passed_over() -> None:
+    state = RunState((*TARGETS[:2], TargetReplicas(*C, (5,))), dict.fromkeys(SIZES, 10**9))
+    pace = Pace(moves_per_broker=1)
+    assert submitted(decide(state, ClusterState(REPLICAS, leaders={A: 1, B: 2, C: 3}), pace, 0)) == [A, C]
+    assert submitted(decide(state, ClusterState(REPLICAS, leaders={A: 3, B: 2, C: 3}), pace, 0)) == [A]
+    assert submitted(decide(state, ClusterState(REPLICAS, {B: (2, 4)}), pace, 0)) == [C]
+
+
+def test_small_partitions_do_not_count_against_the_moves_of_a_broker() -> None:
+    assert submitted(decide(STATE, ClusterState(REPLICAS), Pace(moves_per_broker=1), 0)) == [A, B, C]
+
+
+def test_partitions_whose_writes_would_use_up_the_throttle_move_one_after_the_other() -> None:
+    state = STATE._replace(write_rates={A: 40, B: 40, C: 1})
+    assert submitted(decide(state._replace(throttle=100), ClusterState(REPLICAS), Pace(), 0)) == [A]
+    assert submitted(decide(state._replace(throttle=170), ClusterState(REPLICAS), Pace(), 0)) == [A, B, C]
+
+
+def test_the_order_of_the_plan_holds_after_the_partitions_at_min_insync_replicas() -> None:
+    state = RunState(TARGETS[::-1], min_isr={"t": 2})
+    for in_sync, order in (({A: 4, B: 3, C: 5}, [C, B, A]), ({A: 2, B: 1, C: 3}, [B, A, C])):
+        assert submitted(decide(state, ClusterState(REPLICAS, in_sync=in_sync), Pace(), 0)) == order
+
+
+def test_no_further_partition_is_sent_to_an_offline_broker() -> None:
+    cluster = ClusterState(REPLICAS, {A: (1, 4)}, offline_brokers={A: (4,)})
+    assert submitted(decide(STATE, cluster, Pace(), 0)) == []
 
 
 def test_partitions_that_move_to_other_places_come_first() -> None:
@@ -162,7 +202,16 @@ def test_replicas_that_are_being_added_do_not_count_as_under_replicated() -> Non
             DirectoryMoveStatus("t", 2, 3, "/b", True, "/a", None),
         ],
     )
-    assert cluster == ClusterState(REPLICAS, {A: (1, 4)}, frozenset({B}), frozenset({B}), frozenset({C}))
+    assert cluster == ClusterState(
+        REPLICAS,
+        {A: (1, 4)},
+        frozenset({B}),
+        frozenset({B}),
+        frozenset({C}),
+        {},
+        {A: 1, B: 2, C: 3},
+        {A: 2, B: 1, C: 1},
+    )
 
 
 def test_moves_that_conflict_with_a_plan() -> None:
@@ -181,12 +230,6 @@ def test_only_leaders_changed_by_the_plan_are_elected() -> None:
     plan = (*TARGETS, TargetReplicas("t", 3, (6, 5)))
     before = {A: (1, 3), B: (3, 2), C: (3,), ("t", 3): (5,)}
     assert next_batch.partitions_to_elect(plan, before, [Topic("t", "id", rows)]) == [B]
-
-
-def test_the_remaining_time_follows_from_the_rate_of_this_process() -> None:
-    assert next_batch.estimate_progress(1, 3, 600, 1000, 100, 2000) == PlanProgress(1, 3, 600, 1000, 50, 8)
-    assert next_batch.estimate_progress(1, 3, 600, 1000, 0, 2000) == PlanProgress(1, 3, 600, 1000, None, None)
-    assert next_batch.estimate_progress(3, 3, 1100, 1000, 1, 0) == PlanProgress(3, 3, 1000, 1000, None, 0)
 
 
 def test_a_move_to_an_offline_broker_is_reported_and_later_cancelled() -> None:

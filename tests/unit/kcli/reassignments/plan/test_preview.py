@@ -22,6 +22,19 @@ def test_loads_bytes_and_time() -> None:
     )
 
 
+def test_the_time_includes_what_is_written_meanwhile() -> None:
+    effects = preview(LAYOUT._replace(rates={("t", 0): 10}), {("t", 0): (3, 2)}, throttle=30)
+    assert (effects.seconds, effects.warnings) == (5, ())
+
+
+def test_a_throttle_below_the_write_rate_has_no_time_but_a_warning() -> None:
+    effects = preview(LAYOUT._replace(rates={("t", 0): 2_000_000}), {("t", 0): (3, 2)}, throttle=1_000_000)
+    assert (effects.seconds, effects.warnings) == (
+        None,
+        ("this can never end at a throttle of 1.0 MB/s: t-0 grows by 2.0 MB/s. Use a throttle of 8MB or more.",),
+    )
+
+
 def test_an_empty_plan() -> None:
     effects = preview(LAYOUT, {}, throttle=1)
     assert (effects.partitions, effects.replicas, effects.size, effects.seconds, effects.warnings) == (0, 0, 0, 0, ())

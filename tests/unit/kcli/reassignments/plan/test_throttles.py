@@ -62,7 +62,9 @@ def test_throttled_replicas_of_topics_are_sorted_as_text() -> None:
 
 
 def test_each_broker_that_takes_part_gets_both_rates() -> None:
-    changes_by_broker = throttles.broker_throttles(throttles.replication_routes([], TARGETS[2:], REPLICAS), 9)
+    changes_by_broker = throttles.broker_throttles(
+        throttles.brokers_on(throttles.replication_routes([], TARGETS[2:], REPLICAS)), 9
+    )
     assert [
         (broker, [(c.name, c.value, c.operation) for c in changes]) for broker, changes in changes_by_broker.items()
     ] == [

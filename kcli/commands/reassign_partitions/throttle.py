@@ -1,0 +1,71 @@
+"""kcli reassign throttle: change the rate of the moves in progress, whoever has started them."""
+
+import time
+from collections.abc import Collection
+
+import click
+
+from kcli.client.admin import Admin
+from kcli.command_line import options
+from kcli.errors import Failure
+from kcli.reassignments import queries, throttles
+from kcli.reassignments.plan.throttles import replication_routes, topic_throttles
+from kcli.report import Report
+from kcli.text.quantities import parse_rate
+from kcli.text.units import count_of, format_size
+
+# A run with --throttle auto notices a new rate before it sets its own, except in the moment between the two requests.
+# So the rate is read again after this time, and set again if it has been overwritten.
+CONFIRM_S = 0.2
+ATTEMPTS = 10
+
+
+@click.command(cls=options.Tool, examples="kcli reassign throttle 80MB")
+@click.argument("rate", metavar="BYTES/S")
+@options.connection
+@options.output
+def throttle(admin: Admin, rate: str) -> Report:
+    """Change the limit for copying of the reassignments in progress: 5000000, 50MB, 1GiB/s.
+
+    A running 'apply' keeps the new rate, also with --throttle auto, and clears it at its end.
+    """
+    bytes_per_s = _parse_positive_rate(rate)
+    moves = admin.list_partition_reassignments()
+    # A run has moments in which its last moves have ended, and the next have not begun.
+    if not moves and not throttles.find_throttles(admin).topics:
+        raise Failure("No reassignment is in progress", "To throttle a new one, start it with --throttle.")
+    routes = replication_routes(moves, (), {})
+    queries.change_settings(admin, topic_throttles(routes))
+    # All brokers get the rate, since the later moves of a run may use any of them.
+    brokers = _set_and_confirm(admin, {broker.id for broker in admin.describe_cluster().brokers}, bytes_per_s)
+    throttles.warn_of_write_rates(admin, routes, bytes_per_s)
+    text = f"The throttle is {format_size(bytes_per_s)}/s now, for {count_of(len(moves), 'moving partition')}.\n"
+    data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(brokers), "partitions": len(moves)}
+    return Report(text, data)
+
+
+def _parse_positive_rate(text: str) -> int:
+    try:
+        rate = parse_rate(text)
+    except ValueError as error:
+        advice = "Only the command that carries out a plan can adjust the rate: --throttle auto."
+        raise Failure(f"'{text}' is not a rate", advice if text == "auto" else throttles.RATE_ADVICE) from error
+    if rate <= 0:
+        raise Failure(
+            "The rate must be above 0", "To copy without a limit:", command=("reassign", "unthrottle", "--force")
+        )
+    return rate
+
+
+def _set_and_confirm(admin: Admin, alive: Collection[int], bytes_per_s: int) -> frozenset[int]:
+    """Returns the brokers that have the rate."""
+    for _ in range(ATTEMPTS):
+        brokers = throttles.set_rates(admin, alive, bytes_per_s, alive)
+        time.sleep(CONFIRM_S)
+        others = sorted(broker for broker, rate in throttles.query_rates(admin, brokers).items() if rate != bytes_per_s)
+        if not others:
+            return brokers
+    raise Failure(
+        f"Broker {others[0]} does not show the new rate",
+        "Something else may be changing the throttle, or the broker is behind. Repeat the command.",
+    )

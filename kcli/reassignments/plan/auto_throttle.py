@@ -1,0 +1,109 @@
+"""`--throttle auto`: the highest rate of copying at which all other replicas keep up.
+
+The rate begins above the write rate. It rises at each step at which the copies make use of it, quickly at first and
+slowly once it has been too high. It is halved when a follower lags, but stays above the write rate, or the moves would
+never end. Lag is seen in the sizes of replicas, long before a follower would leave the ISR.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple
+
+from kcli.client.model import Topic
+from kcli.client.model.moves import ReplicaKey
+from kcli.reassignments.plan.copies import MAX_WRITE_SHARE, Copy, Link
+
+STEP_MS = 5_000
+# The bytes per second that are left for copying beside the writes: at the start, and at least.
+FIRST_SPARE_RATE, MIN_SPARE_RATE = 10_000_000, 1_000_000
+# Writes vary, so the lowest rate is this multiple of them.
+WRITE_MARGIN = 1.2
+FAST_RISE, SLOW_RISE, FALL = 1.5, 1.1, 0.5
+# The steps without a rise after a fall, in which the followers catch up.
+REST_STEPS = 3
+# Copies that use less than this share of the rate are limited by something else.
+MIN_USED_SHARE = 0.5
+# Brokers do not answer at the same moment, so a follower may seem to miss this much of what its leaders have appended.
+TOLERATED_SHARE, TOLERATED_BYTES = 0.2, 1_000_000
+
+
+class ReplicaSizes(NamedTuple):
+    """The bytes of replicas at a moment of a monotonic clock."""
+
+    time_ms: int
+    sizes: Mapping[ReplicaKey, int]
+
+
+class Traffic(NamedTuple):
+    """What has happened during a step.
+
+    writes   the bytes per second that writes take from the busiest throttle
+    copied   the bytes per second that the busiest broker has sent to new replicas, or received for them
+    lagging  whether other replicas have fallen behind
+    """
+
+    writes: int
+    copied: int
+    lagging: bool = False
+
+
+class AutoThrottle(NamedTuple):
+    """rate: bytes per second. rise: the factor of the next rise. rest: the steps until it may rise again"""
+
+    rate: int
+    rise: float = FAST_RISE
+    rest: int = 0
+
+    @staticmethod
+    def above(writes: int) -> "AutoThrottle":
+        """The first rate. writes: the bytes per second that they take from the busiest throttle"""
+        return AutoThrottle(int(writes / MAX_WRITE_SHARE) + FIRST_SPARE_RATE)
+
+    def after(self, traffic: Traffic) -> "AutoThrottle":
+        """The state for the next step."""
+        lowest = int(traffic.writes * WRITE_MARGIN) + MIN_SPARE_RATE
+        used = traffic.copied + traffic.writes
+        if traffic.lagging:
+            return AutoThrottle(max(lowest, int(self.rate * FALL)), SLOW_RISE, REST_STEPS)
+        if self.rest or used < MIN_USED_SHARE * self.rate:
+            return self._replace(rate=max(lowest, self.rate), rest=max(0, self.rest - 1))
+        return self._replace(rate=max(lowest, int(self.rate * self.rise)))
+
+
+def lagging_brokers(topics: Iterable[Topic], before: ReplicaSizes, after: ReplicaSizes) -> list[int]:
+    """The brokers whose followers in sync have appended clearly less than their leaders."""
+    appended, missed = Counter[int](), Counter[int]()
+    for topic in topics:
+        for partition in topic.partitions:
+            if partition.leader is None:
+                continue
+            leader_growth = _growth((topic.name, partition.id, partition.leader), before, after)
+            if not leader_growth:
+                continue
+            for follower in {*partition.isr} - {partition.leader}:
+                if (growth := _growth((topic.name, partition.id, follower), before, after)) is not None:
+                    appended[follower] += leader_growth
+                    missed[follower] += leader_growth - growth
+    return sorted(
+        broker for broker in missed if missed[broker] > max(TOLERATED_BYTES, TOLERATED_SHARE * appended[broker])
+    )
+
+
+def _growth(replica: ReplicaKey, before: ReplicaSizes, after: ReplicaSizes) -> int | None:
+    """None if a size is unknown, or if retention or compaction has made the replica smaller."""
+    if replica not in before.sizes or replica not in after.sizes or after.sizes[replica] < before.sizes[replica]:
+        return None
+    return after.sizes[replica] - before.sizes[replica]
+
+
+def busiest_copy_rate(copies: Collection[Copy], before: ReplicaSizes, after: ReplicaSizes) -> int:
+    """The bytes per second that have passed the busiest link on their way to the new replicas of these copies."""
+    copied = Counter[Link]()
+    for copy in copies:
+        for broker in copy.destinations:
+            replica = (*copy.key, broker)
+            growth = max(0, after.sizes.get(replica, 0) - before.sizes.get(replica, 0))
+            copied[broker, "receives"] += growth
+            if copy.leader is not None:
+                copied[copy.leader, "sends"] += growth
+    return 1000 * max(copied.values(), default=0) // (after.time_ms - before.time_ms)

@@ -1,0 +1,187 @@
+"""What copying a partition demands of the brokers while producers write to it: which copies fit together, and how long
+they take.
+
+A throttle limits what a broker sends and what it receives, each by itself. A new replica needs all that is written
+meanwhile, so only the rest of the throttle shortens the distance to its leader. Apache Kafka also counts what the
+leader of a throttled partition sends to its followers in sync; kcli's brokers do not. Limits and advice allow for that
+traffic. Durations leave it out, so they are a minimum.
+
+Source: KIP-73; "Limiting Bandwidth Usage during Data Migration" in Kafka's operations guide.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from math import ceil
+from typing import Literal, NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.errors import few_of
+from kcli.text.units import format_size
+
+MOVES_PER_BROKER = 5
+# One fetch copies a partition below this size, so it does not count against the moves of a broker.
+SMALL_BYTES = 1_000_000
+# The share of a throttle that writes may take up before further partitions have to wait.
+MAX_WRITE_SHARE = 0.5
+MAX_NAMED = 5
+
+# A broker, and one of the two directions that its throttle limits.
+Link = tuple[int, Literal["sends", "receives"]]
+
+
+class Copy(NamedTuple):
+    """The copying of one partition from its leader to its new replicas.
+
+    leader      None if the partition has none
+    followers   the number of its present followers
+    size        bytes of the leader's replica; 0 if unknown
+    write_rate  bytes per second; 0 if unknown
+    """
+
+    key: TopicPartition
+    leader: int | None
+    destinations: frozenset[int]
+    followers: int = 0
+    size: int = 0
+    write_rate: int = 0
+
+    @property
+    def links(self) -> dict[Link, int]:
+        """How many times each byte of the partition passes a link on its way to the new replicas."""
+        links: dict[Link, int] = {(broker, "receives"): 1 for broker in self.destinations}
+        if links and self.leader is not None:
+            links[self.leader, "sends"] = len(self.destinations)
+        return links
+
+    @property
+    def writes(self) -> dict[Link, int]:
+        """The bytes per second that writes take from the throttle of each link, on Apache Kafka."""
+        return {
+            link: self.write_rate * (times + self.followers if link[1] == "sends" else times)
+            for link, times in self.links.items()
+        }
+
+    def is_endless(self, throttle: int) -> bool:
+        """Whether the new replicas can never catch up, even if nothing else moves."""
+        return self.write_rate > 0 and self.write_rate * max(self.links.values(), default=0) >= throttle
+
+
+def busiest_writes(copies: Iterable[Copy]) -> int:
+    """The bytes per second that writes take from the throttle of the busiest link, if these copies run together."""
+    writes = Counter[Link]()
+    for copy in copies:
+        writes.update(copy.writes)
+    return max(writes.values(), default=0)
+
+
+class BrokerSlots:
+    """The copies that run together, and whether their brokers have room for one more.
+
+    A copy that has to wait for its share of a throttle keeps later ones from that link, so that they cannot starve it.
+    """
+
+    def __init__(self, moves_per_broker: int, throttle: int | None) -> None:
+        self._moves_per_broker, self._throttle = moves_per_broker, throttle
+        self._moves, self._writes = Counter[int](), Counter[Link]()
+        self._reserved = set[Link]()
+
+    def add(self, copy: Copy) -> None:
+        self._moves.update(_busy_brokers(copy))
+        self._writes.update(copy.writes)
+
+    def admit(self, copy: Copy) -> bool:
+        """Add the copy if there is room for it. Returns whether there was."""
+        if any(self._moves[broker] >= self._moves_per_broker for broker in _busy_brokers(copy)):
+            return False
+        if not self._reserved.isdisjoint(copy.links):
+            return False
+        overloaded = [link for link, rate in copy.writes.items() if self._is_overloaded(link, rate)]
+        if overloaded:
+            self._reserved.update(overloaded)
+            return False
+        self.add(copy)
+        return True
+
+    def _is_overloaded(self, link: Link, added_rate: int) -> bool:
+        if self._throttle is None or not self._writes[link]:
+            return False
+        return self._writes[link] + added_rate > MAX_WRITE_SHARE * self._throttle
+
+
+def _busy_brokers(copy: Copy) -> set[int]:
+    return {broker for broker, _ in copy.links} if copy.size >= SMALL_BYTES else set()
+
+
+def copy_seconds(copies: Iterable[Copy], throttle: int, moves_per_broker: int = MOVES_PER_BROKER) -> int | None:
+    """How long the busiest link needs for these copies, in this order. None: they can never end."""
+    copies_by_link = defaultdict[Link, list[Copy]](list)
+    for copy in copies:
+        if copy.is_endless(throttle):
+            return None
+        for link in copy.links:
+            copies_by_link[link].append(copy)
+    durations = (
+        sum(
+            sum(copy.size * copy.links[link] for copy in group)
+            / (throttle - sum(copy.write_rate * copy.links[link] for copy in group))
+            for group in _groups(link, link_copies, throttle, moves_per_broker)
+        )
+        for link, link_copies in copies_by_link.items()
+    )
+    # Rounding removes the error of adding fractions, which would turn 3 s into 4 s.
+    return ceil(round(max(durations, default=0), 6))
+
+
+def _groups(link: Link, copies: Iterable[Copy], throttle: int, moves_per_broker: int) -> Iterator[list[Copy]]:
+    """The copies of a link in the groups that share its throttle."""
+    group, writes = list[Copy](), 0
+    for copy in copies:
+        rate = copy.writes[link]
+        if len(group) >= moves_per_broker or (writes and writes + rate > MAX_WRITE_SHARE * throttle):
+            yield group
+            group, writes = [], 0
+        group.append(copy)
+        writes += rate
+    yield group
+
+
+def throttle_warnings(copies: Iterable[Copy], throttle: int) -> Iterator[str]:
+    """Warnings about partitions that are written too fast for this throttle, with a rate that is enough."""
+    too_fast = [copy for copy in copies if copy.write_rate and max(copy.writes.values(), default=0) >= throttle]
+    too_fast.sort(key=lambda copy: -copy.write_rate)
+    endless = [copy for copy in too_fast if copy.is_endless(throttle)]
+    doubtful = [copy for copy in too_fast if not copy.is_endless(throttle)]
+    limit = f"at a throttle of {format_size(throttle)}/s"
+    advice = f"Use a throttle of {enough_throttle(too_fast)} or more."
+    if endless:
+        yield f"this can never end {limit}: {_write_rates(endless)}. {advice}"
+    if doubtful:
+        yield (
+            f"this may never end {limit}: {_write_rates(doubtful)}, and Apache Kafka counts the traffic to all "
+            f"followers against the throttle. {advice}"
+        )
+
+
+def joint_throttle_warnings(copies: Sequence[Copy], throttle: int) -> list[str]:
+    """The warnings of `throttle_warnings`, for copies that all run at the same time."""
+    warnings, writes = [*throttle_warnings(copies, throttle)], busiest_writes(copies)
+    if warnings or not writes or writes < throttle:
+        return warnings
+    return [
+        f"this may never end at a throttle of {format_size(throttle)}/s: on one broker, the writes to the moving "
+        f"partitions take up to {format_size(writes)}/s of it. Use a higher throttle, or move fewer at a time."
+    ]
+
+
+def enough_throttle(copies: Iterable[Copy], at_least: int = 0) -> str:
+    """A value for --throttle at which each of these copies ends, in whole kB or MB."""
+    rate = max(at_least, max((busiest_writes([copy]) for copy in copies), default=0) / MAX_WRITE_SHARE)
+    return f"{ceil(rate / 1e6)}MB" if rate >= 1e6 else f"{ceil(rate / 1e3)}kB"
+
+
+def _write_rates(copies: Sequence[Copy]) -> str:
+    def describe(copy: Copy) -> str:
+        replicas = f" for each of {len(copy.destinations)} new replicas" if len(copy.destinations) > 1 else ""
+        return f"{copy.key[0]}-{copy.key[1]} grows by {format_size(copy.write_rate)}/s{replicas}"
+
+    return few_of([describe(copy) for copy in copies], most=MAX_NAMED)

@@ -1,0 +1,55 @@
+"""What copies demand of a throttle while producers write."""
+
+from kcli.reassignments.plan.copies import Copy, copy_seconds, joint_throttle_warnings, throttle_warnings
+
+MB = 1_000_000
+
+
+def copy(index=0, *, leader=1, to=(4,), followers=0, size=100 * MB, write_rate=0):
+    return Copy(("t", index), leader, frozenset(to), followers, size, write_rate)
+
+
+def test_only_the_rest_of_the_throttle_shortens_a_move():
+    assert [copy_seconds([copy(write_rate=rate * MB)], 10 * MB) for rate in (0, 5, 9, 10)] == [10, 20, 100, None]
+
+
+def test_partitions_that_move_together_share_the_rest():
+    copies = [copy(index, write_rate=MB) for index in range(4)]
+    assert (copy_seconds(copies, 10 * MB), copy_seconds(copies, 10 * MB, moves_per_broker=1)) == (67, 45)
+
+
+def test_a_leader_sends_a_partition_once_for_each_new_replica():
+    assert copy_seconds([copy(to=(4, 5))], 10 * MB) == 20
+    assert copy_seconds([copy(0, to=(4,)), copy(1, to=(5,))], 10 * MB) == 20
+    assert copy_seconds([copy(0, to=(4,)), copy(1, leader=2, to=(5,))], 10 * MB) == 10
+
+
+def test_a_change_that_copies_nothing_ends_at_any_write_rate():
+    reordering = [copy(to=(), followers=2, write_rate=50 * MB)]
+    assert (copy_seconds(reordering, MB), joint_throttle_warnings(reordering, MB)) == (0, [])
+
+
+def test_a_throttle_below_the_write_rate_is_named_with_one_that_is_enough():
+    copies = [copy(0, write_rate=2 * MB), copy(1, to=(4, 5), write_rate=600_000), copy(2, write_rate=1000)]
+    assert [*throttle_warnings(copies, MB)] == [
+        "this can never end at a throttle of 1.0 MB/s: t-0 grows by 2.0 MB/s, t-1 grows by 600.0 kB/s for each of 2 "
+        "new replicas. Use a throttle of 4MB or more."
+    ]
+    assert [*throttle_warnings(copies, 4 * MB)] == []
+
+
+def test_apache_kafka_also_counts_the_followers_in_sync():
+    """KIP-73: all replication of a throttled partition counts, though replicas in sync are never held back."""
+    assert [*throttle_warnings([copy(followers=2, write_rate=2 * MB)], 5 * MB)] == [
+        "this may never end at a throttle of 5.0 MB/s: t-0 grows by 2.0 MB/s, and Apache Kafka counts the traffic to "
+        "all followers against the throttle. Use a throttle of 12MB or more."
+    ]
+
+
+def test_partitions_that_all_move_at_once_can_be_too_much_together():
+    copies = [copy(index, write_rate=2 * MB) for index in range(3)]
+    assert [*throttle_warnings(copies, 5 * MB)] == []
+    assert joint_throttle_warnings(copies, 5 * MB) == [
+        "this may never end at a throttle of 5.0 MB/s: on one broker, the writes to the moving partitions take up to "
+        "6.0 MB/s of it. Use a higher throttle, or move fewer at a time."
+    ]

@@ -1,0 +1,66 @@
+"""The progress of a plan while producers write."""
+
+from kcli.client.model.moves import PlanProgress
+from kcli.reassignments.plan.auto_throttle import ReplicaSizes
+from kcli.reassignments.plan.copies import Copy
+from kcli.reassignments.plan.progress import ProgressMeter
+
+MB = 1_000_000
+A, B = ("t", 0), ("t", 1)
+COPY = Copy(A, 1, frozenset({2}))
+
+
+def record(meter, second, leader, follower):
+    meter.record([COPY], [], ReplicaSizes(1000 * second, {(*A, 1): leader, (*A, 2): follower}))
+
+
+def copied_for(seconds, *, written, copied):
+    meter = ProgressMeter({A: 100 * MB})
+    for second in range(seconds + 1):
+        record(meter, second, 100 * MB + second * written, second * copied)
+    return meter
+
+
+def test_the_time_left_includes_what_is_written_meanwhile():
+    meter = copied_for(10, written=2 * MB, copied=6 * MB)
+    assert meter.progress(6 * MB) == PlanProgress(0, 1, 60 * MB, 120 * MB, 6 * MB, 15)
+    assert meter.copies == [COPY._replace(size=120 * MB, write_rate=2 * MB)]
+
+
+def test_a_replica_that_has_copied_the_first_size_is_not_complete():
+    meter = copied_for(100, written=2 * MB, copied=MB)
+    assert meter.progress(MB) == PlanProgress(0, 1, 100 * MB, 300 * MB, MB, None, falling_behind=True)
+
+
+def test_falling_behind_is_known_sooner_if_the_throttle_explains_it():
+    def is_known(seconds, throttle):
+        return bool(copied_for(seconds, written=2 * MB, copied=MB).falling_behind(throttle))
+
+    assert [is_known(seconds, MB) for seconds in (9, 10)] == [False, True]
+    assert [is_known(seconds, None) for seconds in (29, 30)] == [False, True]
+
+
+def test_a_pause_in_copying_is_not_falling_behind():
+    assert copied_for(60, written=1000, copied=0).falling_behind(50_000) == []
+
+
+def test_retention_does_not_lower_the_write_rate():
+    meter = ProgressMeter({A: 100})
+    for second, size in ((0, 100), (5, 150), (10, 20), (15, 70)):
+        record(meter, second, size, 0)
+    assert meter.copies[0].write_rate == 10
+
+
+def test_waiting_partitions_lack_everything_and_done_ones_nothing():
+    meter = ProgressMeter({A: 100, B: 50})
+    record(meter, 0, 120, 30)
+    assert meter.progress(None) == PlanProgress(0, 2, 30, 170, None, None)
+    meter.record([], [A], ReplicaSizes(1000, {}))
+    assert meter.progress(None) == PlanProgress(1, 2, 120, 170, 90, 1)
+
+
+def test_a_partition_whose_leader_is_silent_keeps_its_figures():
+    meter = ProgressMeter({A: 100})
+    record(meter, 0, 120, 30)
+    meter.record([COPY], [], ReplicaSizes(1000, {(*A, 2): 30}))
+    assert meter.progress(None)[2:4] == (30, 120)
