@@ -88,20 +88,22 @@ def with_pace_options(function: Callable[..., Any]) -> Callable[..., Any]:
     """Add PACE_OPTIONS; the function gets them as `apply_options`, an ApplyOptions."""
 
     @wraps(function)
-    def run(**values: Any) -> Any:
-        max_bytes = values.pop("max_moving_bytes")
-        pace = Pace(
-            values.pop("batch_size"),
-            None if max_bytes is None else parse_rate_option("max-moving-bytes", max_bytes),
-            values.pop("abort_on") == ABORT_CONDITIONS[0],
-            values.pop("broker_timeout"),
-            values.pop("moves_per_broker"),
-        )
-        throttle = values.pop("throttle")
+    def run(
+        *,
+        throttle: str,
+        moves_per_broker: int,
+        batch_size: int,
+        max_moving_bytes: str | None,
+        abort_on: str,
+        broker_timeout: int,
+        interval: int,
+        **values: Any,
+    ) -> Any:
+        max_bytes = None if max_moving_bytes is None else parse_rate_option("max-moving-bytes", max_moving_bytes)
+        pace = Pace(batch_size, max_bytes, abort_on == ABORT_CONDITIONS[0], broker_timeout, moves_per_broker)
         is_auto = throttle.strip().lower() == AUTO
         rate = -1 if is_auto else parse_rate_option("throttle", throttle)
-        apply_options = ApplyOptions(pace, rate, interval_ms=values.pop("interval"), auto_throttle=is_auto)
-        return function(apply_options=apply_options, **values)
+        return function(apply_options=ApplyOptions(pace, rate, interval_ms=interval, auto_throttle=is_auto), **values)
 
     decorated: Callable[..., Any] = together(*PACE_OPTIONS)(run)
     return decorated

@@ -4,7 +4,7 @@ In addition to Kafka's tool: --generate needs no files; --verify can wait, and r
 --execute is recorded in a journal, so that `rollback` can undo it; a plan may contain the id of its cluster.
 """
 
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -54,6 +54,26 @@ PERMITTED = {
     "list": {BROKERS, CONTROLLERS},
 }  # fmt: skip
 TIMEOUT_MS = 10_000
+
+
+class ReassignRequest(NamedTuple):
+    """The options of Kafka's form. Rates and the timeout are text, since Kafka's tool reads them after connecting."""
+
+    reassignment_json_file: str
+    topics_to_move_json_file: str | None
+    broker_list: str | None
+    disable_rack_aware: bool
+    seed: int | None
+    plan_file: str | None
+    additional: bool
+    throttle: str
+    replica_alter_log_dirs_throttle: str
+    preserve_throttles: bool
+    disallow_replication_factor_change: bool
+    force: bool
+    strict: bool
+    wait: bool
+    timeout: str | None
 
 
 def check_options(given: Given) -> None:
@@ -110,34 +130,36 @@ def check_options(given: Given) -> None:
 @options.connection(controllers=True)
 @options.output
 @with_kafka_errors
-def command(admin: Admin, action: str, controllers: bool, **given: Any) -> Report:
+@options.gathered(request=ReassignRequest)
+def command(admin: Admin, action: str, controllers: bool, request: ReassignRequest) -> Report:
     """Move partitions between brokers, and replicas between log directories."""
     if action == "generate":
         return generate(
             admin,
-            given["topics_to_move_json_file"],
-            given["broker_list"],
-            given["plan_file"],
-            given["seed"],
-            rack_aware=not given["disable_rack_aware"],
+            request.topics_to_move_json_file,
+            request.broker_list,
+            request.plan_file,
+            request.seed,
+            rack_aware=not request.disable_rack_aware,
         )
     if action == "list":
         return verify.list_reassignments(admin, controllers=controllers)
-    plan, timeout_ms = read_plan(given["reassignment_json_file"]), _parse_timeout(given["timeout"])
+    plan, timeout_ms = read_plan(request.reassignment_json_file), _parse_timeout(request.timeout)
     if action == "verify":
-        verify_options = verify.VerifyOptions(given["preserve_throttles"], given["strict"], given["wait"], timeout_ms)
+        verify_options = verify.VerifyOptions(request.preserve_throttles, request.strict, request.wait, timeout_ms)
         return verify.verify(admin, plan, verify_options)
     start_timeout_ms = TIMEOUT_MS if timeout_ms is None else timeout_ms
     if action == "cancel":
-        preserve_throttles = given["preserve_throttles"]
-        return cancel(admin, plan, start_timeout_ms, preserve_throttles=preserve_throttles, controllers=controllers)
+        return cancel(
+            admin, plan, start_timeout_ms, preserve_throttles=request.preserve_throttles, controllers=controllers
+        )
     execute_options = ExecuteOptions(
-        parse_rate_option("throttle", given["throttle"]),
-        parse_rate_option("replica-alter-log-dirs-throttle", given["replica_alter_log_dirs_throttle"]),
+        parse_rate_option("throttle", request.throttle),
+        parse_rate_option("replica-alter-log-dirs-throttle", request.replica_alter_log_dirs_throttle),
         start_timeout_ms,
-        given["additional"],
-        not given["disallow_replication_factor_change"],
-        given["force"],
+        request.additional,
+        not request.disallow_replication_factor_change,
+        request.force,
     )
     return execute(admin, plan, execute_options)
 

@@ -1,4 +1,4 @@
-"""kcli reassign apply: carry out a plan in batches; and the options that rollback, drain, balance ... share with it."""
+"""kcli reassign apply: carry out a plan, some partitions at a time."""
 
 import os
 
@@ -17,6 +17,7 @@ from kcli.report import Report
 EXAMPLES = """
     kcli reassign drain 3 --plan-file plan.json
     kcli reassign apply plan.json --throttle 50MB --watch
+    kcli reassign apply plan.json --throttle auto --moves-per-broker 2
     kcli reassign apply plan.json --batch-size 10 --max-moving-bytes 20GB
     kcli reassign rollback
 """
@@ -29,7 +30,7 @@ EXAMPLES = """
 @options.connection
 @options.output
 def apply(admin: Admin, file: str, apply_options: ApplyOptions, yes: bool) -> Report:
-    """Carry out a plan in batches and wait until it is done. To resume it after an interruption, repeat the command.
+    """Carry out a plan and wait until it is done. To resume it after an interruption, repeat the command.
 
     PLAN is a file of --plan-file, or any file that --reassignment-json-file accepts, or the id of an entry of 'kcli
     reassign history'. Throttles are cleared at the end, however it ends.
