@@ -30,15 +30,17 @@ def load(
     *,
     empty: str | None = None,
     lacking: Mapping[str, str] = {},
-    sound: Callable[[Any], bool] | None = None,
-    sound_item: Callable[[Any], bool] | None = None,
+    quick_check: Callable[[Any], bool] | None = None,
+    quick_item_check: Callable[[Any], bool] | None = None,
 ) -> Any:
     """Read a JSON file that must match schemas/`schema`.schema.json. Raises Setup.
 
-    empty, lacking, sound  as for `parse`
+    empty, lacking, quick_check  as for `parse`
     """
     text = read_bytes(path, MAX_BYTES, "A plan for a million partitions is smaller.")
-    return parse(text, schema, path, empty=empty, lacking=lacking, sound=sound, sound_item=sound_item)
+    return parse(
+        text, schema, path, empty=empty, lacking=lacking, quick_check=quick_check, quick_item_check=quick_item_check
+    )
 
 
 def parse(
@@ -48,16 +50,16 @@ def parse(
     *,
     empty: str | None = None,
     lacking: Mapping[str, str] = {},
-    sound: Callable[[Any], bool] | None = None,
-    sound_item: Callable[[Any], bool] | None = None,
+    quick_check: Callable[[Any], bool] | None = None,
+    quick_item_check: Callable[[Any], bool] | None = None,
 ) -> Any:
     """Read JSON text that must match a schema. Raises Setup.
 
-    named    the name of the document in error messages
-    empty    Kafka's message for text that is not JSON
-    lacking  Kafka's messages for missing fields of the outermost object
-    sound    a quick check that a value matches the schema, which may return False for valid ones: validating a large
-             document takes seconds
+    named        the name of the document in error messages
+    empty        Kafka's message for text that is not JSON
+    lacking      Kafka's messages for missing fields of the outermost object
+    quick_check  whether a value matches the schema. It may return False for a valid one, which is then validated in
+                 full; for a large document, that takes seconds
     """
     try:
         value = _value(text)
@@ -69,8 +71,8 @@ def parse(
     for field, words in lacking.items():
         if isinstance(value, dict) and field not in value:
             raise Setup(words, f'{named} has to be an object with the field "{field}".')
-    if sound is None or not sound(value):
-        check(value, schema, named, sound_item)
+    if quick_check is None or not quick_check(value):
+        check(value, schema, named, quick_item_check)
     return value
 
 
@@ -118,16 +120,16 @@ def _not_text(data: bytes, error: UnicodeDecodeError) -> ValueError:
     return ValueError(f"line {line} is not in {error.encoding.upper()}")
 
 
-def check(value: Any, schema: str, named: str, sound_item: Callable[[Any], bool] | None = None) -> None:
+def check(value: Any, schema: str, named: str, quick_item_check: Callable[[Any], bool] | None = None) -> None:
     """Check that a value matches schemas/`schema`.schema.json. Raises Setup."""
     import jsonschema  # takes 60 ms
 
     validator_type = jsonschema.Draft202012Validator
-    if sound_item is not None:
+    if quick_item_check is not None:
 
         def check_items(validator: Any, items: Any, array: Any, schema: Any) -> Iterator[Any]:
             for index, item in enumerate(array if isinstance(array, list) else ()):
-                if not sound_item(item):
+                if not quick_item_check(item):
                     yield from validator.descend(item, items, path=index)
 
         validator_type = jsonschema.validators.extend(validator_type, {"items": check_items})  # type: ignore[no-untyped-call]

@@ -73,15 +73,15 @@ class Change(NamedTuple):
 class Journal(Generic[EntryType]):
     """The journal of one tool.
 
-    tool       the name of its folder
-    schema     entries match schemas/SCHEMA.schema.json
-    read       makes the tool's own value from the id and document of an entry
-    command    the name of the tool in advice. Default: as the folder
-    missing    the message if an entry does not exist: "The journal has no change of offsets"
-    noun       what an entry is called
-    elsewhere  the advice for an entry of another cluster. Default: see the tool's history
-    sound      a quick check of large documents (see documents.parse)
-    indent     of the JSON text; None for tools with large entries
+    tool         the name of its folder
+    schema       entries match schemas/SCHEMA.schema.json
+    read         makes the tool's own value from the id and document of an entry
+    command      the name of the tool in advice. Default: as the folder
+    missing      the message if an entry does not exist: "The journal has no change of offsets"
+    noun         what an entry is called
+    elsewhere    the advice for an entry of another cluster. Default: see the tool's history
+    quick_check  saves the validation of large documents (see documents.parse)
+    indent       of the JSON text; None for tools with large entries
     """
 
     def __init__(
@@ -94,7 +94,7 @@ class Journal(Generic[EntryType]):
         command: str | None = None,
         noun: str = "change",
         elsewhere: str | None = None,
-        sound: Callable[[Any], bool] | None = None,
+        quick_check: Callable[[Any], bool] | None = None,
         indent: int | None = 1,
     ) -> None:
         self.tool, self.command = tool, command or tool
@@ -102,7 +102,7 @@ class Journal(Generic[EntryType]):
         self._read = read
         self._advice = f"See 'kcli {self.command} history'."
         self._missing, self._noun, self._elsewhere = missing, noun, elsewhere or self._advice
-        self._sound = sound
+        self._quick_check = quick_check
         self._indent = indent
 
     @property
@@ -219,7 +219,7 @@ class Journal(Generic[EntryType]):
     def _document(self, entry: str) -> Document:
         path = self._path(entry)
         try:
-            document: Document = documents.load(path, self._schema, sound=self._sound)
+            document: Document = documents.load(path, self._schema, quick_check=self._quick_check)
         except Setup as error:
             raise Failure(error.message, error.advice or f"Remove {path} if it is not needed.") from error
         return document

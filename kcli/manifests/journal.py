@@ -88,7 +88,7 @@ def _is_valid_row(row: object) -> bool:
 
 
 JOURNAL = Journal(
-    "manifest", SCHEMA, _read, missing="The journal of kcli manifest has no change", sound=_is_valid, indent=None
+    "manifest", SCHEMA, _read, missing="The journal of kcli manifest has no change", quick_check=_is_valid, indent=None
 )
 
 

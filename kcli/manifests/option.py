@@ -5,21 +5,21 @@ from typing import TYPE_CHECKING
 import click
 
 if TYPE_CHECKING:
-    from kcli.manifests.filling import Filling
+    from kcli.manifests.initial_manifest import InitialManifest
 
 
-def _read(ctx: click.Context, param: click.Parameter, paths: tuple[str, ...]) -> "Filling | None":
+def _read(ctx: click.Context, param: click.Parameter, paths: tuple[str, ...]) -> "InitialManifest | None":
     """Mistakes in the files are reported before anything is started."""
     if not paths or ctx.resilient_parsing:
         return None
-    from kcli.manifests.filling import Filling
+    from kcli.manifests.initial_manifest import InitialManifest
 
-    return Filling(paths)
+    return InitialManifest(paths)
 
 
 manifest_option = click.option(
     "--manifest",
-    "filling",
+    "initial_manifest",
     multiple=True,
     metavar="FILE",
     callback=_read,

@@ -61,6 +61,6 @@ JOURNAL = Journal(
     missing="The journal has no entry",
     noun="entry",
     elsewhere="Check --bootstrap-server.",
-    sound=is_valid_journal_entry,
+    quick_check=is_valid_journal_entry,
     indent=None,
 )

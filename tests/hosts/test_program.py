@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kcli.commands.hosts.ssh import program_archive
-from kcli.commands.hosts.ssh.remote.host_state import program_for
+from kcli.commands.hosts.ssh.remote.host_state import own_platform
 from kcli.errors import Failure
 
 ARM = "cpython-313-linux-aarch64-glibc-2.36"
@@ -28,7 +28,7 @@ def unpack(platform: str, folder: Path) -> Path:
 
 
 def test_the_program_runs_without_installed_packages(tmp_path: Path) -> None:
-    folder = unpack(program_for(), tmp_path)
+    folder = unpack(own_platform(), tmp_path)
     python = getattr(sys, "_base_executable", sys.executable)  # outside of the virtual environment, without packages
     line = [python, "-P", "-c", "import kcli.cli, kcli_server.node; print(kcli.__file__)"]
     out = subprocess.run(line, env={"PYTHONPATH": str(folder)}, capture_output=True, text=True, check=True).stdout

@@ -25,7 +25,7 @@ from kcli.text.units import count_of
 from kcli_protocol.properties import format_properties
 
 if TYPE_CHECKING:
-    from kcli.manifests.filling import Filling
+    from kcli.manifests.initial_manifest import InitialManifest
 
 EXAMPLES = """
     kcli cluster up --brokers 4
@@ -108,7 +108,7 @@ def up(
     path: str | None,
     config: Sequence[str],
     clone_request: clone.Request | None,
-    filling: "Filling | None",
+    initial_manifest: "InitialManifest | None",
 ) -> Report:
     """Start the local cluster, and create it first if there is none. Returns when all nodes serve clients.
 
@@ -136,7 +136,7 @@ def up(
             _change(cluster, brokers, controllers, places, settings)
         else:
             free_port = local.port_allocator(host or node_settings.HOST)
-            needed = filling.brokers if filling else 1
+            needed = initial_manifest.brokers if initial_manifest else 1
             nodes = node_settings.plan_nodes(needed if brokers is None else brokers, controllers, places, free_port)
             # Metrics need no password, so a secured cluster has them only if the user asks for them.
             metrics = {} if secure else {node_settings.METRICS: f"{node_settings.HOST}:0"}
@@ -164,7 +164,7 @@ def up(
     if cloned:  # the commands that follow would otherwise go to the source, unnoticed
         text += cluster_folder.other_target(bootstrap)
     report = clone.report(cluster, cloned, text)
-    return filling.fill_local(report, nodes, admin_properties) if filling else report
+    return initial_manifest.apply_to_local(report, nodes, admin_properties) if initial_manifest else report
 
 
 def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:

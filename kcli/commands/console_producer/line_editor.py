@@ -38,11 +38,11 @@ class Editor:
     """The lines can be read from `file` after `open`."""
 
     def __init__(self) -> None:
-        self.file, self._entered = os.pipe()
+        self.file, self._pipe_input = os.pipe()
         self._open = threading.Event()
         self._closing = False
         self._session: PromptSession[str] | None = None
-        self._above: StdoutProxy | None = None
+        self._output_above_prompt: StdoutProxy | None = None
         self._before = termios.tcgetattr(STDIN)
         self.error: BaseException | None = None  # an unexpected one that has ended the editor
         self._thread = threading.Thread(target=self._run, daemon=True)
@@ -60,16 +60,16 @@ class Editor:
             with suppress(RuntimeError):  # the loop is already closed
                 app.loop.call_soon_threadsafe(lambda: app.is_running and app.exit(exception=EOFError()))
         self._thread.join(CLOSE_TIMEOUT_S)
-        if self._above:
-            self._above.close()
+        if self._output_above_prompt:
+            self._output_above_prompt.close()
         with suppress(termios.error):  # the terminal was closed
             termios.tcsetattr(STDIN, termios.TCSADRAIN, self._before)
 
     def say(self, text: str, otherwise: Callable[[str], None]) -> None:
         """Print a line above the one that is being typed. otherwise: prints it if the editor is not active"""
-        if self._above and self._thread.is_alive() and os.isatty(STDERR):
-            self._above.write(f"{text}\n")
-            self._above.flush()
+        if self._output_above_prompt and self._thread.is_alive() and os.isatty(STDERR):
+            self._output_above_prompt.write(f"{text}\n")
+            self._output_above_prompt.flush()
         else:
             otherwise(text)
 
@@ -79,11 +79,11 @@ class Editor:
 
             self._session = _session()
             self._open.wait()
-            self._above = StdoutProxy(sleep_between_writes=0.01)
+            self._output_above_prompt = StdoutProxy(sleep_between_writes=0.01)
             with self._session.app.input.raw_mode():  # also between two lines: otherwise the system cuts pasted text
                 while not self._closing:
                     text = self._session.prompt(PROMPT, handle_sigint=False)
-                    _write(self._entered, f"{text}\n".encode(errors="surrogateescape"))
+                    _write(self._pipe_input, f"{text}\n".encode(errors="surrogateescape"))
         except EOFError:
             pass
         except KeyboardInterrupt:
@@ -92,7 +92,7 @@ class Editor:
             if not (isinstance(error, OSError | termios.error) and error.args[:1] == (EIO,)):  # the terminal is closed
                 self.error = error
         finally:
-            os.close(self._entered)
+            os.close(self._pipe_input)
 
 
 def _write(file: int, data: bytes) -> None:

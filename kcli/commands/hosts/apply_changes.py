@@ -168,8 +168,8 @@ def _choose_programs(
         archive = program_archive.open_archive(cluster.program)
         return dict.fromkeys(states, archive.name), (archive,)
     if cluster.program in (None, kcli.__version__):
-        programs = program_archive.programs_for([state.program_for for state in states.values()])
-        return {name: programs[state.program_for].name for name, state in states.items()}, [*programs.values()]
+        programs = program_archive.programs_for([state.platform for state in states.values()])
+        return {name: programs[state.platform].name for name, state in states.items()}, [*programs.values()]
     names = {}
     for name, state in states.items():
         program = plan.find_program(state.programs, cluster.program or "")

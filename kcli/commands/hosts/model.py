@@ -120,7 +120,7 @@ class HostState(NamedTuple):
     """The state of a host.
 
     ahead_ms            how far its clock is ahead of this machine's
-    program_for         its platform, see `kcli.commands.hosts.ssh.host_packages`
+    platform            that of its compiled packages, see `kcli.commands.hosts.ssh.host_packages`
     free_bytes          on the disk of the cluster's `directory`
     files               path -> text; None: there is no such file
     modes               path -> permissions, as for chmod
@@ -139,7 +139,7 @@ class HostState(NamedTuple):
     systemd: bool
     python: str
     interpreter: str
-    program_for: str
+    platform: str
     ahead_ms: int
     writable: bool
     free_bytes: int

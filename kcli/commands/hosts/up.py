@@ -14,7 +14,7 @@ from kcli.manifests.option import manifest_option
 from kcli.report import Report
 
 if TYPE_CHECKING:
-    from kcli.manifests.filling import Filling
+    from kcli.manifests.initial_manifest import InitialManifest
 
 COMMAND = "kcli hosts up"
 
@@ -23,7 +23,7 @@ COMMAND = "kcli hosts up"
 @change_options
 @manifest_option
 @options.output
-def up(dry_run: bool, yes: bool, timeout_s: int, path: str, filling: "Filling | None") -> Report:
+def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: "InitialManifest | None") -> Report:
     """Create the cluster on the hosts, or change it to what the description says now.
 
     It checks all hosts, and shows what would change. If you agree, it copies the program, writes settings, formats
@@ -44,8 +44,8 @@ def up(dry_run: bool, yes: bool, timeout_s: int, path: str, filling: "Filling | 
             failures = apply_changes.apply(sessions, changes, timeout_s, COMMAND)
         bootstrap = bootstrap_servers(sessions.cluster.nodes)
     report = Report(f"The cluster is up.\n  brokers  {bootstrap}\n", changes.data, failures)
-    if filling is None:
+    if initial_manifest is None:
         return report
     if failures:
         return report._replace(advice="The manifest has not been applied.")
-    return filling.fill_hosts(report, cluster_client.connection(sessions.cluster), yes=yes)
+    return initial_manifest.apply_to_hosts(report, cluster_client.connection(sessions.cluster), yes=yes)

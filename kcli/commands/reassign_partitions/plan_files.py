@@ -37,7 +37,7 @@ def read_document(
     """
     try:
         document: Mapping[str, Any] = documents.load(
-            path, schema, empty=not_json, sound=is_valid, sound_item=is_valid_row
+            path, schema, empty=not_json, quick_check=is_valid, quick_item_check=is_valid_row
         )
     except Setup as error:
         raise Failure(error.message, error.advice) from error

@@ -22,7 +22,7 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.request_context import RequestContext
 
 MAX_PARTITIONS = 1000  # in one response, as KIP-966 has it
-NOTHING = -1
+UNKNOWN = -1
 
 
 def handle(broker: Broker, ctx: RequestContext, request: GetReplicaLogInfoRequest) -> GetReplicaLogInfoResponse:
@@ -33,18 +33,19 @@ def handle(broker: Broker, ctx: RequestContext, request: GetReplicaLogInfoReques
         response.truncated |= len(indexes) < len(topic.partitions)
         room -= len(indexes)
         if indexes:
-            topics.append(TopicPartitionLogInfo(topic.topic_id, [_tell(broker, topic.topic_id, at) for at in indexes]))
+            infos = [_log_info_or_error(broker, topic.topic_id, index) for index in indexes]
+            topics.append(TopicPartitionLogInfo(topic.topic_id, infos))
     response.topic_partition_log_info_list = topics
     return response
 
 
-def _tell(broker: Broker, topic_id: UUID, index: int) -> PartitionLogInfo:
+def _log_info_or_error(broker: Broker, topic_id: UUID, index: int) -> PartitionLogInfo:
     try:
         partition = broker.partition(topic_id, index)
         if partition.log.failed:
             raise Rejected(ErrorCode.KAFKA_STORAGE_ERROR)
     except Rejected as e:
-        return PartitionLogInfo(index, NOTHING, NOTHING, NOTHING, e.code)
+        return PartitionLogInfo(index, UNKNOWN, UNKNOWN, UNKNOWN, e.code)
     return tell_one(partition)
 
 
@@ -52,4 +53,4 @@ def tell_one(partition: Partition) -> PartitionLogInfo:
     end, epochs = partition.leo, partition.log.epochs
     # A leader that has written nothing has no record of its own epoch.
     last = epochs.epoch_of(end - 1) if end > partition.log_start_offset else epochs.latest
-    return PartitionLogInfo(partition.index, NOTHING if last is None else last, partition.leader_epoch, end)
+    return PartitionLogInfo(partition.index, UNKNOWN if last is None else last, partition.leader_epoch, end)

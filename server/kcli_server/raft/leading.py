@@ -65,7 +65,7 @@ class Leading:
             return
         state = self._leader_state()
         state.on_contact(request.replica, replica.voters, replica.now_ms)
-        if log.holds(OffsetAndEpoch(request.offset, request.last_epoch)):
+        if log.has_prefix(OffsetAndEpoch(request.offset, request.last_epoch)):
             state.on_fetch(request.replica, replica.voters, request.offset, log.end_offset, replica.now_ms)
             self.advance_high_watermark()
         if not self._has_news(request) and request.max_wait_ms > 0 and len(self._delayed) < MAX_DELAYED:
@@ -77,7 +77,7 @@ class Leading:
         log = self._replica.log
         return (
             request.offset != log.end_offset
-            or not log.holds(OffsetAndEpoch(request.offset, request.last_epoch))
+            or not log.has_prefix(OffsetAndEpoch(request.offset, request.last_epoch))
             or request.high_watermark < log.high_watermark
         )
 
@@ -87,7 +87,7 @@ class Leading:
         position = OffsetAndEpoch(request.offset, request.last_epoch)
         if log.is_cut_before(position):
             return self._response(ErrorCode.NONE, snapshot=log.latest_snapshot)
-        if not log.holds(position):
+        if not log.has_prefix(position):
             return self._response(ErrorCode.NONE, diverging=log.end_of(request.last_epoch))
         if request.offset == log.end_offset:
             return self._response(ErrorCode.NONE)

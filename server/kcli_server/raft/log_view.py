@@ -83,7 +83,7 @@ class LogView:
             end = first
         return OffsetAndEpoch(end, self._epoch_before_start)
 
-    def holds(self, position: OffsetAndEpoch) -> bool:
+    def has_prefix(self, position: OffsetAndEpoch) -> bool:
         """True if a log that ends at `position` is a prefix of this one."""
         end = self.end_of(position.epoch)
         return end.epoch == position.epoch and self.start_offset <= position.offset <= end.offset

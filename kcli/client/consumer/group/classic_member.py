@@ -74,8 +74,8 @@ class ClassicMember:
         self.assigned: frozenset[TopicPartition] = frozenset()
         self._read: dict[TopicPartition, int] = {}
         self._being_read: frozenset[TopicPartition] = frozenset()
-        # When the coordinator first asked to retry; NEVER: that has been explained
-        self._delayed_since_ms: float | None = None
+        self._delayed_since_ms: float | None = None  # since when the coordinator asks to retry
+        self._delay_explained = False
         self._committed: dict[TopicPartition, int] = {}
         self._request_pending = self._heartbeat_pending = False
         self._next_step_ms = self._next_heartbeat_ms = self._commit_deadline_ms = 0.0
@@ -200,7 +200,7 @@ class ClassicMember:
             return self.on_time(now_ms)
         if result.error:
             return self._on_error(now_ms, result.error)
-        self._delayed_since_ms = None
+        self._delayed_since_ms, self._delay_explained = None, False
         self.epoch, self._partition_counts, self._assignor = result.member, None, result.assignor
         self._generation = result.member.generation
         if result.is_leader:
@@ -392,11 +392,10 @@ class ClassicMember:
         """The coordinator asks to retry: explain that to the user, once, if it takes long."""
         if self._delayed_since_ms is None:
             self._delayed_since_ms = now_ms
-        if now_ms < self._delayed_since_ms + EXPLAIN_MS or (
-            self.phase in (Phase.STABLE, Phase.LEAVING) and self.assigned
-        ):
+        is_reading = self.phase in (Phase.STABLE, Phase.LEAVING) and self.assigned
+        if self._delay_explained or is_reading or now_ms < self._delayed_since_ms + EXPLAIN_MS:
             return []
-        self._delayed_since_ms = NEVER
+        self._delay_explained = True
         return [ExplainDelay(error, message)]
 
     def _forget_requests(self) -> None:

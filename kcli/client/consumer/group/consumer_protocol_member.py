@@ -67,7 +67,7 @@ class ConsumerProtocolMember(ClassicMember):
             return self._explain_delay(now_ms, error, message)
         if error:
             return self._on_error(now_ms, error, message)
-        self._delayed_since_ms, self._epoch_is_stale = None, False
+        self._delayed_since_ms, self._delay_explained, self._epoch_is_stale = None, False, False
         self.epoch, self._heartbeat_interval_ms = MemberEpoch(self.epoch.member_id, epoch), interval_ms
         if target is None:
             self._next_heartbeat_ms = min(self._next_heartbeat_ms, now_ms + self._settings.backoff_ms)

@@ -47,7 +47,7 @@ from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.heartbeat import HeartbeatRequest
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment, SyncGroupResponse
 
-LINK_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
+CONNECT_TIMEOUT_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
 JOIN_MORE_MS = 5_000  # added to the time-out of a JoinGroup, which takes as long as a rebalance
 APIS: dict[type[Request], int] = {
     FindCoordinator: FIND_COORDINATOR,
@@ -105,7 +105,7 @@ class CoordinatorRequests:
         now_ms, member = self._network.now_ms(), self._member
         connection = self._connection(request)
         if connection is None:
-            if now_ms >= since_ms + LINK_MS:
+            if now_ms >= since_ms + CONNECT_TIMEOUT_MS:
                 self._dispatch(member.on_no_response)
             else:
                 self._delayed.append(_DelayedRequest(request, member.request_epoch, since_ms))
@@ -168,8 +168,8 @@ class CoordinatorRequests:
         owned = [(topics[topic].topic.id, partition) for topic, partition in heartbeat.owned if topic in topics]
         return ConsumerGroupHeartbeatRequest(
             settings.group,
-            heartbeat.standing.member_id,
-            heartbeat.standing.generation,
+            heartbeat.member.member_id,
+            heartbeat.member.generation,
             settings.instance,
             settings.rack,
             settings.poll_ms,

@@ -28,7 +28,7 @@ class FetchMetadata(NamedTuple):
 
 
 class SyncGroup(NamedTuple):
-    standing: MemberEpoch
+    member: MemberEpoch
     assignments: Mapping[str, bytes]
     assignor: str = "range"
 
@@ -38,22 +38,22 @@ class FetchOffsets(NamedTuple):
 
 
 class Heartbeat(NamedTuple):
-    standing: MemberEpoch
+    member: MemberEpoch
 
 
 class CommitOffsets(NamedTuple):
-    standing: MemberEpoch
+    member: MemberEpoch
     offsets: Mapping[TopicPartition, int]
 
 
 class LeaveGroup(NamedTuple):
-    standing: MemberEpoch
+    member: MemberEpoch
 
 
 class ConsumerHeartbeat(NamedTuple):
     """The heartbeat of the consumer protocol; generation -1 or -2: the member leaves."""
 
-    standing: MemberEpoch
+    member: MemberEpoch
     topics: tuple[str, ...]
     owned: frozenset[TopicPartition]
 

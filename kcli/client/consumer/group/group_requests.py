@@ -56,9 +56,9 @@ def read_join(response: JoinGroupResponse) -> JoinResult:
     )
 
 
-def leave_request(settings: GroupSettings, standing: MemberEpoch) -> LeaveGroupRequest:
+def leave_request(settings: GroupSettings, member: MemberEpoch) -> LeaveGroupRequest:
     """Only for members without a group.instance.id."""
-    return LeaveGroupRequest(settings.group, standing.member_id, [MemberIdentity(standing.member_id)])
+    return LeaveGroupRequest(settings.group, member.member_id, [MemberIdentity(member.member_id)])
 
 
 def offset_fetch_request(settings: GroupSettings, keys: Iterable[TopicPartition]) -> OffsetFetchRequest:
@@ -78,14 +78,14 @@ def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[Top
 
 
 def offset_commit_request(
-    settings: GroupSettings, standing: MemberEpoch, offsets: Mapping[TopicPartition, int]
+    settings: GroupSettings, member: MemberEpoch, offsets: Mapping[TopicPartition, int]
 ) -> OffsetCommitRequest:
     topics = [
         OffsetCommitRequestTopic(topic, partitions=[OffsetCommitRequestPartition(*row) for row in rows.items()])
         for topic, rows in group_by_topic(offsets).items()
     ]
     return OffsetCommitRequest(
-        settings.group, standing.generation, standing.member_id, group_instance_id=settings.instance, topics=topics
+        settings.group, member.generation, member.member_id, group_instance_id=settings.instance, topics=topics
     )
 
 

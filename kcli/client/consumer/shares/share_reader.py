@@ -29,7 +29,7 @@ from kcli_protocol.messages.share_fetch import PartitionData, ShareFetchResponse
 from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse
 
 CLOSE_MS = 10_000.0  # how long the last acknowledgements and leaving the group may take
-LOOK_MS = 1_000.0  # how often the metadata of a missing topic is requested
+METADATA_RETRY_MS = 1_000.0  # how often the metadata of a missing topic is requested
 ID_BYTES = 16  # of a member id
 NO_RESPONSE = -1  # instead of an error code: there was no response
 # The leader does not know the session, or has no room for one: the next fetch starts another.
@@ -69,7 +69,7 @@ class ShareReader:
         network: Network,
         settings: ShareSettings,
         topic: str,
-        on_acknowledged: OnAcknowledged = lambda key, marks, error: None,
+        on_acknowledged: OnAcknowledged = lambda key, acknowledgements, error: None,
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
         """`random_bytes` returns as many random bytes as it is asked for."""
@@ -165,7 +165,7 @@ class ShareReader:
         now_ms = self._network.now_ms()
         times_ms = [self._member.next_ms]
         times_ms += [time_ms for session in self._sessions.values() for time_ms in (session.renew_ms, session.pause_ms)]
-        return max(1.0, min([LOOK_MS, *(next_ms - now_ms for next_ms in times_ms if next_ms > now_ms)]))
+        return max(1.0, min([METADATA_RETRY_MS, *(next_ms - now_ms for next_ms in times_ms if next_ms > now_ms)]))
 
     def _raise_failure(self) -> None:
         if self._failure:
@@ -197,7 +197,7 @@ class ShareReader:
             is_invalid = view.error == ErrorCode.INVALID_TOPIC_EXCEPTION
             message = "Invalid topics" if is_invalid else "Not authorized to access topics"
             self._failure = Failure(f"{message}: [{self._topic}]")
-        if now_ms >= self._refreshed_ms + LOOK_MS:
+        if now_ms >= self._refreshed_ms + METADATA_RETRY_MS:
             self._refreshed_ms = now_ms
             self._network.refresh_metadata()
             if not self._missing_reported:
@@ -236,7 +236,7 @@ class ShareReader:
         def on_response(response: ShareFetchResponse | ShareAcknowledgeResponse | None) -> None:
             if response is None:
                 self._on_session_response(session, NO_RESPONSE)
-                self._report_acknowledged(request.marks, {}, NO_RESPONSE)
+                self._report_acknowledged(request.acknowledgements, {}, NO_RESPONSE)
             elif isinstance(response, ShareFetchResponse):
                 self._on_fetch_response(session, request, response)
             elif isinstance(request, ShareAcknowledge):
@@ -270,7 +270,9 @@ class ShareReader:
     ) -> None:
         self._on_session_response(session, response.error_code)
         if not request.automatic:
-            self._report_acknowledged(request.marks, share_requests.partition_errors(response), response.error_code)
+            self._report_acknowledged(
+                request.acknowledgements, share_requests.partition_errors(response), response.error_code
+            )
 
     def _on_fetch_response(
         self, session: ShareSession, request: ShareFetch | ShareAcknowledge, response: ShareFetchResponse
@@ -280,7 +282,9 @@ class ShareReader:
             (topic.topic_id, data.partition_index): data for topic in response.responses for data in topic.partitions
         }
         self._report_acknowledged(
-            request.marks, {key: data.acknowledge_error_code for key, data in partitions.items()}, response.error_code
+            request.acknowledgements,
+            {key: data.acknowledge_error_code for key, data in partitions.items()},
+            response.error_code,
         )
         if not goes_on:
             session.pause_ms = self._network.now_ms() + self._settings.backoff_ms
@@ -311,10 +315,10 @@ class ShareReader:
         for head, data in split_batches(memoryview(row.records)):  # type: ignore[arg-type]  # lists of buffers are only sent
             if head.is_control:
                 continue
-            block = FetchedBatch(*key, head, data, head.base_offset)
+            fetched_batch = FetchedBatch(*key, head, data, head.base_offset)
             if self._settings.check_crcs:
-                block.verify()
-            all_records = block.records()
+                fetched_batch.verify()
+            all_records = fetched_batch.records()
             records = [
                 DeliveredRecord(*record, delivery_counts.pop(record.offset))
                 for record in all_records

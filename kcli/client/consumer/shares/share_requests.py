@@ -31,7 +31,9 @@ def read_assignment(response: ShareGroupHeartbeatResponse) -> frozenset[TopicIdP
 def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) -> ShareFetchRequest:
     """Renewals are sent by ShareAcknowledge, never here."""
     new_partition, new_acknowledgement = fetching.FetchPartition, fetching.AcknowledgementBatch
-    acknowledgements = {partition: fetch.marks.get(partition, ()) for partition in (*fetch.added, *fetch.marks)}
+    acknowledgements = {
+        partition: fetch.acknowledgements.get(partition, ()) for partition in (*fetch.added, *fetch.acknowledgements)
+    }
     return ShareFetchRequest(
         settings.group,
         member_id,
@@ -66,7 +68,7 @@ def acknowledge_request(settings: ShareSettings, member_id: str, request: ShareA
                 for index, rows in partitions.items()
             ],
         )
-        for topic, partitions in group_by_topic(request.marks).items()
+        for topic, partitions in group_by_topic(request.acknowledgements).items()
     ]
     return ShareAcknowledgeRequest(settings.group, member_id, request.epoch, request.renewal, topics)
 

@@ -19,7 +19,7 @@ class ShareFetch(NamedTuple):
     epoch: int
     added: tuple[TopicIdPartition, ...]
     removed: tuple[TopicIdPartition, ...]
-    marks: Mapping[TopicIdPartition, tuple[Acknowledgement, ...]]
+    acknowledgements: Mapping[TopicIdPartition, tuple[Acknowledgement, ...]]
 
 
 class ShareAcknowledge(NamedTuple):
@@ -30,7 +30,7 @@ class ShareAcknowledge(NamedTuple):
     """
 
     epoch: int
-    marks: Mapping[TopicIdPartition, tuple[Acknowledgement, ...]]
+    acknowledgements: Mapping[TopicIdPartition, tuple[Acknowledgement, ...]]
     renewal: bool = False
     automatic: bool = False
 

@@ -71,16 +71,16 @@ class FindCoordinator(NamedTuple):
 
 
 class InitProducerId(NamedTuple):
-    standing: ProducerEpoch
+    producer: ProducerEpoch
 
 
 class AddPartitions(NamedTuple):
-    standing: ProducerEpoch
+    producer: ProducerEpoch
     keys: tuple[TopicPartition, ...]
 
 
 class EndTransaction(NamedTuple):
-    standing: ProducerEpoch
+    producer: ProducerEpoch
     committed: bool
 
 
@@ -179,14 +179,14 @@ class Transaction:
         self.coordinator = node
         return self._continue(now_ms)
 
-    def on_producer_id(self, now_ms: float, error: int, standing: ProducerEpoch, *, implicit: bool) -> list[Request]:
+    def on_producer_id(self, now_ms: float, error: int, producer: ProducerEpoch, *, implicit: bool) -> list[Request]:
         """Handle the response to InitProducerId.
 
         `implicit` says whether the cluster uses the newer protocol version.
         """
         if error:
             return self._on_error(now_ms, error)
-        self.producer, self.announces_implicitly, self.phase = standing, implicit, Phase.READY
+        self.producer, self.announces_implicitly, self.phase = producer, implicit, Phase.READY
         return self._continue(now_ms)
 
     def on_partitions_added(self, now_ms: float, errors: Mapping[TopicPartition, int]) -> list[Request]:
@@ -201,12 +201,12 @@ class Transaction:
         self._unannounced -= self._partitions
         return self._continue(now_ms)
 
-    def on_transaction_ended(self, now_ms: float, error: int, standing: ProducerEpoch) -> list[Request]:
+    def on_transaction_ended(self, now_ms: float, error: int, producer: ProducerEpoch) -> list[Request]:
         """Handle the response to EndTxn, which may have the producer's epoch from now on."""
         if error:
             return self._on_error(now_ms, error)
-        if standing.id >= 0:
-            self.producer = standing
+        if producer.id >= 0:
+            self.producer = producer
         self._finish()
         return self._continue(now_ms)
 

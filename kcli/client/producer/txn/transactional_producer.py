@@ -46,7 +46,7 @@ from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
 from kcli_protocol.records.batch import TRANSACTIONAL
 
-LINK_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
+CONNECT_TIMEOUT_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
 FEATURE, IMPLICIT_LEVEL = "transaction.version", 2
 ANNOUNCED_PRODUCE, ANNOUNCED_END = 11, 4  # the newest versions of the older protocol
 TRANSACTION = 1  # the coordinator type; 0 is for groups
@@ -117,7 +117,7 @@ class TransactionRequests(ProducerIdSource):
         now_ms, connection = network.now_ms(), self._link(request)
         if connection is None:
             network.refresh_metadata()  # the node may not be in the metadata yet
-            if now_ms >= since_ms + LINK_MS:
+            if now_ms >= since_ms + CONNECT_TIMEOUT_MS:
                 self._do(state.on_no_response(now_ms))
             else:
                 self._unsent = _DelayedRequest(request, since_ms)
@@ -227,6 +227,6 @@ class TransactionalProducer(Producer):
             if remaining_ms <= 0:
                 raise Failure(f"Timeout expired after {self._settings.max_block_ms}ms while awaiting {operation}")
             self._transactions.request_id()
-            self.poll(min(remaining_ms, LINK_MS))
+            self.poll(min(remaining_ms, CONNECT_TIMEOUT_MS))
         if state.failure:
             raise state.failure

@@ -22,7 +22,7 @@ def load(cluster: LocalCluster) -> Clone | None:
     path = os.path.join(cluster.path, CLONE_STATE)
     if not os.path.exists(path):
         return None
-    data = documents.load(path, "clone", sound=_is_newer)
+    data = documents.load(path, "clone", quick_check=_is_newer)
     if _is_newer(data):
         raise Failure(f"{path} has version {data['version']}: a newer kcli has written it.", "Use that one.")
     source = data["source"]

@@ -69,8 +69,8 @@ def _server_problems(cluster: HostsCluster, state: HostState) -> list[str]:
     if not state.has_user:
         return [f"there is no user {cluster.user}. Create it: kcli hosts run 'useradd --system {cluster.user}'"]
     if cluster.server != KAFKA:
-        is_supported = packages.parse_platform(state.program_for) is not None
-        return [] if is_supported else [f"there are no packages for {state.program_for}: hosts run Linux and CPython"]
+        is_supported = packages.parse_platform(state.platform) is not None
+        return [] if is_supported else [f"there are no packages for {state.platform}: hosts run Linux and CPython"]
     problems = []
     if not state.java and "JAVA_HOME" not in cluster.environment:
         problems.append("there is no java: install it, or set its path: environment: {JAVA_HOME: /opt/java}")

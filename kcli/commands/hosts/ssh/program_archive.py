@@ -21,7 +21,7 @@ from typing import IO, NamedTuple
 
 import kcli
 from kcli.commands.hosts.ssh import host_packages
-from kcli.commands.hosts.ssh.remote.host_state import program_for
+from kcli.commands.hosts.ssh.remote.host_state import own_platform
 from kcli.errors import Failure, Setup
 
 DISTRIBUTION = "kcli-kafka"
@@ -36,7 +36,7 @@ class Program(NamedTuple):
     """Our own program.
 
     name       contains the version, and a digest of the sources and packages
-    made_for   the platform, as `kcli.commands.hosts.ssh.remote.host_state.program_for` returns it
+    made_for   the platform, as `kcli.commands.hosts.ssh.remote.host_state.own_platform` returns it
     own_files  the files of our packages: path in the archive, path here
     needed     the other packages
     below      the folder in the archive that contains everything
@@ -53,7 +53,7 @@ class Program(NamedTuple):
         with tarfile.open(fileobj=file, mode="w:gz", compresslevel=COMPRESSION_LEVEL) as archive:
             for name, path in self.own_files:
                 archive.add(os.path.realpath(path), name, recursive=False)
-            if host_packages.can_use(self.made_for, program_for()):
+            if host_packages.can_use(self.made_for, own_platform()):
                 for name, path in _installed_files(self.needed):
                     archive.add(os.path.realpath(path), name, recursive=False)
             else:
@@ -101,7 +101,7 @@ def programs_for(platforms: Iterator[str] | Sequence[str]) -> dict[str, Program]
     programs = {}
     for platform in {*platforms}:
         platform_digest = digest.copy()
-        platform_digest.update(b"" if host_packages.can_use(platform, program_for()) else platform.encode())
+        platform_digest.update(b"" if host_packages.can_use(platform, own_platform()) else platform.encode())
         name = f"{kcli.__version__}-{platform_digest.hexdigest()[:8]}"
         programs[platform] = Program(name, platform, own_files, needed)
     return programs

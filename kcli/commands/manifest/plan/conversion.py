@@ -51,7 +51,7 @@ class Source:
     def is_true(self) -> bool:
         return self.text().lower() in ("true", "yes", "on")
 
-    def items(self) -> Mapping[str, "Source"]:
+    def fields(self) -> Mapping[str, "Source"]:
         return self.children if isinstance(self.node.value, Mapping) else {}
 
     def rows(self) -> list["Source"]:
@@ -127,7 +127,7 @@ class Conversion:
             if not value or (field in MAX_COUNTS and text == BROKERS_DEFAULT):
                 continue
             try:
-                if TEMPLATE.search(text) or value.items():
+                if TEMPLATE.search(text) or value.fields():
                     raise ValueError("templates are not evaluated")
                 exact[field] = kind.exact_field(self._catalog, field, text)
             except ValueError as error:

@@ -56,9 +56,9 @@ def _resolve(conversion: Conversion, references: Source, kind: str, referred: Re
 
 def _topic(conversion: Conversion, name: str, resource: Source, referred: Referred) -> None:
     spec = resource["spec"]
-    fields = {PARTITIONS: spec["partitions"], REPLICAS: spec["replicas"], **spec["configs"].items()}
+    fields = {PARTITIONS: spec["partitions"], REPLICAS: spec["replicas"], **spec["configs"].fields()}
     for config_map in _resolve(conversion, spec["configMapRefs"], "ConfigMap", referred):
-        fields = overriding(fields, config_map["data"].items())
+        fields = overriding(fields, config_map["data"].fields())
     conversion.topic(resource, name, fields)
 
 
@@ -83,6 +83,6 @@ def _quota(conversion: Conversion, spec: Source) -> None:
     parts = QUOTA_ENTITIES.get(spec["type"].text().upper(), {})
     entity = tuple((kind, field and spec["entity"][field].text()) for kind, field in parts.items())
     if entity and all(name != "" for _, name in entity):
-        conversion.quotas(entity, spec["configs"].items())
+        conversion.quotas(entity, spec["configs"].fields())
     else:
         conversion.skip(spec, "a quota of an unknown type, or without its user or client")

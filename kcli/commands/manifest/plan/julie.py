@@ -20,11 +20,11 @@ ON_SCHEMAS_TOPIC = ("create", "describe-configs", "describe", "write", "read")
 
 
 def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
-    plans = {name: plan for document in documents for name, plan in document["plans"].items().items()}
+    plans = {name: plan for document in documents for name, plan in document["plans"].fields().items()}
     for document in documents:
         if not document["context"]:
             continue
-        others = [source.text() for key, source in document.items().items() if key not in NOT_IN_NAMES]
+        others = [source.text() for key, source in document.fields().items() if key not in NOT_IN_NAMES]
         context = ".".join([document["context"].text(), *others])
         for project in document["projects"].rows():
             _project(conversion, project, f"{context}.{project['name'].text()}.", plans)
@@ -48,10 +48,10 @@ def _topic(
     conversion: Conversion, topic: Source, name: str, owners: Sequence[Source], plans: Mapping[str, Source]
 ) -> None:
     """Add a topic, and ACLs for the consumers and producers that `owners` list."""
-    plan, settings = topic["plan"].text(), topic["config"].items()
+    plan, settings = topic["plan"].text(), topic["config"].fields()
     if plan in plans:
         plans[plan].ignore("alias")
-        settings = overriding(plans[plan]["config"].items(), settings)
+        settings = overriding(plans[plan]["config"].fields(), settings)
     elif plan:
         conversion.skip(topic["plan"], f"the settings of the plan {plan}: name the file of the plans, too")
     topic.ignore("metadata")
@@ -101,7 +101,7 @@ def _connector(connector: Source) -> Iterator[Grant]:
 def _platform(conversion: Conversion, platform: Source) -> None:
     for quota in platform["kafka"]["quotas"].rows():
         if user := quota["principal"].text().removeprefix(USER_TYPE):
-            conversion.quotas(((USER, user),), quota.items())
+            conversion.quotas(((USER, user),), quota.fields())
     for registry in platform["schema_registry"]["instances"].rows():
         conversion.grant(
             registry,

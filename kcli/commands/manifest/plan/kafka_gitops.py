@@ -23,12 +23,12 @@ CUSTOM_ACLS = {"customServiceAcls": "services", "customUserAcls": "users"}
 
 def included_files(documents: Sequence[Node]) -> list[str]:
     """The files that a state file refers to, relative to its folder."""
-    return [name.text() for document in documents for name in Source(document)["settings"]["files"].items().values()]
+    return [name.text() for document in documents for name in Source(document)["settings"]["files"].fields().values()]
 
 
 def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
     def section(name: str) -> dict[str, Source]:
-        return {key: source for document in documents for key, source in document[name].items().items()}
+        return {key: source for document in documents for key, source in document[name].fields().items()}
 
     missing = Source(Node(None, "", 0))
     settings = section("settings")
@@ -38,7 +38,7 @@ def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
     describes = settings.get("services", missing)["acls"]["describeTopicEnabled"].is_true()
     for name, topic in section("topics").items():
         fields = {PARTITIONS: topic["partitions"], REPLICAS: topic["replication"] or default_replicas}
-        conversion.topic(topic, name, {**fields, **topic["configs"].items()})
+        conversion.topic(topic, name, {**fields, **topic["configs"].fields()})
     for name, service in section("services").items():
         try:
             conversion.grant(service, service["principal"].text(), *_service(name, service, describes))
@@ -66,7 +66,7 @@ def _service(name: str, service: Source, describes: bool) -> Iterator[Grant]:
         for key, prefix in CONNECT_TOPICS.items():
             yield Grant(["read", "write"], "topic", service["storage-topics"][key].text(f"{prefix}-{name}"))
         yield Grant(["read"], "group", service["group-id"].text(name))
-        for connector_name, connector in service["connectors"].items().items():
+        for connector_name, connector in service["connectors"].fields().items():
             yield from _topics(connector, describes)
             if connector["consumes"].texts():
                 yield Grant(["read"], "group", f"connect-{connector_name}")
@@ -90,7 +90,7 @@ def _roles(conversion: Conversion, user: Source) -> None:
 
 def _custom_acls(conversion: Conversion, rules_by_owner: Mapping[str, Source], owners: Mapping[str, Source]) -> None:
     for owner, rules in rules_by_owner.items():
-        for rule in rules.items().values():
+        for rule in rules.fields().values():
             principal = rule["principal"].text(owners[owner]["principal"].text() if owner in owners else "")
             pattern = rule["type"].text(), rule["name"].text(), rule["pattern"].text("LITERAL")
             grant = Grant(rule["operation"].texts(), *pattern, rule["host"].text(EVERY), rule["permission"].text())

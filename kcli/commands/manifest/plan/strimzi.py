@@ -14,7 +14,7 @@ def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
         if resource["metadata"]["annotations"]["strimzi.io/managed"].text() == "false":
             conversion.skip(resource, f"{kind} {name} is marked as not managed")
         elif kind == "KafkaTopic":
-            fields = {PARTITIONS: spec["partitions"], REPLICAS: spec["replicas"], **spec["config"].items()}
+            fields = {PARTITIONS: spec["partitions"], REPLICAS: spec["replicas"], **spec["config"].fields()}
             conversion.topic(resource, spec["topicName"].text(name), fields)
         elif kind == "KafkaUser" and name:
             _user(conversion, name, spec)
@@ -30,7 +30,7 @@ def _user(conversion: Conversion, name: str, spec: Source) -> None:
         conversion.user(user, authentication)
     elif authentication == "tls":
         conversion.skip(spec["authentication"], f"the certificate of {name}: kcli issues none")
-    conversion.quotas(((USER, user),), spec["quotas"].items())
+    conversion.quotas(((USER, user),), spec["quotas"].fields())
     spec["authorization"].ignore("type")
     for rule in spec["authorization"]["acls"].rows():
         resource = rule["resource"]

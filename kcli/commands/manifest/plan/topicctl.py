@@ -24,7 +24,7 @@ def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
 
 def _topic(conversion: Conversion, document: Source) -> None:
     spec = document["spec"]
-    fields = {PARTITIONS: spec["partitions"], REPLICAS: spec["replicationFactor"], **spec["settings"].items()}
+    fields = {PARTITIONS: spec["partitions"], REPLICAS: spec["replicationFactor"], **spec["settings"].fields()}
     minutes = spec["retentionMinutes"].text("0")
     if minutes != "0":
         duration = "forever" if minutes.startswith("-") else f"{minutes}m"

@@ -17,14 +17,14 @@ def test_an_epoch_ends_where_the_next_begins() -> None:
 
 def test_an_empty_log_ends_in_epoch_0() -> None:
     assert log_of().last == at(0, 0)
-    assert log_of().holds(at(0, 0))
+    assert log_of().has_prefix(at(0, 0))
 
 
 def test_a_log_that_begins_with_a_snapshot_ends_in_its_epoch() -> None:
     log = log_of(start=10, snapshots=[at(10, 5)])
     assert log.last == at(10, 5)
     assert log.high_watermark == 10
-    assert log.holds(at(10, 5))
+    assert log.has_prefix(at(10, 5))
     assert not log.is_cut_before(at(10, 5))
 
 
@@ -48,8 +48,8 @@ def test_positions_before_the_log_start_need_a_snapshot() -> None:
 def test_the_snapshots_epoch_counts_before_the_first_record() -> None:
     log = log_of((7, 2), start=10, snapshots=[at(10, 5)])
     assert log.end_of(RaftEpoch(6)) == at(10, 5)
-    assert log.holds(at(10, 5))
-    assert not log.holds(at(10, 6))
+    assert log.has_prefix(at(10, 5))
+    assert not log.has_prefix(at(10, 6))
 
 
 EPOCHS = st.lists(st.integers(1, 4), max_size=12).map(sorted)
@@ -68,12 +68,12 @@ def test_a_follower_finds_the_last_common_record(leaders: list[int], followers: 
     followers = followers[:common] + [epoch for epoch in followers[common:] if epoch not in leaders]
     leader, follower = (log_of(*((e, es.count(e)) for e in dict.fromkeys(es))) for es in (leaders, followers))
     for _ in range(len(followers) + 1):
-        if leader.holds(follower.last):
+        if leader.has_prefix(follower.last):
             break
         point = follower.truncation_point(leader.end_of(follower.last.epoch))
         assert common <= point < follower.end_offset
         follower.truncate_to(point)
-    assert leader.holds(follower.last)
+    assert leader.has_prefix(follower.last)
     assert follower.end_offset == common
 
 
@@ -105,4 +105,4 @@ def test_the_start_moves_to_a_snapshot() -> None:
     assert (log.start_offset, log.epochs, log.snapshots) == (6, [(2, 6), (3, 8)], [at(6, 2)])
     log.snapshot_taken(at(8, 2))
     log.start_moved(8)
-    assert (log.epochs, log.holds(at(8, 2)), log.is_cut_before(at(8, 1))) == ([(3, 8)], True, True)
+    assert (log.epochs, log.has_prefix(at(8, 2)), log.is_cut_before(at(8, 1))) == ([(3, 8)], True, True)

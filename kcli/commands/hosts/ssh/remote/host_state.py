@@ -40,7 +40,7 @@ def describe(request: Request) -> Answer:
         "systemd": os.path.isdir("/run/systemd/system"),
         "python": platform.python_version(),
         "interpreter": sys.executable,
-        "program_for": program_for(),
+        "platform": own_platform(),
         "now_ms": time.time_ns() // 1_000_000,
         "writable": _is_writable(home),
         "free_bytes": shutil.disk_usage(_existing(home)).free,
@@ -58,7 +58,7 @@ def describe(request: Request) -> Answer:
     }
 
 
-def program_for() -> str:
+def own_platform() -> str:
     """The platform for compiled packages: cpython-311-linux-x86_64-glibc-2.36."""
     libc, version = platform.libc_ver()
     return f"{sys.implementation.cache_tag}-{sysconfig.get_platform()}-{libc or 'musl'}-{version or '1.2'}"

@@ -61,7 +61,7 @@ def state_after_up(cluster: HostsCluster, host: Host, **changes: Any) -> HostSta
         systemd=False,
         python="3.11.2",
         interpreter=PYTHON,
-        program_for=MADE_FOR,
+        platform=MADE_FOR,
         ahead_ms=0,
         writable=True,
         free_bytes=50 << 30,
@@ -173,7 +173,7 @@ WORDS = {
     "holding": lambda state, partitions: _first(state, partitions=int(partitions)),
     "alone": lambda state, _: state._replace(has_keeper=False),
     "read-only": lambda state, _: state._replace(writable=False),
-    "mac": lambda state, _: state._replace(program_for="cpython-313-macosx-14.0-arm64-musl-1.2"),
+    "mac": lambda state, _: state._replace(platform="cpython-313-macosx-14.0-arm64-musl-1.2"),
 }
 
 

@@ -96,8 +96,8 @@ class Broker:
 
     def answer(self, asked: ShareFetch | ShareAcknowledge, most: int) -> list[int]:
         assert asked.epoch in (self.epoch, FINAL)
-        assert asked.epoch or not asked.marks, "a new session has nothing to tell"
-        for first, last, kind in asked.marks.get(PLACE, ()):
+        assert asked.epoch or not asked.acknowledgements, "a new session has nothing to tell"
+        for first, last, kind in asked.acknowledgements.get(PLACE, ()):
             rows = set(range(first, last + 1))
             assert rows <= self.given, "it was told of what it has not handed out"
             if kind == ACCEPT:

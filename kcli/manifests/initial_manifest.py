@@ -1,6 +1,7 @@
 """Apply a manifest to a cluster that `cluster up` or `hosts up` has just started. Nothing is pruned."""
 
 from collections.abc import Sequence
+from enum import Enum, auto
 
 from kcli.client.connection import Connection
 from kcli.client.model import LocalNode
@@ -16,7 +17,16 @@ from kcli.manifests.model import ACLS, ALL_BROKERS, BROKERS, FEATURES, REPLICAS,
 from kcli.report import Report
 
 
-class Filling:
+class Consent(Enum):
+    """How the changes of a manifest are confirmed."""
+
+    ASK = auto()
+    AGREE = auto()
+    # Without a question, and only if no change loses records.
+    ONLY_HARMLESS = auto()
+
+
+class InitialManifest:
     """The manifest that a new cluster is to get. Raises Setup if the files have mistakes."""
 
     def __init__(self, paths: Sequence[str]) -> None:
@@ -27,7 +37,7 @@ class Filling:
         """How many brokers the topics need."""
         return max((int(fields.get(REPLICAS, 1)) for fields in self._manifest.resources.values()), default=1)
 
-    def fill_local(self, report: Report, nodes: Sequence[LocalNode], settings_file: str | None) -> Report:
+    def apply_to_local(self, report: Report, nodes: Sequence[LocalNode], settings_file: str | None) -> Report:
         """Add the result to the report of `cluster up`, which asks no questions.
 
         The manifest may be that of production, so what belongs to that one cluster is left out: its id, its feature
@@ -43,23 +53,23 @@ class Filling:
         addresses = tuple(node_settings.address(node) for node in nodes if node.port is not None)
         connection = Connection(addresses, nodes[0].login)
         use_cluster(connection.named, settings_file)
-        return self._fill(report, connection, self._manifest._replace(resources=resources, cluster_id=None), None)
+        manifest = self._manifest._replace(resources=resources, cluster_id=None)
+        return self._apply(report, connection, manifest, Consent.ONLY_HARMLESS)
 
-    def fill_hosts(self, report: Report, connection: Connection, *, yes: bool) -> Report:
+    def apply_to_hosts(self, report: Report, connection: Connection, *, yes: bool) -> Report:
         """Add the result to the report of `hosts up`."""
         use_cluster(connection.named, None)
-        return self._fill(report, connection, self._manifest, yes)
+        return self._apply(report, connection, self._manifest, Consent.AGREE if yes else Consent.ASK)
 
-    def _fill(self, report: Report, connection: Connection, manifest: Manifest, yes: bool | None) -> Report:
-        """yes: None to make without a question all changes that lose no records, and to refuse the others"""
+    def _apply(self, report: Report, connection: Connection, manifest: Manifest, consent: Consent) -> Report:
         try:
             with options.open_admin(connection) as admin:
                 target = applying.target_of(admin, connection)
                 manifest = manifest if has_authorizer(admin) else _without_security(manifest)
                 job = applying.prepare(target, manifest, self._paths, Mode())
-                if yes is None and (losses := render.losses(job.plan)):
+                if consent is Consent.ONLY_HARMLESS and (losses := render.losses(job.plan)):
                     raise Failure("\n".join(losses), "To do that:", command=("manifest", "apply", *self._paths))
-                result = applying.carry_out(target, job, Mode(yes=yes is not False))
+                result = applying.carry_out(target, job, Mode(yes=consent is not Consent.ASK))
         except Failure as failure:
             failure.message = f"The cluster is up, but the manifest has not been applied.\n{failure.message}"
             raise
