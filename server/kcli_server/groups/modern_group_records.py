@@ -1,12 +1,22 @@
-"""The keys and values that the records of consumer, share and streams groups have in common.
+"""The records of consumer, share and streams groups in __consumer_offsets. The table at the end has their numbers.
 
 Each group type numbers its own record types, so the same classes can stand for the records of several group types.
+Source: KIP-848, KIP-932, KIP-1071, KIP-1251 (assignment epochs), KIP-1263 (assignment timestamps).
 """
 
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, fields, is_dataclass
+from typing import get_args
+from uuid import UUID
 
+from kcli_protocol.coordinator_schemas import schemas
 from kcli_server.model.coordination import Entry
-from kcli_server.model.coordinator_records import RecordTypes
+from kcli_server.model.coordinator_records import RecordType, RecordTypes
+
+# This topology epoch means that there is no topology, or that its topics are not ready.
+NO_TOPOLOGY = -1
+# This topology epoch means that the coordinator keeps no description.
+NO_DESCRIPTION = -1
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +45,7 @@ class TargetEpochKey(GroupKey):
 
 @dataclass(frozen=True, slots=True)
 class TargetEpochValue:
-    """assignment_timestamp: ms."""
+    """The epoch of a target assignment, and the time in ms at which it was made."""
 
     assignment_epoch: int
     assignment_timestamp: int = 0
@@ -55,7 +65,314 @@ class CurrentKey(GroupKey):
     member_id: str
 
 
+# Values of both consumer and share groups
+
+
+@dataclass(frozen=True, slots=True)
+class EpochValue:
+    """The group epoch, and the hash of the subscribed topics at this epoch."""
+
+    epoch: int
+    metadata_hash: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Partitions:
+    topic_id: UUID
+    partitions: Sequence[int]
+
+
+@dataclass(frozen=True, slots=True)
+class TargetValue:
+    topic_partitions: Sequence[Partitions]
+
+
+# Consumer groups
+
+
+@dataclass(frozen=True, slots=True)
+class Protocol:
+    name: str
+    metadata: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class ClassicMember:
+    """What a member that still uses the classic protocol sent in its JoinGroup."""
+
+    session_timeout_ms: int = 0
+    supported_protocols: Sequence[Protocol] = ()
+
+
+# Apache Kafka takes a record without this field for that of a classic member whose session has ended. So null is
+# written.
+MISSING = ClassicMember()
+
+
+@dataclass(frozen=True, slots=True)
+class ConsumerMemberValue:
+    instance_id: str | None
+    rack_id: str | None
+    client_id: str
+    client_host: str
+    subscribed_topic_names: Sequence[str]
+    subscribed_topic_regex: str | None
+    rebalance_timeout_ms: int
+    server_assignor: str | None
+    classic_member_metadata: ClassicMember | None = MISSING
+
+
+@dataclass(frozen=True, slots=True)
+class CurrentPartitions:
+    """`assignment_epochs` has the epoch in which the member got each partition. It is empty in older logs."""
+
+    topic_id: UUID
+    partitions: Sequence[int]
+    assignment_epochs: Sequence[int] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class ConsumerCurrentValue:
+    member_epoch: int
+    previous_member_epoch: int
+    state: int
+    assigned_partitions: Sequence[CurrentPartitions]
+    partitions_pending_revocation: Sequence[CurrentPartitions]
+
+
+@dataclass(frozen=True, slots=True)
+class RegexKey(GroupKey):
+    """The topics that a regular expression matches."""
+
+    regular_expression: str
+
+
+@dataclass(frozen=True, slots=True)
+class RegexValue:
+    """The names of the matching topics, with the metadata version and the time (in ms) of their lookup."""
+
+    topics: Sequence[str]
+    version: int
+    timestamp: int
+
+
+# Share groups
+
+
+@dataclass(frozen=True, slots=True)
+class ShareMemberValue:
+    rack_id: str | None
+    client_id: str
+    client_host: str
+    subscribed_topic_names: Sequence[str]
+
+
+@dataclass(frozen=True, slots=True)
+class ShareCurrentValue:
+    """The state is always 0 (stable), because a member gets its target assignment at once."""
+
+    member_epoch: int
+    previous_member_epoch: int
+    state: int
+    assigned_partitions: Sequence[Partitions]
+
+
+@dataclass(frozen=True, slots=True)
+class StatesKey(GroupKey):
+    """The partitions for which the share coordinator has a state."""
+
+
+@dataclass(frozen=True, slots=True)
+class StatesTopic:
+    topic_id: UUID
+    topic_name: str
+    partitions: Sequence[int]
+
+
+@dataclass(frozen=True, slots=True)
+class DeletingTopic:
+    topic_id: UUID
+    topic_name: str
+
+
+@dataclass(frozen=True, slots=True)
+class StatesValue:
+    """The partitions whose state the share coordinator was asked to initialize, has, and was asked to delete."""
+
+    initializing_topics: Sequence[StatesTopic]
+    initialized_topics: Sequence[StatesTopic]
+    deleting_topics: Sequence[DeletingTopic]
+
+
+# Streams groups
+
+
+@dataclass(frozen=True, slots=True)
+class Pair:
+    key: str
+    value: str
+
+
+@dataclass(frozen=True, slots=True)
+class StreamsEpochValue:
+    """The epoch of a streams group, and what it was based on.
+
+    metadata_hash                      the hash of the topology's topics at this epoch
+    validated_topology_epoch           the epoch of the topology, if its topics existed and fitted it
+    last_assignment_configs            the settings that the assignor uses
+    stored_description_topology_epoch  the topology epoch whose description the coordinator keeps; -2 if uncertain
+    failed_description_topology_epoch  the topology epoch whose description a plugin of Apache Kafka refused for good
+    """
+
+    epoch: int
+    metadata_hash: int
+    validated_topology_epoch: int = NO_TOPOLOGY
+    last_assignment_configs: Sequence[Pair] = ()
+    stored_description_topology_epoch: int = NO_DESCRIPTION
+    failed_description_topology_epoch: int = NO_DESCRIPTION
+
+
+@dataclass(frozen=True, slots=True)
+class TopologyKey(GroupKey):
+    """The topology of the group."""
+
+
+@dataclass(frozen=True, slots=True)
+class TopicInfo:
+    """An internal topic. Its partitions and its replication factor are 0 if the topology leaves them open."""
+
+    name: str
+    partitions: int = 0
+    replication_factor: int = 0
+    topic_configs: Sequence[Pair] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class CopartitionGroup:
+    """Topics that need the same number of partitions, as indexes into the lists of the subtopology."""
+
+    source_topics: Sequence[int] = ()
+    source_topic_regex: Sequence[int] = ()
+    repartition_source_topics: Sequence[int] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Subtopology:
+    subtopology_id: str
+    source_topics: Sequence[str] = ()
+    source_topic_regex: Sequence[str] = ()
+    state_changelog_topics: Sequence[TopicInfo] = ()
+    repartition_sink_topics: Sequence[str] = ()
+    repartition_source_topics: Sequence[TopicInfo] = ()
+    copartition_groups: Sequence[CopartitionGroup] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class TopologyValue:
+    epoch: int
+    subtopologies: Sequence[Subtopology]
+
+
+@dataclass(frozen=True, slots=True)
+class Endpoint:
+    host: str
+    port: int
+
+
+@dataclass(frozen=True, slots=True)
+class StreamsMemberValue:
+    instance_id: str | None
+    rack_id: str | None
+    client_id: str
+    client_host: str
+    rebalance_timeout_ms: int
+    topology_epoch: int
+    process_id: str
+    user_endpoint: Endpoint | None
+    client_tags: Sequence[Pair]
+
+
+@dataclass(frozen=True, slots=True)
+class TargetTasks:
+    subtopology_id: str
+    partitions: Sequence[int]
+
+
+@dataclass(frozen=True, slots=True)
+class StreamsTargetValue:
+    active_tasks: Sequence[TargetTasks]
+    standby_tasks: Sequence[TargetTasks]
+    warmup_tasks: Sequence[TargetTasks]
+
+
+@dataclass(frozen=True, slots=True)
+class CurrentTasks:
+    """`assignment_epochs` has the epoch in which the member got each active task. It is empty for other tasks."""
+
+    subtopology_id: str
+    partitions: Sequence[int]
+    assignment_epochs: Sequence[int] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class StreamsCurrentValue:
+    member_epoch: int
+    previous_member_epoch: int
+    state: int
+    active_tasks: Sequence[CurrentTasks]
+    standby_tasks: Sequence[CurrentTasks]
+    warmup_tasks: Sequence[CurrentTasks]
+    active_tasks_pending_revocation: Sequence[CurrentTasks]
+    standby_tasks_pending_revocation: Sequence[CurrentTasks]
+    warmup_tasks_pending_revocation: Sequence[CurrentTasks]
+
+
 def member_tombstones(types: RecordTypes, group_id: str, member_id: str) -> list[Entry]:
-    """In the order that Apache Kafka requires."""
+    """The records that remove a member, in the order that Apache Kafka requires."""
     keys = (CurrentKey(group_id, member_id), TargetKey(group_id, member_id), MemberKey(group_id, member_id))
     return [types.entry(key, None) for key in keys]
+
+
+def _structs_in(struct: type) -> Iterator[tuple[str, type]]:
+    """The dataclasses inside a value at any depth, each with the name of the field that holds it."""
+    for field in fields(struct):
+        for inner in (field.type, *get_args(field.type)):
+            if isinstance(inner, type) and is_dataclass(inner):
+                yield field.name, inner
+                yield from _structs_in(inner)
+
+
+def _record_types(*rows: tuple[int, type[GroupKey], type]) -> RecordTypes:
+    schema_of = schemas("GROUPS")
+    return RecordTypes(
+        *(
+            RecordType(number, key, value, schema_of[number], nested=dict(_structs_in(value)))
+            for number, key, value in rows
+        )
+    )
+
+
+CONSUMER_TYPES = _record_types(
+    (3, EpochKey, EpochValue),
+    (5, MemberKey, ConsumerMemberValue),
+    (6, TargetEpochKey, TargetEpochValue),
+    (7, TargetKey, TargetValue),
+    (8, CurrentKey, ConsumerCurrentValue),
+    (16, RegexKey, RegexValue),
+)
+SHARE_TYPES = _record_types(
+    (10, MemberKey, ShareMemberValue),
+    (11, EpochKey, EpochValue),
+    (12, TargetEpochKey, TargetEpochValue),
+    (13, TargetKey, TargetValue),
+    (14, CurrentKey, ShareCurrentValue),
+    (15, StatesKey, StatesValue),
+)
+STREAMS_TYPES = _record_types(
+    (17, EpochKey, StreamsEpochValue),
+    (19, MemberKey, StreamsMemberValue),
+    (20, TargetEpochKey, TargetEpochValue),
+    (21, TargetKey, StreamsTargetValue),
+    (22, CurrentKey, StreamsCurrentValue),
+    (23, TopologyKey, TopologyValue),
+)

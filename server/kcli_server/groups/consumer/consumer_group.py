@@ -16,7 +16,7 @@ from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.consumer_group_describe import Assignment, DescribedGroup, TopicPartitions
 from kcli_protocol.messages.consumer_group_describe import Member as DescribedMember
 from kcli_server.groups.classic.classic_group import ClassicGroup
-from kcli_server.groups.consumer import consumer_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group_member import (
     NO_PARTITIONS,
     ConsumerGroupMember,
@@ -24,15 +24,6 @@ from kcli_server.groups.consumer.consumer_group_member import (
     partitions_by_topic,
 )
 from kcli_server.groups.modern_group import ReconcilingGroup, Topic, Topics
-from kcli_server.groups.modern_group_records import (
-    CurrentKey,
-    EpochKey,
-    GroupKey,
-    MemberKey,
-    TargetEpochKey,
-    TargetKey,
-    member_tombstones,
-)
 from kcli_server.groups.reconciliation import MemberState
 from kcli_server.model.coordination import Entry
 
@@ -110,30 +101,30 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
             *(
                 row
                 for member_id in self.members
-                for row in member_tombstones(records.CONSUMER_TYPES, group_id, member_id)
+                for row in records.member_tombstones(records.CONSUMER_TYPES, group_id, member_id)
             ),
             *(entry(records.RegexKey(group_id, regex), None) for regex in self.resolved_regexes),
-            entry(TargetEpochKey(group_id), None),
-            entry(EpochKey(group_id), None),
+            entry(records.TargetEpochKey(group_id), None),
+            entry(records.EpochKey(group_id), None),
         ]
 
-    def replay(self, key: GroupKey, value: Any) -> None:
+    def replay(self, key: records.GroupKey, value: Any) -> None:
         match key:
-            case MemberKey(member_id=member_id):
+            case records.MemberKey(member_id=member_id):
                 self._replay_member(member_id, value)
-            case TargetKey(member_id=member_id):
+            case records.TargetKey(member_id=member_id):
                 if value is None:
                     self.target_assignments.pop(member_id, None)
                 else:
                     self.target_assignments[member_id] = frozenset(
                         (row.topic_id, index) for row in value.topic_partitions for index in row.partitions
                     )
-            case CurrentKey(member_id=member_id):
+            case records.CurrentKey(member_id=member_id):
                 member = self.members.get(member_id)
                 if value is not None:
                     self._set_member((member or ConsumerGroupMember(member_id)).with_assignment(value))
                 elif member is not None:
-                    no_assignment = records.CurrentValue(0, 0, MemberState.STABLE, (), ())
+                    no_assignment = records.ConsumerCurrentValue(0, 0, MemberState.STABLE, (), ())
                     self._set_member(member.with_assignment(no_assignment))
             case records.RegexKey(regular_expression=regex):
                 if value is None:
@@ -143,7 +134,7 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
             case _:
                 super().replay(key, value)
 
-    def _replay_member(self, member_id: str, value: records.MemberValue | None) -> None:
+    def _replay_member(self, member_id: str, value: records.ConsumerMemberValue | None) -> None:
         former = self.members.get(member_id)
         former_instance_id = None if former is None else former.instance_id
         self._set_instance_id(member_id, former_instance_id, None if value is None else value.instance_id)
@@ -225,4 +216,4 @@ def hash_of_topics(names: Iterable[str], topics: Mapping[str, Topic]) -> int:
 
 
 def target_value(partitions: Iterable[TopicIdPartition]) -> records.TargetValue:
-    return records.TargetValue([records.TargetPartitions(*row) for row in partitions_by_topic(partitions).items()])
+    return records.TargetValue([records.Partitions(*row) for row in partitions_by_topic(partitions).items()])

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from uuid import UUID
 
 from kcli_protocol.ids import TopicIdPartition
-from kcli_server.groups.consumer import consumer_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.reconciliation import MemberState, ReconcilingMember
 
 TopicIdPartitions = frozenset[TopicIdPartition]
@@ -34,7 +34,7 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
     assignor: str | None = None
     classic_metadata: records.ClassicMember | None = None
 
-    def with_description(self, value: records.MemberValue) -> "ConsumerGroupMember":
+    def with_description(self, value: records.ConsumerMemberValue) -> "ConsumerGroupMember":
         """The member with the description that a record contains."""
         classic_metadata = value.classic_member_metadata
         return replace(
@@ -50,7 +50,7 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
             classic_metadata=None if classic_metadata == records.MISSING else classic_metadata,
         )
 
-    def with_assignment(self, value: records.CurrentValue) -> "ConsumerGroupMember":
+    def with_assignment(self, value: records.ConsumerCurrentValue) -> "ConsumerGroupMember":
         """The member with the epoch and assignment that a record contains."""
         known_states = {state.value for state in MemberState}
         return replace(
@@ -62,8 +62,8 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
             revoking=_assignment_epochs(value.partitions_pending_revocation, value.member_epoch),
         )
 
-    def to_member_value(self) -> records.MemberValue:
-        return records.MemberValue(
+    def to_member_value(self) -> records.ConsumerMemberValue:
+        return records.ConsumerMemberValue(
             self.instance_id,
             self.rack_id,
             self.client_id,
@@ -75,8 +75,8 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
             self.classic_metadata,
         )
 
-    def to_current_value(self) -> records.CurrentValue:
-        return records.CurrentValue(
+    def to_current_value(self) -> records.ConsumerCurrentValue:
+        return records.ConsumerCurrentValue(
             self.epoch,
             self.previous_epoch,
             self.state,

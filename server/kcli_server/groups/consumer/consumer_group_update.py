@@ -12,7 +12,7 @@ from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
-from kcli_server.groups.consumer import consumer_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_assignors import ASSIGNORS, SubscribedMember
 from kcli_server.groups.consumer.consumer_group import (
     ConsumerGroup,
@@ -25,13 +25,6 @@ from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, Con
 from kcli_server.groups.consumer.migration import can_downgrade, downgrade_to_classic_group
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
-from kcli_server.groups.modern_group_records import (
-    CurrentKey,
-    EpochKey,
-    MemberKey,
-    TargetKey,
-    member_tombstones,
-)
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION, ModernGroupUpdate
 from kcli_server.groups.reconciliation import JOIN_EPOCH, ReconciliationStep
 
@@ -93,7 +86,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
     def remove_member(self, member_id: str) -> None:
         self.members = {id_: member for id_, member in self.members.items() if id_ != member_id}
         self.target_assignments = {id_: target for id_, target in self.target_assignments.items() if id_ != member_id}
-        self.decision.records += member_tombstones(records.CONSUMER_TYPES, self.group.group_id, member_id)
+        self.decision.records += records.member_tombstones(records.CONSUMER_TYPES, self.group.group_id, member_id)
         for kind in (SESSION, REBALANCE, REJOIN, SYNC):
             self.decision.cancel_timer((kind, self.group.group_id, member_id), if_recorded=True)
 
@@ -122,7 +115,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         if only_classic and can_downgrade(self.settings, len(members)):
             is_stable = self.epoch == self.target_epoch and all(member.has_reached(self.epoch) for member in members)
             for member_id in self.members.keys() - self.group.members.keys():
-                self.decision.records += member_tombstones(records.CONSUMER_TYPES, self.group.group_id, member_id)
+                self.decision.records += records.member_tombstones(records.CONSUMER_TYPES, self.group.group_id, member_id)
             downgrade_to_classic_group(self.group, members, self.decision, self.settings, rebalance=not is_stable)
 
     def replace_static_member(self, former: ConsumerGroupMember, new_id: str) -> ConsumerGroupMember:
@@ -131,11 +124,11 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         self.remove_member(former.member_id)
         member = replace(former, member_id=new_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
         self.set_member(member)
-        self.add_record(MemberKey(group_id, new_id), member.to_member_value())
+        self.add_record(records.MemberKey(group_id, new_id), member.to_member_value())
         if target is not None:
             self.target_assignments = {**self.target_assignments, new_id: target}
-            self.add_record(TargetKey(group_id, new_id), target_value(target))
-        self.add_record(CurrentKey(group_id, new_id), member.to_current_value())
+            self.add_record(records.TargetKey(group_id, new_id), target_value(target))
+        self.add_record(records.CurrentKey(group_id, new_id), member.to_current_value())
         return member
 
     def update_member(
@@ -147,7 +140,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         """
         is_new, former_members = former.member_id not in self.members, self.members
         if is_new or member != former:
-            self.add_record(MemberKey(self.group.group_id, member.member_id), member.to_member_value())
+            self.add_record(records.MemberKey(self.group.group_id, member.member_id), member.to_member_value())
             self.set_member(member)
         has_new_regex = member.regex != former.regex
         if has_new_regex:
@@ -172,7 +165,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
 
     def bump_epoch(self, metadata_hash: int) -> None:
         self.epoch += 1
-        self.add_record(EpochKey(self.group.group_id), records.EpochValue(self.epoch, metadata_hash))
+        self.add_record(records.EpochKey(self.group.group_id), records.EpochValue(self.epoch, metadata_hash))
 
     def refresh_topics(self, *, subscription_changed: bool) -> None:
         """Start a new epoch if the subscribed topics, or a subscription, have changed."""

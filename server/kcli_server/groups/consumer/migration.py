@@ -26,21 +26,12 @@ from kcli_server.groups.classic.classic_group_rebalance import (
     answer_pending_sync,
     join_error,
 )
-from kcli_server.groups.consumer import consumer_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup, hash_of_topics, target_value
 from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember, TopicIdPartitions
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
 from kcli_server.groups.modern_group import Topic, Topics
-from kcli_server.groups.modern_group_records import (
-    CurrentKey,
-    EpochKey,
-    GroupKey,
-    MemberKey,
-    TargetEpochKey,
-    TargetEpochValue,
-    TargetKey,
-)
 
 
 def upgrade_to_consumer_group(
@@ -63,12 +54,12 @@ def upgrade_to_consumer_group(
         raise _upgrade_error(group_id, "the embedded consumer protocol is malformed") from e
     epoch = classic_group.generation
     metadata_hash = hash_of_topics({name for member in members for name in member.topic_names}, topics())
-    group_records: list[tuple[GroupKey, object]] = [
-        *((MemberKey(group_id, member.member_id), member.to_member_value()) for member in members),
-        (EpochKey(group_id), records.EpochValue(epoch, metadata_hash)),
-        *((TargetKey(group_id, member.member_id), target_value(member.assigned)) for member in members),
-        (TargetEpochKey(group_id), TargetEpochValue(epoch)),
-        *((CurrentKey(group_id, member.member_id), member.to_current_value()) for member in members),
+    group_records: list[tuple[records.GroupKey, object]] = [
+        *((records.MemberKey(group_id, member.member_id), member.to_member_value()) for member in members),
+        (records.EpochKey(group_id), records.EpochValue(epoch, metadata_hash)),
+        *((records.TargetKey(group_id, member.member_id), target_value(member.assigned)) for member in members),
+        (records.TargetEpochKey(group_id), records.TargetEpochValue(epoch)),
+        *((records.CurrentKey(group_id, member.member_id), member.to_current_value()) for member in members),
     ]
     group = ConsumerGroup(group_id, topics)
     for key, value in group_records:

@@ -19,16 +19,7 @@ from kcli_protocol.messages.share_group_describe import Assignment, DescribedGro
 from kcli_protocol.messages.share_group_describe import Member as DescribedMember
 from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, TopicIdPartitions, partitions_by_topic
 from kcli_server.groups.modern_group import EMPTY, FIRST_EPOCH, STABLE, ModernGroup, Topics
-from kcli_server.groups.modern_group_records import (
-    CurrentKey,
-    EpochKey,
-    GroupKey,
-    MemberKey,
-    TargetEpochKey,
-    TargetKey,
-    member_tombstones,
-)
-from kcli_server.groups.share import share_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.model.coordination import Entry
 
 ASSIGNOR = "simple"
@@ -49,11 +40,11 @@ class ShareGroupMember:
     previous_epoch: int = 0
     assigned: TopicIdPartitions = NO_PARTITIONS
 
-    def to_member_value(self) -> records.MemberValue:
-        return records.MemberValue(self.rack_id, self.client_id, self.client_host, self.topic_names)
+    def to_member_value(self) -> records.ShareMemberValue:
+        return records.ShareMemberValue(self.rack_id, self.client_id, self.client_host, self.topic_names)
 
-    def to_current_value(self) -> records.CurrentValue:
-        return records.CurrentValue(self.epoch, self.previous_epoch, 0, partition_rows(self.assigned))
+    def to_current_value(self) -> records.ShareCurrentValue:
+        return records.ShareCurrentValue(self.epoch, self.previous_epoch, 0, partition_rows(self.assigned))
 
 
 class ShareGroup(ModernGroup[ShareGroupMember]):
@@ -124,10 +115,10 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
     def tombstones(self) -> list[Entry]:
         types, group_id = records.SHARE_TYPES, self.group_id
         return [
-            *(entry for member_id in self.members for entry in member_tombstones(types, group_id, member_id)),
-            types.entry(TargetEpochKey(group_id), None),
+            *(entry for member_id in self.members for entry in records.member_tombstones(types, group_id, member_id)),
+            types.entry(records.TargetEpochKey(group_id), None),
             types.entry(records.StatesKey(group_id), None),
-            types.entry(EpochKey(group_id), None),
+            types.entry(records.EpochKey(group_id), None),
         ]
 
     def states_record(
@@ -136,9 +127,9 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
         """The record that says for which partitions the share coordinator has a state, or was asked to change it."""
         names = {topic.topic_id: name for name, topic in self.topics().items()}
 
-        def topics(partitions: PartitionsByTopic) -> list[records.Topic]:
+        def topics(partitions: PartitionsByTopic) -> list[records.StatesTopic]:
             return [
-                records.Topic(topic_id, names.get(topic_id, UNKNOWN_TOPIC), sorted(indexes))
+                records.StatesTopic(topic_id, names.get(topic_id, UNKNOWN_TOPIC), sorted(indexes))
                 for topic_id, indexes in partitions.items()
                 if indexes
             ]
@@ -149,9 +140,9 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
         value = records.StatesValue(topics(initializing), topics(initialized), deleting_topics)
         return records.SHARE_TYPES.entry(records.StatesKey(self.group_id), value)
 
-    def replay(self, key: GroupKey, value: Any) -> None:
+    def replay(self, key: records.GroupKey, value: Any) -> None:
         match key:
-            case MemberKey(member_id=member_id):
+            case records.MemberKey(member_id=member_id):
                 if value is None:
                     self.members.pop(member_id, None)
                 else:
@@ -162,12 +153,12 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
                         client_host=value.client_host,
                         topic_names=tuple(value.subscribed_topic_names),
                     )
-            case TargetKey(member_id=member_id):
+            case records.TargetKey(member_id=member_id):
                 if value is None:
                     self.target_assignments.pop(member_id, None)
                 else:
                     self.target_assignments[member_id] = _partitions_in(value.topic_partitions)
-            case CurrentKey(member_id=member_id):
+            case records.CurrentKey(member_id=member_id):
                 if value is not None:
                     self.members[member_id] = replace(
                         self.members.get(member_id) or ShareGroupMember(member_id),

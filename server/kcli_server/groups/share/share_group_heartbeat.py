@@ -23,18 +23,8 @@ from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
 from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, TopicIdPartitions, partitions_by_topic
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import ShareSettings
-from kcli_server.groups.modern_group_records import (
-    CurrentKey,
-    EpochKey,
-    GroupKey,
-    MemberKey,
-    TargetEpochKey,
-    TargetEpochValue,
-    TargetKey,
-    member_tombstones,
-)
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH
-from kcli_server.groups.share import share_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.share.share_group import ShareGroup, ShareGroupMember, partition_rows
 from kcli_server.groups.share.share_partition_states import begin_initialization
 from kcli_server.groups.share.simple_share_assignor import ShareSubscriber, assign_evenly
@@ -73,14 +63,14 @@ def heartbeat(
     described = _updated_member(former, request, caller)
     member_id = described.member_id
     if described != former or member_id not in group.members:
-        _add_record(decision, MemberKey(group.group_id, member_id), described.to_member_value())
+        _add_record(decision, records.MemberKey(group.group_id, member_id), described.to_member_value())
     members = {**group.members, member_id: described}
     subscription_changed = described.topic_names != former.topic_names
     epoch = _update_epoch(group, decision, members, subscription_changed=subscription_changed)
     targets, target_epoch = _update_target_assignments(group, decision, settings, members, epoch)
     member = _reconcile(group, described, targets.get(member_id, NO_PARTITIONS), target_epoch)
     if member != described:
-        _add_record(decision, CurrentKey(group.group_id, member_id), member.to_current_value())
+        _add_record(decision, records.CurrentKey(group.group_id, member_id), member.to_current_value())
     decision.set_timer((SESSION, group.group_id, member_id), settings.session_ms)
     is_new_target = target_epoch != group.target_epoch
     age_ms = 0 if is_new_target else decision.now.timestamp_ms - group.target_timestamp_ms
@@ -96,7 +86,7 @@ def heartbeat(
     return ShareHeartbeatResult(response, _request_initialization(group, decision, members.values()), epoch)
 
 
-def _add_record(decision: DecisionBuilder, key: GroupKey, value: object | None) -> None:
+def _add_record(decision: DecisionBuilder, key: records.GroupKey, value: object | None) -> None:
     decision.records.append(records.SHARE_TYPES.entry(key, value))
 
 
@@ -158,7 +148,7 @@ def _metadata_hash(group: ShareGroup, members: Iterable[ShareGroupMember]) -> in
 
 def _bump_epoch(group: ShareGroup, decision: DecisionBuilder, metadata_hash: int) -> int:
     epoch = group.epoch + 1
-    _add_record(decision, EpochKey(group.group_id), records.EpochValue(epoch, metadata_hash))
+    _add_record(decision, records.EpochKey(group.group_id), records.EpochValue(epoch, metadata_hash))
     return epoch
 
 
@@ -199,8 +189,8 @@ def _update_target_assignments(
     for member_id, target in targets.items():
         if group.target_assignments.get(member_id) != target:
             value = records.TargetValue(partition_rows(target))
-            _add_record(decision, TargetKey(group.group_id, member_id), value)
-    _add_record(decision, TargetEpochKey(group.group_id), TargetEpochValue(epoch, now_ms))
+            _add_record(decision, records.TargetKey(group.group_id, member_id), value)
+    _add_record(decision, records.TargetEpochKey(group.group_id), records.TargetEpochValue(epoch, now_ms))
     return targets, epoch
 
 
@@ -237,11 +227,11 @@ def _request_initialization(
 
 def remove_member(group: ShareGroup, decision: DecisionBuilder, member_id: str) -> None:
     """Remove a member. The others get its partitions at their next heartbeats."""
-    decision.records += member_tombstones(records.SHARE_TYPES, group.group_id, member_id)
+    decision.records += records.member_tombstones(records.SHARE_TYPES, group.group_id, member_id)
     remaining = (member for id_, member in group.members.items() if id_ != member_id)
     epoch = _bump_epoch(group, decision, _metadata_hash(group, remaining))
     if group.members.keys() == {member_id}:  # there is nothing to assign
-        _add_record(decision, TargetEpochKey(group.group_id), TargetEpochValue(epoch))
+        _add_record(decision, records.TargetEpochKey(group.group_id), records.TargetEpochValue(epoch))
     decision.cancel_timer((SESSION, group.group_id, member_id), if_recorded=True)
 
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicConfig
-from kcli_server.groups.streams import streams_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.topology import input_topics
 
 MAX_LISTED_TOPICS = 3  # in the text of a status

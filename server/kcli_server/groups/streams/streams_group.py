@@ -12,16 +12,7 @@ from kcli_protocol.messages.streams_group_describe import DescribedGroup
 from kcli_protocol.messages.streams_group_topology_description_update import TopologyDescription
 from kcli_server.groups.consumer.consumer_group import hash_of_topics
 from kcli_server.groups.modern_group import FIRST_EPOCH, ReconcilingGroup, Topics
-from kcli_server.groups.modern_group_records import (
-    CurrentKey,
-    EpochKey,
-    GroupKey,
-    MemberKey,
-    TargetEpochKey,
-    TargetKey,
-    member_tombstones,
-)
-from kcli_server.groups.streams import streams_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.configured_topology import ConfiguredTopology, configure
 from kcli_server.groups.streams.sticky_task_assignor import ASSIGNOR
 from kcli_server.groups.streams.streams_group_member import StreamsGroupMember
@@ -135,15 +126,15 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
         """In the order that Apache Kafka requires."""
         types, group_id = records.STREAMS_TYPES, self.group_id
         return [
-            *(entry for member_id in self.members for entry in member_tombstones(types, group_id, member_id)),
-            types.entry(TargetEpochKey(group_id), None),
-            types.entry(EpochKey(group_id), None),
+            *(entry for member_id in self.members for entry in records.member_tombstones(types, group_id, member_id)),
+            types.entry(records.TargetEpochKey(group_id), None),
+            types.entry(records.EpochKey(group_id), None),
             types.entry(records.TopologyKey(group_id), None),
         ]
 
-    def replay(self, key: GroupKey, value: Any) -> None:
+    def replay(self, key: records.GroupKey, value: Any) -> None:
         match key:
-            case EpochKey() if value is not None:
+            case records.EpochKey() if value is not None:
                 super().replay(key, value)
                 self.validated_epoch = value.validated_topology_epoch
                 self.configs = {pair.key: pair.value for pair in value.last_assignment_configs or ()}
@@ -154,22 +145,22 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
                 self.configured = None
                 self._subtopology_by_topic = {} if value is None else subtopology_by_topic(value)
                 self._required_topics = frozenset() if value is None else required_topics(value)
-            case MemberKey(member_id=member_id):
+            case records.MemberKey(member_id=member_id):
                 if value is None:
                     self._remove_member(member_id)
                 else:
                     self._set_member(self._get_member(member_id).with_description(value))
-            case TargetKey(member_id=member_id):
+            case records.TargetKey(member_id=member_id):
                 if value is None:
                     self.target_assignments.pop(member_id, None)
                 else:
                     rows_by_role = zip(Role, (value.active_tasks, value.standby_tasks, value.warmup_tasks), strict=True)
                     self.target_assignments[member_id] = to_task_copies(rows_by_role)
-            case CurrentKey(member_id=member_id):
+            case records.CurrentKey(member_id=member_id):
                 if value is not None:
                     self._set_member(self._get_member(member_id).with_assignment(value))
                 elif member_id in self.members:
-                    no_assignment = records.CurrentValue(0, 0, 1, (), (), (), (), (), ())
+                    no_assignment = records.StreamsCurrentValue(0, 0, 1, (), (), (), (), (), ())
                     self._set_member(self._get_member(member_id).with_assignment(no_assignment))
             case _:
                 super().replay(key, value)

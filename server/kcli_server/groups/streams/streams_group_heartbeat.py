@@ -16,7 +16,7 @@ from kcli_server.groups.group_settings import StreamsSettings
 from kcli_server.groups.modern_group import unreleased_instance_error
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH, MemberState
-from kcli_server.groups.streams import streams_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.configured_topology import ConfiguredTopology, StreamsGroupStatus
 from kcli_server.groups.streams.endpoints import partitions_by_endpoint
 from kcli_server.groups.streams.streams_group import StreamsGroup, to_task_copies

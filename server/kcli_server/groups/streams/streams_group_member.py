@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from kcli_protocol.messages import streams_group_describe as describe_messages
 from kcli_server.groups.reconciliation import MemberState, ReconcilingMember
-from kcli_server.groups.streams import streams_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.task_offsets import TaskOffsets, describe_offsets
 from kcli_server.groups.streams.tasks import Role, Task, TaskCopies, TaskCopy, by_subtopology
 
@@ -42,7 +42,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
     endpoint: records.Endpoint | None = None
     tags: tuple[records.Pair, ...] = ()
 
-    def with_description(self, value: records.MemberValue) -> "StreamsGroupMember":
+    def with_description(self, value: records.StreamsMemberValue) -> "StreamsGroupMember":
         """The member with the description that a record contains."""
         return replace(
             self,
@@ -57,8 +57,8 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
             tags=tuple(value.client_tags),
         )
 
-    def to_member_value(self) -> records.MemberValue:
-        return records.MemberValue(
+    def to_member_value(self) -> records.StreamsMemberValue:
+        return records.StreamsMemberValue(
             self.instance_id,
             self.rack_id,
             self.client_id,
@@ -70,7 +70,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
             self.tags,
         )
 
-    def with_assignment(self, value: records.CurrentValue) -> "StreamsGroupMember":
+    def with_assignment(self, value: records.StreamsCurrentValue) -> "StreamsGroupMember":
         """The member with the epoch and assignment that a record contains."""
         assigned = (value.active_tasks, value.standby_tasks, value.warmup_tasks)
         revoking = (
@@ -87,10 +87,10 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
             revoking=_assignment_epochs(revoking, value.member_epoch),
         )
 
-    def to_current_value(self) -> records.CurrentValue:
+    def to_current_value(self) -> records.StreamsCurrentValue:
         assigned = (_current_tasks(self.assigned, role) for role in Role)
         revoking = (_current_tasks(self.revoking, role) for role in Role)
-        return records.CurrentValue(self.epoch, self.previous_epoch, _STATE_NUMBERS[self.state], *assigned, *revoking)
+        return records.StreamsCurrentValue(self.epoch, self.previous_epoch, _STATE_NUMBERS[self.state], *assigned, *revoking)
 
     def describe(self, target: TaskCopies, offsets: TaskOffsets) -> describe_messages.Member:
         endpoint = self.endpoint

@@ -14,16 +14,9 @@ from kcli_protocol.messages import streams_group_heartbeat as messages
 from kcli_protocol.messages.streams_group_topology_description_update import TopologyDescription
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import StreamsSettings
-from kcli_server.groups.modern_group_records import (
-    CurrentKey,
-    EpochKey,
-    MemberKey,
-    TargetKey,
-    member_tombstones,
-)
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION, ModernGroupUpdate
 from kcli_server.groups.reconciliation import JOIN_EPOCH, ReconciliationStep
-from kcli_server.groups.streams import streams_group_records as records
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.configured_topology import ConfiguredTopology
 from kcli_server.groups.streams.sticky_task_assignor import AssignorMember, SubtopologyTasks, assign_tasks
 from kcli_server.groups.streams.streams_group import StreamsGroup
@@ -56,7 +49,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
 
     def set_member(self, member: StreamsGroupMember) -> None:
         self.members = {**self.members, member.member_id: member}
-        self.add_record(MemberKey(self.group.group_id, member.member_id), member.to_member_value())
+        self.add_record(records.MemberKey(self.group.group_id, member.member_id), member.to_member_value())
 
     def replace_static_member(self, former: StreamsGroupMember, new_id: str) -> StreamsGroupMember:
         """A static member comes back with another member id: it keeps its tasks, and the group its epoch."""
@@ -66,13 +59,13 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         self.set_member(member)
         if target is not None:
             self.target_assignments = {**self.target_assignments, new_id: target}
-            self.add_record(TargetKey(self.group_id, new_id), target_value(target))
-        self.add_record(CurrentKey(self.group_id, new_id), member.to_current_value())
+            self.add_record(records.TargetKey(self.group_id, new_id), target_value(target))
+        self.add_record(records.CurrentKey(self.group_id, new_id), member.to_current_value())
         return member
 
     def _remove_member(self, member_id: str) -> None:
         self.members = {id_: member for id_, member in self.members.items() if id_ != member_id}
-        self.decision.records += member_tombstones(records.STREAMS_TYPES, self.group.group_id, member_id)
+        self.decision.records += records.member_tombstones(records.STREAMS_TYPES, self.group.group_id, member_id)
         for kind in (SESSION, REBALANCE):
             self.decision.cancel_timer((kind, self.group.group_id, member_id), if_recorded=True)
 
@@ -152,8 +145,8 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         self, metadata_hash: int, validated_epoch: int, configs: Mapping[str, str], described_epoch: int
     ) -> None:
         self.add_record(
-            EpochKey(self.group_id),
-            records.EpochValue(
+            records.EpochKey(self.group_id),
+            records.StreamsEpochValue(
                 self.epoch,
                 metadata_hash,
                 validated_epoch,
@@ -210,7 +203,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         return self.apply_step(member, step)
 
 
-def target_value(copies: TaskCopies) -> records.TargetValue:
-    return records.TargetValue(
+def target_value(copies: TaskCopies) -> records.StreamsTargetValue:
+    return records.StreamsTargetValue(
         *([records.TargetTasks(*row) for row in by_subtopology(copies, role).items()] for role in Role)
     )

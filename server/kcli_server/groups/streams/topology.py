@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from kcli_protocol.messages import streams_group_describe as describe_messages
 from kcli_protocol.messages import streams_group_heartbeat as heartbeat_messages
-from kcli_server.groups.streams import streams_group_records as records
+from kcli_server.groups import modern_group_records as records
 
 
 def topology_from_request(topology: heartbeat_messages.Topology) -> records.TopologyValue:

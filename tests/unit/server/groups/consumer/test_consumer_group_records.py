@@ -1,7 +1,7 @@
 """The records of consumer groups, as Apache Kafka reads them."""
 
 from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember
-from kcli_server.groups.consumer.consumer_group_records import CONSUMER_TYPES, ClassicMember, Protocol
+from kcli_server.groups.modern_group_records import CONSUMER_TYPES, ClassicMember, Protocol
 from kcli_server.groups.modern_group_records import MemberKey
 
 KEY = MemberKey("g", "m")
