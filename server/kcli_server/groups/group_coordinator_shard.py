@@ -48,25 +48,22 @@ from kcli_server.groups.classic.classic_group_requests import JoinGroupCaller
 from kcli_server.groups.consumer import classic_members, consumer_group_heartbeat, migration
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
-from kcli_server.groups.modern_group_records import CONSUMER_TYPES
 from kcli_server.groups.consumer.consumer_group_update import ConsumerGroupUpdate
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group import Group
 from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings, ShareSettings, StreamsSettings
 from kcli_server.groups.incremental_sweep import IncrementalSweep
 from kcli_server.groups.modern_group import Topics
-from kcli_server.groups.modern_group_records import EpochKey, GroupKey
+from kcli_server.groups.modern_group_records import CONSUMER_TYPES, SHARE_TYPES, STREAMS_TYPES, EpochKey, GroupKey
 from kcli_server.groups.offset_records import OFFSET_TYPES
 from kcli_server.groups.offset_store import OffsetStore, offset_tombstone
 from kcli_server.groups.reconciliation import JOIN_EPOCH
 from kcli_server.groups.share import share_group_heartbeat, share_partition_states
 from kcli_server.groups.share.share_group import PartitionsByTopic, ShareGroup
 from kcli_server.groups.share.share_group_heartbeat import ShareHeartbeatResult
-from kcli_server.groups.modern_group_records import SHARE_TYPES
 from kcli_server.groups.streams import streams_group_heartbeat
 from kcli_server.groups.streams.streams_group import StreamsGroup
 from kcli_server.groups.streams.streams_group_heartbeat import StreamsHeartbeatResult
-from kcli_server.groups.modern_group_records import STREAMS_TYPES
 from kcli_server.groups.streams.streams_group_update import StreamsGroupUpdate
 from kcli_server.groups.streams.topology_description import DescriptionStatus, DescriptionUse, describe_description
 from kcli_server.model.coordination import Decision, Entry, Now, Producer

@@ -5,37 +5,50 @@ Source: KIP-226, KIP-412 (loggers), KIP-590 (what is forwarded), KIP-1066 (cordo
 """
 
 from collections import Counter
-from collections.abc import Awaitable, Callable
-from dataclasses import replace
-from typing import Any
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Any, Generic, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.broker.broker import Broker
+from kcli_server.broker.settings import logger_levels
 from kcli_server.metadata import reconfiguration_checks
 from kcli_server.metadata.controller.configs import CORDONED, Changes, refuse_new_cordons
+from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.image import Image
+from kcli_server.metadata.settings_lookup import StaticSettings
 from kcli_server.model.settings.definition import ResourceType
 from kcli_server.model.settings.dynamic import KEY_STORES
 from kcli_server.request_context import RequestContext
 
-FORWARDED_AT_ONCE = 500  # resources in one request; other requests are served in between
-Answer = tuple[int, str | None]  # error code and message of one resource
+# A request to the controller has at most this many resources, so that other requests are served in between.
+FORWARDED_AT_ONCE = 500
+# The error code and the message for one resource.
+Answer = tuple[int, str | None]
+Row = TypeVar("Row")
 
 
-async def change(
-    broker: Broker,
-    ctx: RequestContext,
-    request: Any,
-    changes_of: Callable[[Image, Any], Changes],
-    others: Callable[[Any], Awaitable[Any]],
-    own: Callable[[Any], bool] = lambda resource: False,
-) -> list[Answer]:
-    """Carry out a request. A change of this broker's cordons is answered when the controller places replicas by it.
+@dataclass(frozen=True, slots=True)
+class AlterApi(Generic[Row]):
+    """What differs between AlterConfigs and IncrementalAlterConfigs.
 
-    request     an AlterConfigsRequest or an IncrementalAlterConfigsRequest
-    changes_of  what a resource of the request changes. Raises Rejected
-    others      forwards the rest of the request to the controller
-    own         handles a resource if it is this node's alone; returns whether it was. Raises Rejected
+    changes_of    says what a resource of the request changes, or raises Rejected
+    decide        is the controller's decision about a request
+    row           makes the response for a resource from an error code, a message, its type and its name
+    sets_loggers  says whether the API can set the levels of a node's loggers
+    """
+
+    key: int
+    changes_of: Callable[[Image, StaticSettings, Any], Changes]
+    decide: Callable[[Image, StaticSettings, Any], ControllerResult[Any]]
+    row: Callable[[int, str | None, int, str], Row]
+    sets_loggers: bool
+
+
+async def alter(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request: Any) -> list[Row]:
+    """Carry out a request of either API, and return the response for each of its resources.
+
+    A change of this broker's cordons is answered when the controller places replicas by it.
     """
     counts = Counter((resource.resource_type, resource.resource_name) for resource in request.resources)
     answers: dict[tuple[int, str], Answer] = {}
@@ -45,11 +58,12 @@ async def change(
         key = (resource.resource_type, resource.resource_name)
         try:
             # The controller refuses duplicates.
-            if counts[key] == 1 and own(resource):
+            if counts[key] == 1 and api.sets_loggers and resource.resource_type == ResourceType.BROKER_LOGGER:
+                logger_levels.change(broker.config.node_id, resource, validate_only=request.validate_only)
                 answers[key] = ErrorCode.NONE, None
                 continue
             if counts[key] == 1 and resource.resource_type == ResourceType.BROKER:
-                changes = _check_broker_resource(broker, ctx, resource, changes_of)
+                changes = _check_broker_resource(broker, ctx, api, resource)
                 if CORDONED in changes and not request.validate_only:
                     new_cordons[key] = changes[CORDONED]
             remaining.append(resource)
@@ -58,19 +72,31 @@ async def change(
     # The controller has to see duplicates together.
     batch_size = FORWARDED_AT_ONCE if len(counts) == len(request.resources) else len(remaining)
     for start in range(0, len(remaining), batch_size):
-        response = await others(replace(request, resources=remaining[start : start + batch_size]))
+        batch = replace(request, resources=remaining[start : start + batch_size])
+        response = await _ask_controller(broker, ctx, api, batch)
         for row in response.responses:
             answers[row.resource_type, row.resource_name] = row.error_code, row.error_message
     missing = ErrorCode.UNKNOWN_SERVER_ERROR, None
     for key, value in new_cordons.items():
         if answers.get(key, missing)[0] == ErrorCode.NONE:
             await broker.lifecycle.wait_for_cordons(value)
-    return [answers.get((resource.resource_type, resource.resource_name), missing) for resource in request.resources]
+    keys = ((resource.resource_type, resource.resource_name) for resource in request.resources)
+    return [api.row(*answers.get(key, missing), *key) for key in keys]
 
 
-def _check_broker_resource(
-    broker: Broker, ctx: RequestContext, resource: Any, changes_of: Callable[[Image, Any], Changes]
-) -> Changes:
+async def _ask_controller(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request: Any) -> Any:
+    if not ctx.controller:
+        return await broker.controller_channel.forward(ctx, api.key, request)
+    return await broker.controller.decide_by_rows(
+        lambda image, part: api.decide(image, broker.config.static, part),
+        request,
+        "resources",
+        "responses",
+        key=lambda row: (row.resource_type, row.resource_name),
+    )
+
+
+def _check_broker_resource(broker: Broker, ctx: RequestContext, api: AlterApi[Row], resource: Any) -> Changes:
     """Check a change of brokers' settings at the node that a client has sent it to; return what it changes there.
 
     Raises Rejected: INVALID_CONFIG, INVALID_REQUEST.
@@ -79,10 +105,10 @@ def _check_broker_resource(
     if ctx.controller:
         if not ctx.client.forwarded and broker.controller.active:
             image = broker.controller.image
-            refuse_new_cordons(image, name, changes_of(image, resource))
+            refuse_new_cordons(image, name, api.changes_of(image, broker.config.static, resource))
         return {}
     reconfiguration_checks.check_resource_name(broker.config, name)
-    changes = changes_of(broker.image, resource)
+    changes = api.changes_of(broker.image, broker.config.static, resource)
     _check_own(broker, name, changes)
     return changes
 

@@ -22,12 +22,12 @@ from kcli_server.groups.classic.classic_group_rebalance import UNKNOWN_MEMBER, j
 from kcli_server.groups.classic.classic_group_requests import FIRST_KNOWN_MEMBER_VERSION, JoinGroupCaller
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember
-from kcli_server.groups.modern_group_records import ClassicMember
 from kcli_server.groups.consumer.consumer_group_update import REJOIN, SYNC, ConsumerGroupUpdate
 from kcli_server.groups.consumer.joining_member import joining_member
 from kcli_server.groups.consumer.migration import classic_metadata, encode_assignment, existing_partitions
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.modern_group_records import ClassicMember
 from kcli_server.groups.modern_group_update import SESSION
 from kcli_server.groups.reconciliation import MemberState
 

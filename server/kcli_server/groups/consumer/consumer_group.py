@@ -15,8 +15,8 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.consumer_group_describe import Assignment, DescribedGroup, TopicPartitions
 from kcli_protocol.messages.consumer_group_describe import Member as DescribedMember
-from kcli_server.groups.classic.classic_group import ClassicGroup
 from kcli_server.groups import modern_group_records as records
+from kcli_server.groups.classic.classic_group import ClassicGroup
 from kcli_server.groups.consumer.consumer_group_member import (
     NO_PARTITIONS,
     ConsumerGroupMember,

@@ -115,7 +115,9 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         if only_classic and can_downgrade(self.settings, len(members)):
             is_stable = self.epoch == self.target_epoch and all(member.has_reached(self.epoch) for member in members)
             for member_id in self.members.keys() - self.group.members.keys():
-                self.decision.records += records.member_tombstones(records.CONSUMER_TYPES, self.group.group_id, member_id)
+                self.decision.records += records.member_tombstones(
+                    records.CONSUMER_TYPES, self.group.group_id, member_id
+                )
             downgrade_to_classic_group(self.group, members, self.decision, self.settings, rebalance=not is_stable)
 
     def replace_static_member(self, former: ConsumerGroupMember, new_id: str) -> ConsumerGroupMember:

@@ -14,6 +14,7 @@ from kcli_protocol.codec import Malformed
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.sync_group import SyncGroupResponse
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.classic.classic_group import (
     CONSUMER_PROTOCOL,
     ClassicGroup,
@@ -26,7 +27,6 @@ from kcli_server.groups.classic.classic_group_rebalance import (
     answer_pending_sync,
     join_error,
 )
-from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup, hash_of_topics, target_value
 from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember, TopicIdPartitions
 from kcli_server.groups.decision_builder import DecisionBuilder

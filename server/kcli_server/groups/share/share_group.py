@@ -17,9 +17,9 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.share_group_describe import Assignment, DescribedGroup, TopicPartitions
 from kcli_protocol.messages.share_group_describe import Member as DescribedMember
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, TopicIdPartitions, partitions_by_topic
 from kcli_server.groups.modern_group import EMPTY, FIRST_EPOCH, STABLE, ModernGroup, Topics
-from kcli_server.groups import modern_group_records as records
 from kcli_server.model.coordination import Entry
 
 ASSIGNOR = "simple"

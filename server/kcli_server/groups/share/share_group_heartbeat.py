@@ -18,13 +18,13 @@ from kcli_protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
     TopicPartitions,
 )
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group import hash_of_topics
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller, next_heartbeat_ms
 from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, TopicIdPartitions, partitions_by_topic
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import ShareSettings
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH
-from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.share.share_group import ShareGroup, ShareGroupMember, partition_rows
 from kcli_server.groups.share.share_partition_states import begin_initialization
 from kcli_server.groups.share.simple_share_assignor import ShareSubscriber, assign_evenly

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 
 from kcli_protocol.messages.streams_group_heartbeat import Endpoint, EndpointToPartitions, TopicPartition
 from kcli_server.groups.modern_group import Topic
-from kcli_server.groups.streams.streams_group_member import StreamsGroupMember
 from kcli_server.groups.modern_group_records import TopologyValue
+from kcli_server.groups.streams.streams_group_member import StreamsGroupMember
 from kcli_server.groups.streams.tasks import Role, by_subtopology
 from kcli_server.groups.streams.topology import input_topics
 

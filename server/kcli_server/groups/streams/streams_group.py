@@ -10,9 +10,9 @@ from typing import Any
 
 from kcli_protocol.messages.streams_group_describe import DescribedGroup
 from kcli_protocol.messages.streams_group_topology_description_update import TopologyDescription
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group import hash_of_topics
 from kcli_server.groups.modern_group import FIRST_EPOCH, ReconcilingGroup, Topics
-from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.configured_topology import ConfiguredTopology, configure
 from kcli_server.groups.streams.sticky_task_assignor import ASSIGNOR
 from kcli_server.groups.streams.streams_group_member import StreamsGroupMember

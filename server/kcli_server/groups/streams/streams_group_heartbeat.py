@@ -10,13 +10,13 @@ from typing import NamedTuple
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages import streams_group_heartbeat as messages
 from kcli_protocol.messages.create_topics import CreatableTopic
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller, next_heartbeat_ms
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import StreamsSettings
 from kcli_server.groups.modern_group import unreleased_instance_error
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH, MemberState
-from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.configured_topology import ConfiguredTopology, StreamsGroupStatus
 from kcli_server.groups.streams.endpoints import partitions_by_endpoint
 from kcli_server.groups.streams.streams_group import StreamsGroup, to_task_copies

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from kcli_protocol.messages import streams_group_describe as describe_messages
-from kcli_server.groups.reconciliation import MemberState, ReconcilingMember
 from kcli_server.groups import modern_group_records as records
+from kcli_server.groups.reconciliation import MemberState, ReconcilingMember
 from kcli_server.groups.streams.task_offsets import TaskOffsets, describe_offsets
 from kcli_server.groups.streams.tasks import Role, Task, TaskCopies, TaskCopy, by_subtopology
 
@@ -90,7 +90,9 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
     def to_current_value(self) -> records.StreamsCurrentValue:
         assigned = (_current_tasks(self.assigned, role) for role in Role)
         revoking = (_current_tasks(self.revoking, role) for role in Role)
-        return records.StreamsCurrentValue(self.epoch, self.previous_epoch, _STATE_NUMBERS[self.state], *assigned, *revoking)
+        return records.StreamsCurrentValue(
+            self.epoch, self.previous_epoch, _STATE_NUMBERS[self.state], *assigned, *revoking
+        )
 
     def describe(self, target: TaskCopies, offsets: TaskOffsets) -> describe_messages.Member:
         endpoint = self.endpoint

@@ -12,11 +12,11 @@ from dataclasses import replace
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages import streams_group_heartbeat as messages
 from kcli_protocol.messages.streams_group_topology_description_update import TopologyDescription
+from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import StreamsSettings
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION, ModernGroupUpdate
 from kcli_server.groups.reconciliation import JOIN_EPOCH, ReconciliationStep
-from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.configured_topology import ConfiguredTopology
 from kcli_server.groups.streams.sticky_task_assignor import AssignorMember, SubtopologyTasks, assign_tasks
 from kcli_server.groups.streams.streams_group import StreamsGroup

@@ -1,8 +1,7 @@
 """The records of consumer groups, as Apache Kafka reads them."""
 
 from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember
-from kcli_server.groups.modern_group_records import CONSUMER_TYPES, ClassicMember, Protocol
-from kcli_server.groups.modern_group_records import MemberKey
+from kcli_server.groups.modern_group_records import CONSUMER_TYPES, ClassicMember, MemberKey, Protocol
 
 KEY = MemberKey("g", "m")
 MEMBER = ConsumerGroupMember("m", client_id="c", client_host="h", topic_names=("t",), rebalance_timeout_ms=60_000)

@@ -5,9 +5,9 @@ from collections.abc import Mapping
 import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_server.groups.modern_group_records import CopartitionGroup, Subtopology, TopicInfo, TopologyValue
 from kcli_server.groups.streams.configured_topology import ConfiguredTopology, configure
 from kcli_server.groups.streams.configured_topology import StreamsGroupStatus as Status
-from kcli_server.groups.modern_group_records import CopartitionGroup, Subtopology, TopicInfo, TopologyValue
 
 
 def configure_topology(topics: Mapping[str, int], *subtopologies: Subtopology) -> ConfiguredTopology:
