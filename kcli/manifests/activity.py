@@ -9,7 +9,8 @@ from kcli.command_line.options import now_ms
 from kcli.errors import Refused, few_of
 from kcli.manifests.plan.access import Use
 
-RECENT_MINUTES = 10  # a topic with a record of this age has producers
+# A topic with a record of this age has producers.
+RECENT_MINUTES = 10
 MAX_NAMED_MEMBERS = 3
 
 

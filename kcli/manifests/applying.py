@@ -26,12 +26,13 @@ from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.output import is_text_output
 from kcli.report import Report
 
-OUTDATED_S, RETRY_S = 5.0, 0.2  # how long a plan is made again while the controller knows more than the brokers
+# How long and how often a plan is made again while the controller knows more than the brokers.
+OUTDATED_S, RETRY_S = 5.0, 0.2
 BROKERS_MECHANISM = "sasl.mechanism.inter.broker.protocol"
 
 
 class Mode(NamedTuple):
-    """What the user has chosen. moves: the pace of reassignments"""
+    """What the user has chosen. `moves` sets the pace of reassignments."""
 
     dry_run: bool = False
     yes: bool = False
@@ -41,7 +42,7 @@ class Mode(NamedTuple):
 
 
 class Target(NamedTuple):
-    """The cluster of a command. login: that of the command"""
+    """The cluster of a command, and the login that the command uses there."""
 
     admin: Admin
     cluster_id: str | None
@@ -89,7 +90,10 @@ def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
 
 
 class Job(NamedTuple):
-    """A plan that is ready to be carried out. expected: what the cluster has to have at the end, besides its changes"""
+    """A plan that is ready to be carried out.
+
+    expected  what the cluster has to have at the end, besides the results of the changes
+    """
 
     task: Task
     plan: Plan
@@ -101,7 +105,8 @@ def prepare(target: Target, manifest: Manifest, paths: Sequence[str], mode: Mode
     """Everything that can go wrong before the first change has gone wrong here. Raises Failure."""
     plan = validated(target.admin, lambda: plan_for(target, manifest, mode))
     credentials, errors = files.credentials(manifest, plan.changes)
-    if mode.dry_run:  # a job that checks a pull request has no secrets
+    # A job that checks a pull request has no secrets.
+    if mode.dry_run:
         plan = plan._replace(notes=(*plan.notes, *(f"apply will need a password: {error}" for error in errors)))
     else:
         plan = plan._replace(refusals=(*plan.refusals, *errors))
@@ -135,8 +140,10 @@ def _show(text: str, mode: Mode) -> None:
         if is_text_output() or not mode.yes:
             print_safely(text, err=not is_text_output())
         if is_text_output() and not mode.yes and sys.stdin.isatty() and not sys.stdout.isatty():
-            print_safely(text, err=True)  # nobody should agree to a plan that went into a file
-    except BrokenPipeError:  # for other commands that is a success
+            # Nobody should agree to a plan that went into a file.
+            print_safely(text, err=True)
+    except BrokenPipeError:
+        # For other commands, a closed output is a success.
         raise Failure("The plan cannot be shown: the output is closed", "Nothing was changed.") from None
 
 

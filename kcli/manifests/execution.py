@@ -24,11 +24,15 @@ from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.topics.record_counts import count_records_before
 
-BATCH_FIELDS = 10_000  # values in a batch; the client cuts it into requests that controllers accept
-VISIBLE_S = 30.0  # how long brokers may take to learn of a change
-FINAL_VISIBLE_S = 2.0  # the same at the end, when each change has been seen once
+# A batch has about this many values. The client cuts it into requests that controllers accept.
+BATCH_FIELDS = 10_000
+# How long brokers may take to learn of a change.
+VISIBLE_S = 30.0
+# The same at the end, when each change has been seen once.
+FINAL_VISIBLE_S = 2.0
 FIRST_PAUSE_S, MAX_PAUSE_S = 0.02, 1.0
-MAX_LINES = 20  # of a failure
+# A failure lists at most this many lines.
+MAX_LINES = 20
 
 
 class Result(NamedTuple):

@@ -28,7 +28,11 @@ RUNNING, DONE, STOPPED = "running", "done", "stopped"
 
 
 class Run(NamedTuple):
-    """An entry. outcome: RUNNING also after a kill. goal: the same for runs that continue one another"""
+    """An entry of the journal.
+
+    goal     a digest that is the same for runs that continue one another
+    outcome  RUNNING, DONE or STOPPED; a run that was killed stays RUNNING
+    """
 
     id: str
     cluster_id: str | None
@@ -102,7 +106,8 @@ def unfinished_run(cluster_id: str | None, task: Task) -> Run | None:
 def only_run(cluster_id: str | None) -> Iterator[None]:
     """Keep other runs of this user away from a cluster: they would take this one for interrupted. Raises Failure."""
     with ExitStack() as stack:
-        with suppress(OSError):  # without a folder or locks there is no journal either, which `Recorder` reports
+        # Without a folder or locks there is no journal either, which `Recorder` reports.
+        with suppress(OSError):
             os.makedirs(JOURNAL.folder, exist_ok=True)
             name = hashlib.sha256(str(cluster_id).encode()).hexdigest()[:16]
             file = stack.enter_context(open(os.path.join(JOURNAL.folder, f"{name}.lock"), "wb"))
@@ -114,7 +119,7 @@ def only_run(cluster_id: str | None) -> Iterator[None]:
 
 
 class Recorder:
-    """Writes the entry of one run. entry: its id; None while there is nothing to record"""
+    """Writes the entry of one run. `entry` is its id, and None while there is nothing to record."""
 
     def __init__(self, cluster_id: str | None, task: Task, continued: Run | None) -> None:
         self._cluster_id, self._task = cluster_id, task

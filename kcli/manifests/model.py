@@ -12,9 +12,11 @@ TOPICS, ACLS, USERS, QUOTAS = "topics", "acls", "users", "quotas"
 GROUPS, BROKERS, FEATURES = "groups", "brokers", "features"
 ID, PARTITIONS, REPLICAS = "id", "partitions", "replicas"
 GRANTED = "granted"
-UNSPECIFIED = ""  # the id of a topic that is yet to be created; iterations that a file does not name
+# Stands for the id of a topic that is yet to be created, and for iterations that a file does not name.
+UNSPECIFIED = ""
 ALL_BROKERS = "default"
-RANGE = ".."  # between the fewest and the most replicas of a topic whose partitions differ: 2..3
+# Stands between the fewest and the most replicas of a topic whose partitions differ: 2..3
+RANGE = ".."
 
 
 class Resource(NamedTuple):
@@ -24,7 +26,8 @@ class Resource(NamedTuple):
 
 Values = Mapping[str, str]
 State = Mapping[Resource, Values]
-Edit = Mapping[str, str | None]  # None: the field is not set
+# In an edit, None means that the field is not set.
+Edit = Mapping[str, str | None]
 Edits = Mapping[Resource, Edit]
 # The keys that lead from the top of a document to a value.
 Path = tuple[str, ...]
@@ -39,7 +42,11 @@ class Node(NamedTuple):
 
 
 class Severity(IntEnum):
-    """DOUBT: Apache Kafka of today would refuse it, but another cluster may not. `check` fails; a cluster decides."""
+    """How bad a problem is.
+
+    DOUBT means that Apache Kafka of today would refuse a value, but another cluster may not. `check` fails then, and
+    `apply` lets the cluster decide.
+    """
 
     WARNING = 0
     DOUBT = 1
@@ -48,7 +55,7 @@ class Severity(IntEnum):
 
 
 class Problem(NamedTuple):
-    """Something to say about a place in a file. path: such as topics.orders.replicas"""
+    """Something to say about a place in a file, whose path is a text such as topics.orders.replicas."""
 
     file: str
     line: int
@@ -61,7 +68,7 @@ class Catalog(NamedTuple):
     """What Apache Kafka defines.
 
     types     for topics, groups and brokers the type of each setting, in lower case: long, list, password
-    refusal   why a section's setting cannot have a value; None: it can
+    refusal   why a section's setting cannot have a value, or None if it can
     releases  the level of metadata.version for each release name, such as 4.1-IV1
     """
 
@@ -70,11 +77,12 @@ class Catalog(NamedTuple):
     releases: Mapping[str, int]
 
 
-Scope = Mapping[str, tuple[str, ...]]  # `manages`: patterns of names for topics, users, groups, quotas and brokers
+# What `manages` says: the patterns of names in each of its lists.
+Scope = Mapping[str, tuple[str, ...]]
 
 
 class Gap(NamedTuple):
-    """A sign that a file is incomplete. section: the only one that may lack something; None: any"""
+    """A sign that a file is incomplete. If it names a section, only that section may lack something."""
 
     message: str
     section: str | None = None
@@ -83,11 +91,11 @@ class Gap(NamedTuple):
 class Manifest(NamedTuple):
     """What some files say together.
 
-    scope            None: they have no `manages`
+    scope            what `manages` says, or None if they do not have it
     passwords        for each user and mechanism what the file says; variables and files are read only to set a password
     defaults         the fields that topics have unless they say otherwise; they are in `resources` already
     cluster_id       the only cluster that the files are for
-    empty_sections   those that are written as {}
+    empty_sections   the sections that are written as {}
     ends_with_scope  whether each `manages` is the last name of its document
     """
 
@@ -151,8 +159,8 @@ class Cost(NamedTuple):
     """What a change does besides changing values.
 
     deletes_records  whether records are lost, or may be
-    records          how many at once; None: unknown
-    bytes_to_copy    between brokers; None: unknown, or no replicas change
+    records          how many records are lost at once, or None if that is unknown
+    bytes_to_copy    the bytes that brokers copy, or None if that is unknown or no replicas change
     groups           the groups whose members read the topic now
     notes            all of it in sentences
     """

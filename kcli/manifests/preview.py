@@ -35,7 +35,7 @@ Costs = dict[tuple[Step, Resource], Cost]
 
 
 def with_effects(admin: Admin, plan: Plan, principal: str | None) -> Plan:
-    """The plan with costs and warnings, by requests that only read. principal: of this command, if it is known"""
+    """The plan with costs and warnings, by requests that only read. `principal` is this command's, if it is known."""
     return _Preview(admin, plan).complete(principal)
 
 
@@ -81,7 +81,8 @@ class _Preview:
         for key, settings in responses.items():
             resource = resources[key]
             for name, value, *_ in () if isinstance(settings, Refused) else settings:
-                with suppress(ValueError):  # a value of another type than in Apache Kafka is not shown
+                # A value of another type than in Apache Kafka is not shown.
+                with suppress(ValueError):
                     if value is not None:
                         exact = values.exact_setting(name, value, catalog().types[resource.section].get(name))
                         state.setdefault(resource, {})[name] = exact
@@ -136,7 +137,8 @@ class _Preview:
     def _refuse_partitions_of_moving_topics(self) -> None:
         """New partitions would get as many replicas as the first one has in the middle of its move."""
         growing = {change.resource for change in self._changes(Step.ADD_PARTITIONS)}
-        growing -= {change.resource for change in self._changes(*replicas.STEPS)}  # these wait for their moves
+        # Topics whose replicas the plan changes wait for their moves.
+        growing -= {change.resource for change in self._changes(*replicas.STEPS)}
         moving = {Resource(TOPICS, topic) for topic, _ in moves_in_progress(self._admin)} if growing else set()
         self._refusals += [
             f"{title(resource)} cannot get partitions before its reassignment has ended."

@@ -12,7 +12,8 @@ from kcli.report import printable
 from kcli.text.units import count_of
 
 DRY_RUN = "Nothing was changed (--dry-run).\n"
-MAX_PROBLEMS, MAX_LOSSES = 50, 40  # lines
+# Lists of problems and of losses have at most this many lines.
+MAX_PROBLEMS, MAX_LOSSES = 50, 40
 MAX_PROBLEM_LENGTH = 400
 ADD, CHANGE, REMOVE = "add", "change", "remove"
 SIGNS = {ADD: "+", CHANGE: "~", REMOVE: "-"}

@@ -111,7 +111,8 @@ class _Builder:
         self._count += 1
         self._check_limits(line)
         assert isinstance(event, yaml.ScalarEvent | yaml.CollectionStartEvent)
-        if event.tag and event.tag.startswith("!"):  # else `!orders` would be an empty value
+        # Otherwise `!orders` would be an empty value.
+        if event.tag and event.tag.startswith("!"):
             raise InvalidYaml("a value that begins with ! needs quotes", line)
         if isinstance(event, yaml.ScalarEvent):
             self._read_text(event)

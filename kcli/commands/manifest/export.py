@@ -133,7 +133,8 @@ def _update(admin: Admin, path: str) -> Report:
     if is_changed:
         try:
             text = yaml_edits.apply_values(text, document, path)
-        except Failure:  # its message has the whole document, with any passwords in it
+        except Failure:
+            # Its message has the whole document, with any passwords in it.
             advice = "Values that are shared by anchors cannot be changed; 'kcli manifest diff' shows what differs."
             raise Failure(f"{path} is written in a way that kcli cannot change", advice) from None
         try:

@@ -13,7 +13,8 @@ from kcli.text.units import count_of
 
 WIDTH = 120
 INDENT = "  "
-MAX_SIMPLE_KEY = 1000  # bytes; YAML needs a question mark before a longer name
+# YAML needs a question mark before a name with more bytes.
+MAX_SIMPLE_KEY = 1000
 # Texts that every reader of YAML takes for these texts, also inside of braces.
 PLAIN = re.compile(r"[A-Za-z_][\w.*/+=@ -]*(?<! )|[0-9]+(?:[a-df-np-wyzA-DF-Z%][A-Za-z/]*)|[0-9.]+-IV[0-9]+", re.ASCII)
 RESERVED = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})

@@ -24,7 +24,7 @@ CACHED = 1 << 16
 
 
 def _plain(word: str) -> str:
-    """describe-configs, DescribeConfigs and DESCRIBE_CONFIGS are the same."""
+    """A word in the one spelling that describe-configs, DescribeConfigs and DESCRIBE_CONFIGS share."""
     return word.replace("-", "").replace("_", "").upper()
 
 

@@ -9,7 +9,8 @@ from typing import NamedTuple
 from kcli.manifests.model import PARTITIONS, REPLICAS, TOPICS, Catalog
 from kcli.manifests.notation import names, values
 
-NAME = "name"  # the rule about the names of topics
+# The field of the rule about the names of topics.
+NAME = "name"
 ORDERINGS: dict[str, Callable[[float, float], bool]] = {
     ">=": operator.ge,
     "<=": operator.le,
@@ -20,7 +21,12 @@ CONDITION = re.compile(r"\s*(>=|<=|==|!=|>|<|=)?\s*(.*)", re.DOTALL)
 
 
 class Rule(NamedTuple):
-    """comparison: one of ORDERINGS, == or !=. bound: an exact value, or a pattern of names. text: as it was written"""
+    """A condition for one field of all topics.
+
+    comparison  one of ORDERINGS, == or !=
+    bound       an exact value, or a pattern of names
+    text        the condition as it was written
+    """
 
     field: str
     comparison: str
@@ -41,7 +47,7 @@ def parse_rule(field: str, text: str, catalog: Catalog) -> Rule:
 
 
 def is_met(rule: Rule, value: str | None) -> bool:
-    """value: None if the manifest leaves it to the brokers, which meets only a rule with !="""
+    """Whether a value meets a rule. None, a value that is left to the brokers, meets only a rule with !=."""
     if value is None:
         return rule.comparison == "!="
     if rule.comparison in ORDERINGS:

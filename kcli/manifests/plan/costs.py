@@ -47,7 +47,7 @@ def default_retention(broker_settings: Iterable[Setting]) -> dict[str, str]:
 
 
 def retention_loss(change: Change, before: Values, defaults: Values) -> RetentionLoss | None:
-    """How new settings let brokers delete records; None: they do not. before: the values in effect"""
+    """How new settings let brokers delete records, or None if they do not. `before` has the values in effect."""
     changed = {
         name: defaults.get(name) if new is None else new for name, new in change.new.items() if name in RETENTION
     }
@@ -105,7 +105,7 @@ def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) ->
 
 
 def of_disruption(change: Change, records: int | None, groups: Sequence[str]) -> Cost:
-    """The cost of deleting a topic, or of adding partitions. groups: those that read it now"""
+    """The cost of deleting a topic, or of adding partitions to it, while `groups` read it."""
     readers = (f"read now by: {printable(few_of(groups))}",) if groups else ()
     if change.step == Step.ADD_PARTITIONS:
         note = "new records of a key may go to another partition than its old ones; this cannot be undone"

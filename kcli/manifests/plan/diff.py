@@ -34,7 +34,7 @@ def check_cluster(manifest: Manifest, cluster_id: str | None) -> None:
 
 
 def make_plan(manifest: Manifest, state: State, *, prune: bool = False, set_passwords: bool = False) -> Plan:
-    """The changes that give a cluster what a manifest says. state: with all that the manifest names or manages"""
+    """The changes that give a cluster what a manifest says. `state` has all that the manifest names or manages."""
     edits = {
         resource: KINDS[resource.section].edit(desired, state.get(resource), set_passwords=set_passwords)
         for resource, desired in manifest.resources.items()

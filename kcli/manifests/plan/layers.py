@@ -98,7 +98,8 @@ def _merge(earlier: Node, later: Node, path: Path, replaced: list[Problem] | Non
             children[key] = _merge(children[key], child, (*path, key), replaced) if key in children else child
         return later._replace(value=children)
     if isinstance(earlier.value, Mapping) and later.value is None:
-        return earlier  # a name without anything below it
+        # A name without anything below it changes nothing.
+        return earlier
     if isinstance(earlier.value, tuple) and isinstance(later.value, tuple) and path[0] in (ACLS, "manages"):
         if replaced is None:
             return later._replace(value=earlier.value + later.value)

@@ -22,7 +22,8 @@ from kcli.manifests.model import (
 from kcli.manifests.plan.diff import ordered_changes
 from kcli.topics.plan import internal_topics
 
-Fields = Mapping[str, tuple[str | None, str | None]]  # the value before a run, and after it
+# For each field, its value before a run and after it.
+Fields = Mapping[str, tuple[str | None, str | None]]
 Record = Mapping[Resource, Fields]
 
 

@@ -10,7 +10,7 @@ NO_TOKEN = 0
 
 
 class DecisionBuilder:
-    """token: of the request that is being handled, if it may be answered later."""
+    """Collects the records and effects of a decision. `token` identifies its request, if that may be answered later."""
 
     def __init__(self, now: Now, token: int = NO_TOKEN) -> None:
         self.now = now
@@ -23,7 +23,7 @@ class DecisionBuilder:
         self.effects.append(Timer(key, self.now.ms + delay_ms, keep_existing))
 
     def cancel_timer(self, key: Hashable, *, if_recorded: bool = False) -> None:
-        """if_recorded: keep the timer if the records of this decision cannot be appended."""
+        """Stop a timer. With `if_recorded`, it keeps running if the records of this decision cannot be appended."""
         self.effects.append(Cancel(key, if_recorded))
 
     def respond(self, token: int, response: Any) -> None:

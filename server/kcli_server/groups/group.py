@@ -15,7 +15,8 @@ class Group(Protocol):
     """The `check_` methods raise Rejected."""
 
     group_id: str
-    group_type: str  # classic, consumer, share or streams: as ListGroups shows it
+    # The type as ListGroups shows it: classic, consumer, share or streams.
+    group_type: str
 
     @property
     def state_name(self) -> str: ...
@@ -45,7 +46,7 @@ class Group(Protocol):
         transactional: bool,
         partitions: Iterable[tuple[str, int]] = (),
     ) -> None:
-        """partitions: the topic names and partitions whose offsets are to be committed."""
+        """Check that a member may commit offsets for these partitions, which are given as topic names and indexes."""
         ...
 
     def check_fetch(self, member_id: str | None, member_epoch: int) -> None: ...
@@ -57,7 +58,7 @@ class Group(Protocol):
     def is_subscribed_to(self, topic: str) -> bool: ...
 
     def retention_start_ms(self, commit_timestamp_ms: int) -> int | None:
-        """When the retention of an offset started that was committed at this time. None: the offset is in use."""
+        """When the retention began for an offset that was committed at this time, or None if the offset is in use."""
         ...
 
     def on_offset_commit(self, decision: DecisionBuilder, member_id: str) -> None:

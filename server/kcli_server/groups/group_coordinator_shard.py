@@ -70,9 +70,11 @@ from kcli_server.model.coordination import Decision, Entry, Now, Producer
 
 ModernGroupClass = type[ConsumerGroup] | type[ShareGroup] | type[StreamsGroup]
 G = TypeVar("G", ConsumerGroup, ShareGroup, StreamsGroup)
-EXPIRE_OFFSETS, DELETE_TOPIC_OFFSETS = "expire offsets", "delete the offsets of deleted topics"  # timers of the shard
+# The timers of the shard.
+EXPIRE_OFFSETS, DELETE_TOPIC_OFFSETS = "expire offsets", "delete the offsets of deleted topics"
 DEAD = "Dead"
-FIRST_NOT_FOUND_VERSION = 6  # of DescribeGroups: a group that does not exist is an error, not a dead group
+# From this version of DescribeGroups on, a group that does not exist is an error, not a dead group.
+FIRST_NOT_FOUND_VERSION = 6
 
 
 class _GroupModule(Protocol):
@@ -82,7 +84,7 @@ class _GroupModule(Protocol):
         """This broker has become the group's coordinator: start the sessions of its members."""
 
     def on_timer(self, group: Any, decision: DecisionBuilder, settings: Any, kind: str, member_id: str) -> None:
-        """A timer is due that may have been set for another group of this id. member_id: "" for a group's timer."""
+        """Handle a timer, which may be that of an earlier group of this id. A group's own timer has no member id."""
 
 
 class _ClassicProtocolModule(Protocol):
@@ -128,7 +130,11 @@ _MODERN_GROUP_RECORDS = (
 
 
 class GroupCoordinatorShard:
-    """groups: by id. is_live: the log is replayed, so classic groups are ahead of their records from now on."""
+    """The groups and offsets of one partition of __consumer_offsets.
+
+    groups   the groups by their ids
+    is_live  whether the log has been replayed; from then on, classic groups are ahead of their records
+    """
 
     def __init__(
         self,
@@ -139,9 +145,10 @@ class GroupCoordinatorShard:
         streams_settings_of: Callable[[str], StreamsSettings] | None = None,
         counts: Counter[str] | None = None,
     ) -> None:
-        """
+        """Make a shard without groups.
+
         topics                the topics that exist, at any time
-        ..._settings_of       the settings of one group of that type; default: those of the broker
+        ..._settings_of       the settings of one group of that type; by default those of the broker
         counts                counts rebalances by group type, and the uses of topology descriptions by their kind
         """
         self.settings = settings
@@ -159,7 +166,8 @@ class GroupCoordinatorShard:
         self.groups: dict[str, Group] = {}
         self.offsets = OffsetStore()
         self.is_live = False
-        self._deleted_topics: dict[str, set[UUID]] = {}  # the ids of deleted topics by name
+        # The ids of deleted topics by name.
+        self._deleted_topics: dict[str, set[UUID]] = {}
         self._expiry_sweep = IncrementalSweep(self.offsets)
         self._deletion_sweep = IncrementalSweep(self.offsets)
         self._deleted_in_sweep = False
@@ -194,7 +202,8 @@ class GroupCoordinatorShard:
 
     def _replay_modern_group(self, group_class: ModernGroupClass, key: GroupKey, value: Any) -> None:
         group = self.groups.get(key.group_id)
-        if value is None and isinstance(key, EpochKey):  # it removes the group
+        # This tombstone removes the group.
+        if value is None and isinstance(key, EpochKey):
             if isinstance(group, group_class):
                 del self.groups[key.group_id]
                 self.counts[DescriptionUse.DELETED] += isinstance(group, StreamsGroup) and group.description is not None
@@ -519,7 +528,7 @@ class GroupCoordinatorShard:
     # list, describe, delete
 
     def list_groups(self, states: Collection[str], types: Collection[str]) -> list[ListedGroup]:
-        """The groups in these states and of these types, in any case of letters; no states or types: all."""
+        """The groups in these states and of these types, in any case of letters. An empty filter matches all."""
         lower_states = {state.strip().lower() for state in states}
         lower_types = {group_type.strip().lower() for group_type in types}
         return [

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class ConsumerSettings:
-    """group.consumer.*; times are ms.
+    """The settings group.consumer.*, with times in ms.
 
-    assignors      the default one first
+    assignors      the names of the assignors; the first is the default
     assignment_ms  the least time between two target assignments
     upgrades       whether a classic group with members may become a consumer group
     downgrades     whether a consumer group may become a classic group
@@ -25,7 +25,10 @@ class ConsumerSettings:
 
 @dataclass(frozen=True, slots=True)
 class ShareSettings:
-    """group.share.* for members; times are ms. assignment_ms: the least time between two target assignments."""
+    """The settings group.share.* that concern members, with times in ms.
+
+    assignment_ms  the least time between two target assignments
+    """
 
     max_size: int = 200
     session_ms: int = 45_000
@@ -35,7 +38,7 @@ class ShareSettings:
 
 @dataclass(frozen=True, slots=True)
 class StreamsSettings:
-    """group.streams.*; times are ms.
+    """The settings group.streams.*, with times in ms.
 
     assignment_ms     the least time between two target assignments
     initial_delay_ms  how long the first assignment waits for more members
@@ -60,7 +63,7 @@ class StreamsSettings:
 
 @dataclass(frozen=True, slots=True)
 class GroupSettings:
-    """group.* and offset(s).*; times are ms."""
+    """The settings group.*, offset.* and offsets.*, with times in ms."""
 
     initial_rebalance_delay_ms: int = 3000
     min_session_timeout_ms: int = 6000

@@ -4,7 +4,8 @@ from collections.abc import Iterable, Iterator
 
 from kcli_server.groups.offset_store import OffsetStore
 
-MAX_VISITED = 500  # groups and offsets in one decision
+# One decision visits at most this many groups and offsets.
+MAX_VISITED = 500
 
 
 class IncrementalSweep:
@@ -20,7 +21,7 @@ class IncrementalSweep:
         self._remaining = []
 
     def next_groups(self, all_groups: Iterable[str]) -> Iterator[str]:
-        """The next group ids. all_groups: is read when a sweep starts; a group may be removed before its turn."""
+        """The next group ids. `all_groups` is read when a sweep starts, so a group may be removed before its turn."""
         if not self._remaining:
             self._remaining = list(all_groups)[::-1]
         visited = 0

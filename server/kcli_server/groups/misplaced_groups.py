@@ -19,20 +19,22 @@ from kcli_server.model.coordination import Entry
 from kcli_server.model.coordinator_partitions import former_partition_for
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 
-OFFSET_PREFIXES = (b"\0\0", b"\0\1")  # how the keys of committed offsets start: with the record type
-GROUP_ID_START = 4  # in a key: after the record type and the length of the group id
+# The keys of committed offsets start with one of these record types.
+OFFSET_PREFIXES = (b"\0\0", b"\0\1")
+# In a key, the group id follows the record type and its own length.
+GROUP_ID_START = 4
 
 
 @dataclass(frozen=True, slots=True)
 class TakeoverKey:
-    """partition: whose misplaced groups were taken over."""
+    """Names the partition whose misplaced groups were taken over."""
 
     partition: int
 
 
 @dataclass(frozen=True, slots=True)
 class TakeoverValue:
-    """next_offset: where the next scan of that partition starts."""
+    """Says at which offset the next scan of that partition starts."""
 
     next_offset: int
 
@@ -79,7 +81,8 @@ class MisplacedRecordScan:
         self.next_offset = next_offset
         self.latest_records: dict[bytes, Record] = {}
         self._keys = keys
-        self._open_transactions: dict[int, list[Record]] = {}  # by producer id
+        # The records of each open transaction, by producer id.
+        self._open_transactions: dict[int, list[Record]] = {}
 
     @property
     def has_open_transactions(self) -> bool:

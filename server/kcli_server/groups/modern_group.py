@@ -19,7 +19,8 @@ from kcli_server.groups.modern_group_records import EpochKey, GroupKey, TargetEp
 from kcli_server.groups.reconciliation import ReconcilingMember
 
 EMPTY, ASSIGNING, RECONCILING, STABLE = "Empty", "Assigning", "Reconciling", "Stable"
-FIRST_EPOCH = 1  # of a group without a member so far
+# The epoch of a group that has had no member yet.
+FIRST_EPOCH = 1
 
 
 class Topic(Protocol):
@@ -32,16 +33,18 @@ class Topic(Protocol):
     def partitions(self) -> Mapping[int, Any]: ...
 
 
-Topics = Callable[[], Mapping[str, Topic]]  # the topics that exist at the moment, by name
+# Returns the topics that exist at the moment, by name.
+Topics = Callable[[], Mapping[str, Topic]]
 M = TypeVar("M")
 R = TypeVar("R", bound=ReconcilingMember[Any])
 
 
 class ModernGroup(Generic[M]):
-    """
-    metadata_hash             of the group's topics at the group epoch
+    """A group whose work the coordinator assigns.
+
+    metadata_hash             the hash of the group's topics at the group epoch
     target_epoch              the group epoch that the target assignment was made for
-    topics_may_have_changed   since the hash was made
+    topics_may_have_changed   whether the topics may have changed since the hash was made
     successor                 the classic group that replaces this one when its last record is removed
     """
 
@@ -147,7 +150,7 @@ class ReconcilingGroup(ModernGroup[R]):
         return STABLE if all_reached else RECONCILING
 
     def assignment_epoch_of(self, member: R, topic: str, index: int) -> int | None:
-        """The epoch in which a member got a partition; None: it does not have it."""
+        """The epoch in which a member got a partition, or None if it does not have it."""
         raise NotImplementedError
 
     def stale_epoch_error(self, epoch: int, member: R) -> Rejected:
@@ -213,7 +216,7 @@ class ReconcilingGroup(ModernGroup[R]):
 
 
 def unreleased_instance_error(member_id: str, instance_id: str | None, owner_id: str) -> Rejected:
-    """For a member that joins with the instance id of a static member that has not left."""
+    """The error for a member that joins with the instance id of a static member that has not left."""
     message = (
         f"Static member {member_id} with instance id {instance_id} cannot join the group because the instance id is"
         f" owned by {owner_id} member."

@@ -17,7 +17,7 @@ M = TypeVar("M", bound=Any)
 
 
 class ModernGroupUpdate(Generic[M]):
-    """The attributes are those of the group, with the changes so far."""
+    """One change of a group. Its attributes are those of the group, with the changes so far."""
 
     record_types: RecordTypes
 

@@ -11,7 +11,8 @@ from kcli_protocol.ids import ZERO_UUID
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 
 NO_TIMESTAMP = -1
-EXPIRE_TIMESTAMP_VERSION = 1  # the value version with an expiry time of its own, which old clients ask for
+# This version of the value has an expiry time of its own, which old clients ask for.
+EXPIRE_TIMESTAMP_VERSION = 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,7 +24,7 @@ class OffsetCommitKey:
 
 @dataclass(frozen=True, slots=True)
 class OffsetCommitValue:
-    """Timestamps are ms. expire_timestamp: -1 unless a very old client has set it."""
+    """A committed offset, with timestamps in ms. Only very old clients set an expiry time."""
 
     offset: int
     metadata: str

@@ -48,8 +48,10 @@ from kcli_server.groups.streams.streams_group import StreamsGroup
 
 NO_OFFSET, NO_EPOCH = -1, -1
 DEFAULT_RETENTION = -1
-FIRST_GROUP_ERROR_VERSION = 9  # of OffsetCommit: older clients do not know GROUP_ID_NOT_FOUND
-FIRST_TXN_GROUP_ERROR_VERSION = 6  # of TxnOffsetCommit: the same, and STALE_MEMBER_EPOCH
+# Clients with older versions of OffsetCommit do not know GROUP_ID_NOT_FOUND.
+FIRST_GROUP_ERROR_VERSION = 9
+# Those with older versions of TxnOffsetCommit know neither that error nor STALE_MEMBER_EPOCH.
+FIRST_TXN_GROUP_ERROR_VERSION = 6
 PartitionToCommit = OffsetCommitRequestPartition | TxnOffsetCommitRequestPartition
 
 

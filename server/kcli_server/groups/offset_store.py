@@ -26,7 +26,7 @@ OffsetsByTopic = dict[str, dict[int, "StoredOffset"]]
 
 
 class StoredOffset(NamedTuple):
-    """record_offset: of its record in the log. Timestamps are ms."""
+    """A committed offset. `record_offset` is the offset of its record in __consumer_offsets."""
 
     offset: int
     leader_epoch: int
@@ -57,8 +57,10 @@ def offset_tombstone(group_id: str, topic: str, partition: int) -> Entry:
 class OffsetStore:
     def __init__(self) -> None:
         self._groups: dict[str, OffsetsByTopic] = {}
-        self._pending: dict[int, dict[str, OffsetsByTopic]] = {}  # by producer id, then by group id
-        self._producers: dict[str, set[int]] = {}  # by group id: the producers with pending offsets
+        # The pending offsets by producer id, and then by group id.
+        self._pending: dict[int, dict[str, OffsetsByTopic]] = {}
+        # The producers with pending offsets, by group id.
+        self._producers: dict[str, set[int]] = {}
 
     # queries
 

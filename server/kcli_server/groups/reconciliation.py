@@ -13,7 +13,8 @@ from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from typing import Any, Generic, TypeVar
 
-LEAVE_EPOCH, STATIC_LEAVE_EPOCH, JOIN_EPOCH = -1, -2, 0  # member epochs in requests that have a special meaning
+# These member epochs have a special meaning in requests.
+LEAVE_EPOCH, STATIC_LEAVE_EPOCH, JOIN_EPOCH = -1, -2, 0
 Item = TypeVar("Item", bound=Hashable)
 
 
@@ -21,12 +22,14 @@ class MemberState(IntEnum):
     STABLE = 0
     UNREVOKED = 1
     UNRELEASED = 2
-    UNKNOWN = 127  # of a later version
+    # A state that a later version has written.
+    UNKNOWN = 127
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReconcilingMember(Generic[Item]):
-    """
+    """A member that moves towards its target assignment. Its items are partitions or tasks.
+
     epoch     the epoch of the target assignment that the member has reached
     assigned  the items that it owns, with the epoch in which it got each
     revoking  items that it was asked to give up, and has not confirmed yet
@@ -51,7 +54,7 @@ class ReconciliationStep(Generic[Item]):
 
     target, epoch  its target assignment, and the epoch of that
     is_taken       whether the member cannot get an item yet, because another one has not given it up
-    owned          the items that the member reports as its own; None: it reported none
+    owned          the items that the member reports as its own, or None if it reported none
     """
 
     target: frozenset[Item]
@@ -77,7 +80,7 @@ class ReconciliationStep(Generic[Item]):
         return self.owned is None or any(item in self.owned for item in items)
 
     def _next_assignment(self, member: M, revocation_epoch: int) -> M:
-        """revocation_epoch: the member's epoch while it has something to give up."""
+        """The member's next state. It keeps `revocation_epoch` as its epoch while it has something to give up."""
         kept = {item: epoch for item, epoch in member.assigned.items() if item in self.target}
         revoked = {item: epoch for item, epoch in member.assigned.items() if item not in self.target}
         if revoked and self._still_owns(revoked):

@@ -16,7 +16,8 @@ from kcli.manifests.model import ACLS, GRANTED, QUOTAS, TOPICS, UNSPECIFIED, USE
 from kcli.manifests.notation import acl_sentences
 from kcli.manifests.notation.acl_sentences import ALLOW, DENY, LITERAL, PREFIXED
 
-BROKERS_DEFAULT = "-1"  # as a number of partitions or replicas
+# As a number of partitions or replicas, this asks for the brokers' default.
+BROKERS_DEFAULT = "-1"
 TEMPLATE = re.compile(r"\{\{|\{%|\$\{")
 
 

@@ -61,7 +61,10 @@ class Writer:
         }
 
     def exact(self, resource: Resource, field: str) -> str | None:
-        """None also for replicas whose number differs between partitions: a manifest leaves them alone."""
+        """The value of a field, or None if it is not set.
+
+        Replicas whose number differs between partitions count as not set, because a manifest leaves them alone.
+        """
         value = self._state.get(resource, {}).get(field)
         return None if resource.section == TOPICS and field == REPLICAS and RANGE in (value or "") else value
 

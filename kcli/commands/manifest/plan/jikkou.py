@@ -21,7 +21,8 @@ QUOTA_ENTITIES: Mapping[str, Mapping[str, str | None]] = {
     "CLIENTS_DEFAULT": {CLIENT: None},
     "CLIENT": {CLIENT: "clientId"},
 }
-Referred = Mapping[tuple[str, str], Source]  # by kind and name
+# The resources that others refer to, by kind and name.
+Referred = Mapping[tuple[str, str], Source]
 
 
 def convert(conversion: Conversion, documents: Sequence[Source]) -> None:

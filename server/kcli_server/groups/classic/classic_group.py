@@ -27,8 +27,10 @@ from kcli_server.groups.decision_builder import NO_TOKEN, DecisionBuilder
 from kcli_server.groups.offset_records import NO_TIMESTAMP
 from kcli_server.model.coordination import Entry
 
-CONSUMER_PROTOCOL = PROTOCOL_TYPE  # the protocol type of consumers, whose subscriptions the coordinator can read
-Protocols = Sequence[tuple[str, bytes]]  # (name, metadata) in the member's order of preference
+# The coordinator can read the subscriptions of groups with this protocol type.
+CONSUMER_PROTOCOL = PROTOCOL_TYPE
+# The name and the metadata of each protocol, in the member's order of preference.
+Protocols = Sequence[tuple[str, bytes]]
 
 
 class ClassicGroupState(StrEnum):
@@ -40,8 +42,9 @@ class ClassicGroupState(StrEnum):
 
 @dataclass(slots=True)
 class ClassicGroupMember:
-    """
-    join_token, sync_token  of its JoinGroup or SyncGroup that waits for an answer
+    """A member of a classic group.
+
+    join_token, sync_token  the tokens of its JoinGroup and SyncGroup requests that wait for a response
     is_new                  it has not got its first JoinGroup response yet, and does not send heartbeats
     """
 
@@ -69,7 +72,8 @@ class ClassicGroupMember:
 
 
 class ClassicGroup:
-    """
+    """A group of the classic protocol, in which one of the members computes the assignment.
+
     generation            the number of completed rebalances
     is_initial_rebalance  the group was empty before the current rebalance, which therefore waits for more members
     new_member_added      a member was added, or given an id, during that wait: the group waits once more
@@ -98,7 +102,8 @@ class ClassicGroup:
         self.is_initial_rebalance = False
         self.new_member_added = False
         self.remaining_delay_ms = 0
-        self._protocol_counts: Counter[str] = Counter()  # how many members support each protocol
+        # How many members support each protocol.
+        self._protocol_counts: Counter[str] = Counter()
 
     # properties
 
@@ -239,7 +244,7 @@ class ClassicGroup:
         self.transition_to(ClassicGroupState.COMPLETING if self.members else ClassicGroupState.EMPTY, timestamp_ms)
 
     def read_subscriptions(self) -> frozenset[str] | None:
-        """The topics of all members. None: they are not consumers, or a subscription cannot be read."""
+        """The topics of all members, or None if they are not consumers or a subscription cannot be read."""
         if self.protocol_type != CONSUMER_PROTOCOL or (self.members and self.protocol is None):
             return None
         distinct_metadata = {member.metadata(self.protocol) for member in self.members.values()}
@@ -311,8 +316,11 @@ class ClassicGroup:
         return topic in self.subscribed_topics
 
     def retention_start_ms(self, commit_timestamp_ms: int) -> int | None:
-        """In a group that had members: when it became empty. In others, and for topics that no member reads: when the
-        offset was committed."""
+        """When the retention of an offset began, or None if the offset is in use.
+
+        In a group that had members, it begins when the group becomes empty. In other groups, and for topics that no
+        member reads, it begins with the commit.
+        """
         if self.protocol_type is None:
             return commit_timestamp_ms
         if self.is_empty:

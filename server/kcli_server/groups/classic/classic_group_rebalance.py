@@ -19,7 +19,8 @@ from kcli_server.groups.classic.classic_group import ClassicGroup, ClassicGroupM
 from kcli_server.groups.decision_builder import NO_TOKEN, DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
 
-NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000  # how long the first JoinGroup may take: new members send no heartbeats yet
+# How long the first JoinGroup may take: new members send no heartbeats yet.
+NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000
 UNKNOWN_MEMBER = ""
 
 
@@ -30,7 +31,7 @@ def join_error(member_id: str, code: ErrorCode) -> JoinGroupResponse:
 def join_success(
     group: ClassicGroup, member: ClassicGroupMember, *, is_leader: bool | None = None
 ) -> JoinGroupResponse:
-    """The response to a member of the current generation. is_leader: what the response says; default: the truth."""
+    """The response to a member of the current generation. `is_leader` overrides whether it is treated as the leader."""
     is_leader = group.leader == member.member_id if is_leader is None else is_leader
     return JoinGroupResponse(
         generation_id=group.generation,
@@ -116,7 +117,8 @@ class ClassicGroupRebalance:
         group.transition_to(ClassicGroupState.PREPARING, decision.now.timestamp_ms)
         if group.is_initial_rebalance:
             delay_ms = self.settings.initial_rebalance_delay_ms
-            group.new_member_added = bool(group.pending_member_ids)  # they are about to join
+            # Members with a pending id are about to join.
+            group.new_member_added = bool(group.pending_member_ids)
             group.remaining_delay_ms = max(group.rebalance_timeout_ms - delay_ms, 0)
             decision.set_timer(("join", group.group_id), delay_ms)
         elif group.all_joined:
@@ -179,7 +181,8 @@ class ClassicGroupRebalance:
         group = self.group
         member = group.members.get(member_id)
         if member is not None and not member.is_new and (member.join_token or member.sync_token):
-            return  # it sends no heartbeats while it waits; its session starts when it is answered
+            # It sends no heartbeats while it waits; its session starts when it is answered.
+            return
         if member is None and member_id not in group.pending_member_ids:
             return
         self.remove_members([member_id])

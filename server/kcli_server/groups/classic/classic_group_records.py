@@ -18,7 +18,7 @@ class GroupMetadataKey:
 
 @dataclass(frozen=True, slots=True)
 class MemberMetadata:
-    """subscription: the member's metadata under the chosen protocol. Timeouts are ms."""
+    """A member as it is stored. Its subscription is its metadata for the chosen protocol, and timeouts are in ms."""
 
     member_id: str
     client_id: str

@@ -27,8 +27,10 @@ from kcli_server.groups.classic.classic_group_rebalance import (
 from kcli_server.groups.decision_builder import NO_TOKEN, DecisionBuilder
 from kcli_server.groups.group_settings import GroupSettings
 
-FIRST_KNOWN_MEMBER_VERSION = 4  # of JoinGroup: a member gets its id first, and joins with it
-FIRST_SKIP_ASSIGNMENT_VERSION = 9  # of JoinGroup: a leader that comes back can be told to keep the assignment
+# From this version of JoinGroup on, a member gets its id first, and joins with it.
+FIRST_KNOWN_MEMBER_VERSION = 4
+# From this version of JoinGroup on, a leader that comes back can be told to keep the assignment.
+FIRST_SKIP_ASSIGNMENT_VERSION = 9
 
 
 @dataclass(frozen=True, slots=True)

@@ -76,7 +76,8 @@ def join_group(
     member = update.update_member(former, described, owned)
     if former.member_id not in group.members and former.instance_id is not None:
         update.set_member(member)
-        update.downgrade_if_replaced()  # it may have replaced the last static member of the new protocol
+        # This member may have replaced the last static member of the new protocol.
+        update.downgrade_if_replaced()
     group.rejoining_members.discard(member_id)
     decision.cancel_timer((REJOIN, group.group_id, member_id))
     decision.set_timer((SESSION, group.group_id, member_id), request.session_timeout_ms)

@@ -24,15 +24,17 @@ Assignment = dict[str, TopicIdPartitions]
 
 @dataclass(frozen=True, slots=True)
 class SubscribedMember:
-    """topics: ids of existing topics. current_target: its target assignment so far."""
+    """A member as assignors see it: the ids of its existing topics, and its target assignment so far."""
 
     instance_id: str | None
     topics: frozenset[UUID]
     current_target: TopicIdPartitions
 
 
-SubscribedMembers = Mapping[str, SubscribedMember]  # by member id
-PartitionCounts = Mapping[UUID, int]  # by topic id
+# The keys are member ids.
+SubscribedMembers = Mapping[str, SubscribedMember]
+# The keys are topic ids.
+PartitionCounts = Mapping[UUID, int]
 Assignor = Callable[[SubscribedMembers, PartitionCounts], Assignment]
 
 
@@ -121,7 +123,8 @@ def _assign_mixed_subscriptions(
                 assignment[member_id].add((topic_id, index))
                 heappush(loads, (load + 1, member_id))
     has_changed = True
-    while has_changed:  # each move lowers the sum of the squares of the loads, so this ends
+    # Each move lowers the sum of the squares of the loads, so this ends.
+    while has_changed:
         has_changed = False
         for topic_id in topic_ids:
             has_changed |= _balance_topic(topic_id, subscribers[topic_id], assignment)

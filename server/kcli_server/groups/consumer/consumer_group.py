@@ -27,15 +27,19 @@ from kcli_server.groups.modern_group import ReconcilingGroup, Topic, Topics
 from kcli_server.groups.reconciliation import MemberState
 from kcli_server.model.coordination import Entry
 
-CLASSIC_MEMBER, MODERN_MEMBER = 0, 1  # member types in ConsumerGroupDescribe
+# The types of members in ConsumerGroupDescribe.
+CLASSIC_MEMBER, MODERN_MEMBER = 0, 1
 
 
 class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
-    """
-    target_assignments        of target_epoch, by member id
+    """A group of consumers whose partitions the coordinator assigns (KIP-848).
+
+    target_assignments        the assignment of each member at target_epoch
     partition_owners          the members that have a partition, or have not given it up yet
     resolved_regexes          the topics that the members' regular expressions match
-    In memory:
+
+    These are only in memory:
+
     next_regex_resolution_ms  when the regular expressions are to be resolved again
     topic_changes             how often topics have changed since this broker coordinates the group
     rejoining_members         members of the classic protocol that were told to join again
@@ -94,7 +98,7 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
     # records
 
     def tombstones(self, successor: ClassicGroup | None = None) -> list[Entry]:
-        """successor: replaces this group when the tombstones are replayed."""
+        """The records that delete the group. When they are replayed, `successor` takes its place."""
         self.successor = successor
         entry, group_id = records.CONSUMER_TYPES.entry, self.group_id
         return [

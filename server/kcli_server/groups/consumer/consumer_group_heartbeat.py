@@ -33,7 +33,8 @@ from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LE
 # are told to come back soon while a target assignment is new: until all know it, and for some time after that.
 SHORT_INTERVAL_MS = 100
 SHORT_INTERVAL_DURATION_MS = 3_000
-MS_PER_MEMBER = 2  # limits a group to 500 heartbeats a second
+# This limits a group to 500 heartbeats a second.
+MS_PER_MEMBER = 2
 
 
 class HeartbeatCaller(NamedTuple):

@@ -17,10 +17,11 @@ NO_PARTITIONS: TopicIdPartitions = frozenset()
 
 @dataclass(frozen=True, slots=True)
 class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
-    """
+    """A member of a consumer group.
+
     topic_names, regex  its subscription; an empty regex is none
-    epoch               as in ReconcilingMember; STATIC_LEAVE_EPOCH: a static member that is expected to come back
-    classic_metadata    of a member that uses the classic protocol; None: it uses the new one
+    epoch               as in ReconcilingMember, or STATIC_LEAVE_EPOCH for a static member that is expected back
+    classic_metadata    what it sent in its JoinGroup, or None if it uses the new protocol
     """
 
     member_id: str
@@ -101,7 +102,7 @@ def _current_partitions(epochs: Mapping[TopicIdPartition, int]) -> Sequence[reco
 
 
 def _assignment_epochs(rows: Iterable[records.CurrentPartitions], default_epoch: int) -> dict[TopicIdPartition, int]:
-    """default_epoch: for records of older versions, which have no assignment epochs."""
+    """The epoch in which the member got each partition. Older records have none, and get `default_epoch`."""
     assignment_epochs = {}
     for row in rows:
         epochs = row.assignment_epochs or [default_epoch] * len(row.partitions)

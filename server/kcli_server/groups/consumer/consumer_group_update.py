@@ -49,9 +49,9 @@ class ResolveRegexes:
 
 
 class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
-    """The attributes are those of the group, with the changes so far.
+    """One change of a consumer group. Its attributes are those of the group, with the changes so far.
 
-    can_see_topic   whether the caller may see a topic: regular expressions match no others. None: not known
+    can_see_topic   whether the caller may see a topic, if that is known; regular expressions match no others
     resolves_regex  regular expressions are being resolved, so the members should come back soon
     """
 
@@ -105,7 +105,8 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         if not remaining:
             self.record_empty_assignment()
         if only_classic:
-            self.update_target_assignment()  # classic members request nothing until they learn of an assignment
+            # Classic members request nothing until they learn of an assignment.
+            self.update_target_assignment()
 
     def downgrade_if_replaced(self) -> None:
         """Call this when a classic member has replaced a static one: if that was the last member of the new protocol,
@@ -136,9 +137,9 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
     def update_member(
         self, former: ConsumerGroupMember, member: ConsumerGroupMember, owned: Iterable[TopicIdPartition] | None
     ) -> ConsumerGroupMember:
-        """Apply the description of a member that sent a request, and reconcile it; returns its new state.
+        """Apply the description of a member that sent a request, reconcile it, and return its new state.
 
-        owned: the partitions that it reports as its own; None: it reported none
+        `owned` has the partitions that it reports as its own, and is None if it reported none.
         """
         is_new, former_members = former.member_id not in self.members, self.members
         if is_new or member != former:
@@ -190,7 +191,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
             self.decision.effects.append(request)
 
     def on_regexes_resolved(self, matches: Mapping[str, frozenset[str]], topic_changes: int) -> None:
-        """matches: topics by regular expression, found when the group had this number of topic changes."""
+        """Record the topics that each regular expression matched when the group had seen `topic_changes` changes."""
         used_regexes, subscription_changed = {member.regex for member in self.members.values()}, False
         for regex, topics in sorted(matches.items()):
             if regex in used_regexes and self.resolved_regexes.get(regex) != topics:

@@ -24,12 +24,13 @@ from kcli_server.model.coordination import Entry
 
 ASSIGNOR = "simple"
 UNKNOWN_TOPIC = "<UNKNOWN>"
-PartitionsByTopic = Mapping[UUID, frozenset[int]]  # by topic id
+# The keys are topic ids.
+PartitionsByTopic = Mapping[UUID, frozenset[int]]
 
 
 @dataclass(frozen=True, slots=True)
 class ShareGroupMember:
-    """epoch: of the target assignment that it has."""
+    """A member of a share group. Its epoch is that of the target assignment that it has."""
 
     member_id: str
     rack_id: str | None = None
@@ -48,8 +49,9 @@ class ShareGroupMember:
 
 
 class ShareGroup(ModernGroup[ShareGroupMember]):
-    """
-    target_assignments  of target_epoch, by member id
+    """A group whose members share the records of their partitions (KIP-932).
+
+    target_assignments  the assignment of each member at target_epoch
     initializing        partitions whose state the share coordinator was asked to initialize, the last time at
                         `initialization_requested_ms`
     initialized         partitions that have a state

@@ -30,12 +30,13 @@ from kcli_server.groups.share.share_partition_states import begin_initialization
 from kcli_server.groups.share.simple_share_assignor import ShareSubscriber, assign_evenly
 
 SESSION = "share session"
-INITIALIZATION_RETRY_MS = 30_000  # when a request to initialize states that got no answer is repeated
+# A request to initialize states is repeated if it gets no answer in this time.
+INITIALIZATION_RETRY_MS = 30_000
 Members = Mapping[str, ShareGroupMember]
 
 
 class ShareHeartbeatResult(NamedTuple):
-    """partitions_to_initialize: by topic id; the share coordinator is asked for their states, with `state_epoch`."""
+    """A response, and the partitions of each topic whose states the share coordinator is to make at `state_epoch`."""
 
     response: ShareGroupHeartbeatResponse
     partitions_to_initialize: Mapping[UUID, list[int]]
@@ -51,7 +52,7 @@ def heartbeat(
     *,
     full: bool = False,
 ) -> ShareHeartbeatResult:
-    """A member joins, stays or leaves. full: the response contains the assignment in any case.
+    """Let a member join, stay or leave. With `full`, the response contains the assignment in any case.
 
     Raises Rejected: FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID.
     """
@@ -230,7 +231,8 @@ def remove_member(group: ShareGroup, decision: DecisionBuilder, member_id: str) 
     decision.records += records.member_tombstones(records.SHARE_TYPES, group.group_id, member_id)
     remaining = (member for id_, member in group.members.items() if id_ != member_id)
     epoch = _bump_epoch(group, decision, _metadata_hash(group, remaining))
-    if group.members.keys() == {member_id}:  # there is nothing to assign
+    # When the last member leaves, there is nothing to assign.
+    if group.members.keys() == {member_id}:
         _add_record(decision, records.TargetEpochKey(group.group_id), records.TargetEpochValue(epoch))
     decision.cancel_timer((SESSION, group.group_id, member_id), if_recorded=True)
 

@@ -20,7 +20,7 @@ Assignment = dict[str, set[TopicIdPartition]]
 
 @dataclass(frozen=True, slots=True)
 class ShareSubscriber:
-    """topics: ids of existing topics. current_target: its target assignment so far."""
+    """A member as the assignor sees it: the ids of its existing topics, and its target assignment so far."""
 
     topics: frozenset[UUID]
     current_target: TopicIdPartitions
@@ -29,7 +29,7 @@ class ShareSubscriber:
 def assign_evenly(
     members: Mapping[str, ShareSubscriber], assignable: Collection[TopicIdPartition]
 ) -> dict[str, TopicIdPartitions]:
-    """assignable: the partitions that can be read already."""
+    """Spread the partitions that can be read already, which `assignable` lists, evenly over the members."""
     assignment: Assignment = {member_id: set() for member_id in members}
     have_same_topics = len({member.topics for member in members.values()}) <= 1
     subscribed = frozenset[UUID]().union(*(member.topics for member in members.values()))
@@ -52,7 +52,8 @@ def _distribute(
     readers_per_partition = ceil(len(readers) / len(partitions))
     total = readers_per_partition * len(partitions)
     missing_readers = dict.fromkeys(partitions, readers_per_partition)
-    missing_partitions: dict[str, int] = {}  # by member id
+    # The keys are member ids.
+    missing_partitions: dict[str, int] = {}
 
     def assign(member_id: str, partition: TopicIdPartition) -> None:
         missing_partitions[member_id] -= 1

@@ -17,10 +17,13 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicC
 from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.topology import input_topics
 
-MAX_LISTED_TOPICS = 3  # in the text of a status
+# The text of a status names at most this many topics.
+MAX_LISTED_TOPICS = 3
 DEFAULT_REPLICATION_FACTOR = -1
-PartitionCounts = dict[str, int]  # by topic name
-PartitionCountOf = Callable[[str], int | None]  # of a topic that exists; None: there is no such topic
+# The keys are topic names.
+PartitionCounts = dict[str, int]
+# Returns the partition count of a topic, or None if there is no such topic.
+PartitionCountOf = Callable[[str], int | None]
 
 
 class StreamsGroupStatus(IntEnum):
@@ -36,11 +39,12 @@ class StreamsGroupStatus(IntEnum):
 
 
 class ConfiguredTopology(NamedTuple):
-    """
-    task_counts           by subtopology id; empty if they cannot be computed
+    """A topology, compared with the topics of the cluster.
+
+    task_counts           the number of tasks of each subtopology; empty if they cannot be computed
     internal_topic_sizes  partition counts by topic name
     missing_topics        internal topics that are to be created
-    problem               why no tasks can be assigned yet; None: the topology is ready
+    problem               why no tasks can be assigned yet, or None if the topology is ready
     """
 
     task_counts: Mapping[str, int]

@@ -15,11 +15,13 @@ from typing import NamedTuple
 
 from kcli_server.groups.streams.tasks import Role, Task, TaskCopies, TaskCopy
 
-ASSIGNOR = "sticky"  # its name in settings and responses
+# The assignor's name in settings and responses.
+ASSIGNOR = "sticky"
 
 
 class AssignorMember(NamedTuple):
-    """
+    """A member as the assignor sees it.
+
     current_target  its target assignment so far
     task_offsets    how far it has the state of tasks, also of those that it does not run
     """
@@ -30,7 +32,7 @@ class AssignorMember(NamedTuple):
 
 
 class SubtopologyTasks(NamedTuple):
-    """is_stateful: the tasks have state, so there can be standby copies of them."""
+    """The tasks of a subtopology. Only stateful tasks can have standby copies."""
 
     task_count: int
     is_stateful: bool
@@ -39,7 +41,7 @@ class SubtopologyTasks(NamedTuple):
 def assign_tasks(
     members: Mapping[str, AssignorMember], topology: Mapping[str, SubtopologyTasks], standby_count: int
 ) -> dict[str, TaskCopies]:
-    """topology: by subtopology id. standby_count: the standby copies of each stateful task."""
+    """Assign the tasks of each subtopology to members, with `standby_count` standby copies of each stateful task."""
     if not members:
         return {}
     assignment = _TaskAssignment(members)
@@ -58,8 +60,9 @@ def assign_tasks(
 
 
 class _TaskAssignment:
-    """
-    copies             by member id
+    """An assignment while it is being made.
+
+    copies             the copies of tasks that each member has got
     processes          the processes that have a copy of each task
     former_member_ids  the members that had each copy so far; state on a member's disk counts as a warm-up
     """
@@ -75,7 +78,8 @@ class _TaskAssignment:
         reports = (
             (-offset, id_, task) for id_, member in members.items() for task, offset in member.task_offsets.items()
         )
-        for _, member_id, task in sorted(reports):  # the most state first
+        # The members with the most state come first.
+        for _, member_id, task in sorted(reports):
             self.former_member_ids.setdefault(TaskCopy(Role.WARMUP, task), []).append(member_id)
 
     def _assign(self, member_id: str, copy: TaskCopy) -> None:
@@ -88,7 +92,8 @@ class _TaskAssignment:
     def assign_active(self, tasks: list[Task]) -> None:
         quota, remainder = divmod(len(tasks), len(self.members))
         unassigned = sorted(tasks, key=lambda task: (task.partition, task.subtopology))
-        for role in Role:  # former active tasks first
+        # Former active tasks come first.
+        for role in Role:
             still_unassigned = []
             for task in unassigned:
                 former_ids = self.former_member_ids.get(TaskCopy(role, task), ())
@@ -103,7 +108,7 @@ class _TaskAssignment:
         self._assign_to_least_loaded(TaskCopy(Role.ACTIVE, task) for task in sorted(unassigned))
 
     def assign_standbys(self, tasks: list[Task], standby_count: int) -> None:
-        """standby_count: less than the number of processes."""
+        """Give each task its standby copies. `standby_count` has to be less than the number of processes."""
         total = sum(map(len, self.copies.values())) + len(tasks) * standby_count
         max_per_member = -(-total // len(self.members))
         missing = Counter[Task]()
@@ -127,7 +132,8 @@ class _TaskAssignment:
 
         is_allowed: whether a process may get a copy; each copy is allowed in at least one
         """
-        members_by_process: dict[str, list[tuple[int, str]]] = {}  # heaps of (task count, member id)
+        # Each process has a heap of its members, ordered by their number of tasks.
+        members_by_process: dict[str, list[tuple[int, str]]] = {}
         for member_id, member in self.members.items():
             members_by_process.setdefault(member.process_id, []).append((self._task_count(member_id), member_id))
         for counts in members_by_process.values():

@@ -25,22 +25,25 @@ NOT_READY = "NotReady"
 
 
 class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
-    """
-    topology            as the first member sent it; None: no member has joined yet
+    """The members of a Kafka Streams application, whose tasks the coordinator assigns (KIP-1071).
+
+    topology            the topology that the first member sent, or None until one has joined
     validated_epoch     the epoch of the topology, if its topics existed and fitted it at the group's epoch
     configs             the settings that the assignor used at the group's epoch
-    target_assignments  of target_epoch, by member id
+    target_assignments  the assignment of each member at target_epoch
     task_holders        the members that run a task, or have not given it up yet, with their roles
     described_epoch     the epoch of the topology whose description was stored
     undescribed_epoch   the epoch of a topology whose description a plugin of Apache Kafka refused for good
-    In memory:
-    configured          the topology, compared with the topics of the cluster; None: not done yet
+
+    These are only in memory:
+
+    configured          the topology, compared with the topics of the cluster, or None until that is done
     endpoint_epoch      rises when members whose state can be queried get other tasks
     shutdown_by         the member that requested the shutdown of the whole application
-    task_offsets        that each member reported, by member id
+    task_offsets        the offsets that each member reported
     tasks_epochs        by member id, the epoch whose first response had the member's present tasks; a member is missing
                         if that is unknown, or if its tasks have changed within an epoch
-    description         of the topology; None: no member has sent it to this coordinator
+    description         the description of the topology, or None if no member has sent it to this coordinator
     description_requests, next_description_request_ms
                         how often members were asked for it, and when they may be asked again
     """
@@ -123,7 +126,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
     # records
 
     def tombstones(self) -> list[Entry]:
-        """In the order that Apache Kafka requires."""
+        """The records that delete the group, in the order that Apache Kafka requires."""
         types, group_id = records.STREAMS_TYPES, self.group_id
         return [
             *(entry for member_id in self.members for entry in records.member_tombstones(types, group_id, member_id)),
@@ -214,7 +217,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
 
 
 def to_task_copies(rows_by_role: Iterable[tuple[Role, Iterable[Any]]]) -> TaskCopies:
-    """rows_by_role: rows of records or requests, each with a subtopology_id and partitions."""
+    """The copies of tasks in the rows of a record or request. Each row has a subtopology id and partitions."""
     return frozenset(
         TaskCopy(role, Task(row.subtopology_id, index))
         for role, rows in rows_by_role

@@ -28,13 +28,15 @@ from kcli_server.groups.streams.topology import pairs
 
 # The first version with the status MISSING_CLIENT_TAGS, and in which the topology's description can be asked for.
 FIRST_TAGS_VERSION = FIRST_DESCRIPTION_VERSION = 1
-DELAYED_INTERVAL_MS = 500  # clients log a line for each response that reports a delay
+# Clients log a line for each response that reports a delay.
+DELAYED_INTERVAL_MS = 500
 
 
 class StreamsHeartbeatResult(NamedTuple):
-    """
+    """The outcome of a heartbeat.
+
     missing_topics     internal topics that are to be created
-    usual_interval_ms  between heartbeats, when nothing is about to change
+    usual_interval_ms  the time between heartbeats when nothing is about to change
     """
 
     response: messages.StreamsGroupHeartbeatResponse
@@ -146,7 +148,7 @@ def _note_shutdown(group: StreamsGroup, request: messages.StreamsGroupHeartbeatR
 
 
 def _owned_tasks(request: messages.StreamsGroupHeartbeatRequest) -> TaskCopies | None:
-    """The tasks that the member reports as its own; None: it reported none."""
+    """The tasks that the member reports as its own, or None if it reported none."""
     rows_by_role = (request.active_tasks, request.standby_tasks, request.warmup_tasks)
     if None in rows_by_role:
         return None
@@ -189,7 +191,8 @@ def _updated_member(
 ) -> StreamsGroupMember:
     """The member with the new values of the request; a field that the request leaves out is unchanged."""
     timeout_ms, endpoint = request.rebalance_timeout_ms, request.user_endpoint
-    former_endpoint = None if request.member_epoch == JOIN_EPOCH else member.endpoint  # a joining member tells all
+    # A joining member sends all of its fields.
+    former_endpoint = None if request.member_epoch == JOIN_EPOCH else member.endpoint
     return replace(
         member,
         instance_id=member.instance_id if request.instance_id is None else request.instance_id,

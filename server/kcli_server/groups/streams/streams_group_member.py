@@ -24,10 +24,11 @@ _STATES = {number: state for state, number in _STATE_NUMBERS.items()}
 
 @dataclass(frozen=True, slots=True)
 class StreamsGroupMember(ReconcilingMember[TaskCopy]):
-    """
-    instance_id     of a static member, which keeps its tasks while it restarts
-    process_id      of the process that the member is a thread of; the process has the state of its tasks
-    topology_epoch  of the topology that the member runs
+    """A member of a streams group.
+
+    instance_id     the id of a static member, which keeps its tasks while it restarts
+    process_id      the process that the member is a thread of; the process has the state of its tasks
+    topology_epoch  the epoch of the topology that the member runs
     endpoint        where the state of its process can be queried, if it can
     """
 
@@ -132,7 +133,7 @@ def _current_tasks(epochs: Mapping[TaskCopy, int], role: Role) -> list[records.C
 def _assignment_epochs(
     rows_by_role: Iterable[Sequence[records.CurrentTasks]], default_epoch: int
 ) -> dict[TaskCopy, int]:
-    """default_epoch: for tasks without an epoch in the record."""
+    """The epoch in which the member got each task. Tasks without an epoch in the record get `default_epoch`."""
     assignment_epochs = {}
     for role, rows in zip(Role, rows_by_role, strict=True):
         for row in rows:

@@ -26,7 +26,8 @@ from kcli_server.groups.streams.tasks import NO_TASKS, Role, TaskCopies, by_subt
 from kcli_server.groups.streams.topology import topology_from_request
 from kcli_server.groups.streams.topology_description import check_description, pause_ms
 
-STANDBY_REPLICAS, RACK_TAGS = "num.standby.replicas", "rack.aware.assignment.tags"  # settings in a group's record
+# The names of settings in a group's record.
+STANDBY_REPLICAS, RACK_TAGS = "num.standby.replicas", "rack.aware.assignment.tags"
 
 
 class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):

@@ -22,7 +22,7 @@ class TaskOffsets(NamedTuple):
         offsets: Iterable[heartbeat_messages.TaskOffset] | None,
         end_offsets: Iterable[heartbeat_messages.TaskOffset] | None,
     ) -> "TaskOffsets":
-        """With the offsets of a request; None: unchanged. Raises Rejected(INVALID_REQUEST)."""
+        """These offsets after a request, in which None means unchanged. Raises Rejected(INVALID_REQUEST)."""
         return TaskOffsets(
             self.offsets if offsets is None else _by_task(offsets),
             self.end_offsets if end_offsets is None else _by_task(end_offsets),

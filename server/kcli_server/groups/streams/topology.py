@@ -74,7 +74,7 @@ def subtopology_by_topic(topology: records.TopologyValue) -> dict[str, str]:
 def describe_topology(
     topology: records.TopologyValue, internal_topic_sizes: Mapping[str, int]
 ) -> describe_messages.Topology:
-    """internal_topic_sizes: partition counts by topic name, as far as they are known."""
+    """A topology as responses describe it, with the partition counts of those internal topics that are known."""
 
     def describe_topics(topics: Iterable[records.TopicInfo]) -> list[describe_messages.TopicInfo]:
         return [

@@ -18,7 +18,8 @@ from kcli_protocol.messages.streams_group_topology_description_update import (
 )
 
 IN_MEMORY_PLUGIN = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
-FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 30_000, 3_600_000  # between two requests for the same description
+# The pauses between two requests for the same description.
+FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 30_000, 3_600_000
 
 
 class DescriptionStatus(IntEnum):
