@@ -12,9 +12,9 @@ from kcli.monitor.rates import total
 from kcli.monitor.state import ClusterState, DoctorResult, Poll
 from kcli.monitor.traffic import TrafficRates
 from kcli.report import printable
+from kcli.text.units import format_size
 
 MAX_GROUPS = 10
-UNITS = ("B", "kB", "MB", "GB", "TB", "PB")
 
 
 def state_text(state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str]) -> str:
@@ -80,13 +80,7 @@ def groups_table(groups: Iterable[GroupLag], window: Window | None = None) -> st
 
 
 def format_bytes(number: float | None) -> str:
-    if number is None:
-        return "-"
-    for unit in UNITS:
-        if number < 1000 or unit == UNITS[-1]:
-            break
-        number /= 1000
-    return f"{number:.0f} {unit}" if unit == UNITS[0] or number >= 100 else f"{number:.1f} {unit}"
+    return "-" if number is None else format_size(round(number))
 
 
 def _flow(records: float | None, number: float | None, about: str) -> str:

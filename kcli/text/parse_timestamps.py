@@ -3,7 +3,7 @@
     2026-01-31T12:00                      also with seconds and milliseconds, with a space for the T, or a date alone
     2026-01-31T12:00:00.000+01:00         with a time zone; without one it is UTC, as in Kafka's tools
     1769860800000                         milliseconds since 1970
-    -5m, -36h, -1d12h                     before now, in days, hours, minutes and seconds
+    -5m, -1w, -1d12h                      before now, by a duration as `quantities` reads it
     now
 
 One or two digits after the decimal point are milliseconds, as in Java's SimpleDateFormat.
@@ -15,6 +15,7 @@ a command refuses them if it would change something and Kafka's tool does not ac
 import re
 from datetime import UTC, datetime, timedelta
 
+from kcli.text.quantities import MAX_LONG, parse_duration_ms
 from kcli.text.typed_timestamp import DoubtfulNumber, TypedTimestamp
 
 EXAMPLES = "2026-01-31T12:00 (UTC), 2026-01-31T12:00+01:00, or -5m for five minutes ago"
@@ -22,7 +23,6 @@ DATE = r"(?P<year>\d{4})(?P<dash>-?)(?P<month>\d\d)(?P=dash)(?P<day>\d\d)"
 TIME = r"(?P<hour>\d\d)(?::?(?P<minute>\d\d)(?::?(?P<second>\d\d)(?:[.,](?P<fraction>\d{1,9}))?)?)?"
 ZONE = r"(?P<zone>Z|(?P<sign>[+-])(?P<hours>\d\d)(?::?(?P<minutes>\d\d))?)"
 DATE_AND_TIME = re.compile(f"{DATE}(?:[T ]{TIME}{ZONE}?)?", re.ASCII)
-TIME_AGO = re.compile(r"-(?=\d)(?:(\d{1,9})d)?(?:(\d{1,9})h)?(?:(\d{1,9})m)?(?:(\d{1,9})s)?", re.ASCII)
 MILLISECONDS = re.compile(r"\d{1,18}", re.ASCII)
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 END_OF_1970_MS = 365 * 86_400_000
@@ -37,9 +37,8 @@ def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
         return TypedTimestamp(int(text))
     if text.lower() == "now":
         return TypedTimestamp(now_ms)
-    if time_ago := TIME_AGO.fullmatch(text):
-        days, hours, minutes, seconds = (int(part or 0) for part in time_ago.groups())
-        return TypedTimestamp(now_ms - 1000 * (((days * 24 + hours) * 60 + minutes) * 60 + seconds))
+    if text.startswith("-"):
+        return _time_ago(text.removeprefix("-"), now_ms)
     parts = DATE_AND_TIME.fullmatch(text)
     if parts is None:
         return None
@@ -47,7 +46,8 @@ def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
     year, month, day, hour, minute, second, zone_hours, zone_minutes = (int(parts[name] or 0) for name in names)
     try:
         time = datetime(year, month, day, hour, minute, second, tzinfo=UTC)
-    except ValueError:  # no such day or time
+    except ValueError:
+        # There is no such day or time.
         return None
     zone_offset = timedelta(hours=zone_hours, minutes=zone_minutes)
     since_epoch = time - EPOCH + (zone_offset if parts["sign"] == "-" else -zone_offset)
@@ -81,6 +81,14 @@ def doubtful_text(text: str, offset_option: str | None = None) -> DoubtfulNumber
     """`doubtful_number` for a typed time. One that is not a bare number, such as 1970-01-02, is meant as it is."""
     digits = text.removeprefix("+")
     return doubtful_number(int(digits), offset_option) if MILLISECONDS.fullmatch(digits) else None
+
+
+def _time_ago(duration: str, now_ms: int) -> TypedTimestamp | None:
+    try:
+        duration_ms = parse_duration_ms(duration)
+    except ValueError:
+        return None
+    return TypedTimestamp(now_ms - duration_ms) if duration_ms <= MAX_LONG else None
 
 
 def _spelled_date(number: int) -> str | None:

@@ -1,23 +1,65 @@
-"""Parse the rates that users type."""
+"""The one grammar for the durations, sizes and rates that users type, in options, manifests and forms.
+
+    90s, 500ms, 1.5h, 1w, 1h30m, 2 days     a duration: numbers with units, which are added up
+    50MB, 1.5 GiB, 500B, 1000000            a size: powers of 1000, or with an i of 1024; a plain number is bytes
+    50MB/s                                  a rate: the "/s" may be left out
+
+Kafka's own options take durations in the notation of ISO 8601, which `durations` reads.
+"""
 
 import re
 
-RATE = re.compile(r"([+-]?\d+(?:\.\d+)?) *([kKMGT]?)(i?)(B?)(?:/s)?", re.ASCII)
-POWERS = {"": 0, "k": 1, "K": 1, "M": 2, "G": 3, "T": 4}
-MAX_RATE = (1 << 63) - 1
+MILLISECONDS = {
+    name: ms
+    for ms, names in (
+        (1, "ms millisecond milliseconds"),
+        (1000, "s sec second seconds"),
+        (60_000, "m min minute minutes"),
+        (3_600_000, "h hour hours"),
+        (86_400_000, "d day days"),
+        (604_800_000, "w week weeks"),
+    )
+    for name in names.split()
+}
+BYTES = {"": 1, "B": 1} | {
+    f"{prefix}{suffix}": base**power
+    for prefix, power in (("k", 1), ("K", 1), ("M", 2), ("G", 3), ("T", 4))
+    for suffix, base in (("B", 1000), ("iB", 1024))
+}
+MAX_LONG = (1 << 63) - 1
+FRACTION_DIGITS = 9
+DURATION_PART = rf"([0-9]{{1,19}})(?:\.([0-9]{{1,{FRACTION_DIGITS}}}))? *([A-Za-z]+) *"
+SIZE = r"([+-]?[0-9]+)(?:\.([0-9]+))? *([A-Za-z]*)(?:/s)?"
+
+
+def parse_duration_ms(text: str) -> int:
+    """The milliseconds of a duration. Raises ValueError if it is none, or has a fraction of a millisecond.
+
+    Units may be in capitals, except for "M": who writes that may mean months.
+    """
+    if not re.fullmatch(f"(?:{DURATION_PART})+", text.strip()):
+        raise ValueError(text)
+    scaled_ms = 0
+    for whole, fraction, unit in re.findall(DURATION_PART, text):
+        if unit == "M" or unit.lower() not in MILLISECONDS:
+            raise ValueError(text)
+        scaled_ms += int(whole + fraction.ljust(FRACTION_DIGITS, "0")) * MILLISECONDS[unit.lower()]
+    duration_ms: int
+    duration_ms, rest = divmod(scaled_ms, 10**FRACTION_DIGITS)
+    if rest:
+        raise ValueError(text)
+    return duration_ms
 
 
 def parse_rate(text: str) -> int:
-    """Parse bytes per second: a plain number, as in Kafka, or one with a unit: 50MB, 1GiB/s. Raises ValueError."""
-    match = RATE.fullmatch(text.strip())
+    """The bytes of a size, or the bytes per second of a rate, rounded down. Raises ValueError if it is neither."""
+    match = re.fullmatch(SIZE, text.strip())
     if not match:
         raise ValueError(text)
-    number, prefix, binary, unit = match.groups()
-    if (binary and not prefix) or ("." in number and not prefix) or (not unit and (prefix or binary)):
+    whole, fraction, unit = match.groups("")
+    if unit not in BYTES or (fraction and BYTES[unit] == 1):
         raise ValueError(text)
-    whole, _, fraction = number.partition(".")
-    scale = (1024 if binary else 1000) ** POWERS[prefix]
-    bytes_per_s: int = int(whole + fraction) * scale // 10 ** len(fraction)
-    if abs(bytes_per_s) > MAX_RATE:
+    count: int = int(whole + fraction) * BYTES[unit] // 10 ** len(fraction)
+    if abs(count) > MAX_LONG:
         raise ValueError(text)
-    return bytes_per_s
+    return count

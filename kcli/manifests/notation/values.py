@@ -3,16 +3,13 @@
 import math
 import re
 from collections.abc import Iterable, Mapping
-from fractions import Fraction
 from functools import lru_cache
 
 from kcli.manifests.model import ID, PARTITIONS, REPLICAS
-from kcli.text.quantities import parse_rate
+from kcli.text.quantities import BYTES, MILLISECONDS, parse_duration_ms, parse_rate
 
-MILLISECONDS = {"w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "min": 60_000, "ms": 1, "m": 60_000, "s": 1000}
-DURATION_PART = re.compile(rf"([0-9]{{1,19}}(?:\.[0-9]{{1,9}})?) *({'|'.join(MILLISECONDS)}) *")
 DURATION_UNITS = {unit: MILLISECONDS[unit] for unit in ("d", "h", "m", "s")}
-SIZE_UNITS = {"TiB": 1 << 40, "TB": 10**12, "GiB": 1 << 30, "GB": 10**9, "MiB": 1 << 20, "MB": 10**6, "KiB": 1 << 10}
+SIZE_UNITS = {unit: BYTES[unit] for unit in ("TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB")}
 MAX_SHORT = 100_000  # a larger number with a unit is no easier to read than the plain one
 UNLIMITED_WORDS = ("forever", "unlimited")
 UNLIMITED = "-1"
@@ -54,10 +51,10 @@ def _integer(name: str, text: str) -> str:
 
 
 def _duration_ms(text: str) -> int:
-    total = sum(Fraction(number) * MILLISECONDS[unit] for number, unit in DURATION_PART.findall(text))
-    if not text or DURATION_PART.sub("", text) or total != int(total):
-        raise ValueError(f"'{text}' is not a duration. Write milliseconds, or 45s, 30m, 12h, 7d, 1h30m.")
-    return int(total)
+    try:
+        return parse_duration_ms(text)
+    except ValueError:
+        raise ValueError(f"'{text}' is not a duration. Write milliseconds, or 45s, 30m, 12h, 7d, 1h30m.") from None
 
 
 def read_size(text: str) -> int:

@@ -7,7 +7,7 @@ from typing import NamedTuple, TypeVar
 from kcli.errors import Usage
 from kcli.text import parse_timestamps as timestamps
 from kcli.text import shell_commands
-from kcli.text.quantities import parse_rate
+from kcli.text.quantities import parse_duration_ms, parse_rate
 from kcli.text.units import format_duration, format_size
 from kcli.topics.plan.selection import LEGAL
 
@@ -17,8 +17,6 @@ Choice = TypeVar("Choice")
 
 SECRET_FILE = "@./secret.txt"  # stands for a password in the words; kcli reads the file that follows the @
 NUMBER = re.compile(r"-?[0-9]{1,19}")
-DURATION = re.compile(r"([0-9]{1,18}) *(ms|s|m|min|minutes?|h|hours?|d|days?)")
-UNIT_MS = {"s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
 # A smaller number without a unit is hardly meant as milliseconds or bytes. Where nothing names the unit, as the name
 # of a setting does, a duration may also be meant in seconds.
 MIN_BARE_NUMBER, MIN_BARE_DURATION_MS = 1_000, 3_600_000
@@ -139,10 +137,10 @@ def milliseconds(value: str, min_bare_number: int = MIN_BARE_DURATION_MS) -> int
         if 0 < int(value) < min_bare_number:
             raise Usage(f"Add a unit to {value}: {value}d, {value}h, {value}m, {value}s or {value}ms")
         return int(value)
-    duration = DURATION.fullmatch(value.lower())
-    if duration is None:
-        raise Usage(f"'{value}' is not a duration: enter 7d, 12h, 30m, 10s or 500ms")
-    return int(duration[1]) * (1 if duration[2] == "ms" else UNIT_MS[duration[2][0]])
+    try:
+        return parse_duration_ms(value.lower())
+    except ValueError:
+        raise Usage(f"'{value}' is not a duration: enter 7d, 12h, 30m, 10s or 500ms") from None
 
 
 def byte_count(value: str) -> int:
@@ -156,7 +154,7 @@ def byte_count(value: str) -> int:
 
 
 def duration_text(ms: int) -> str:
-    return f"{ms} ms" if ms < UNIT_MS["s"] else format_duration(ms / 1000)
+    return f"{ms} ms" if ms < 1000 else format_duration(ms / 1000)
 
 
 def rate_text(bytes_per_second: int) -> str:

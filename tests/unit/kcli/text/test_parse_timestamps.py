@@ -61,7 +61,7 @@ def test_a_timestamp_may_be_relative_to_now(text: str, seconds: int) -> None:
     assert parse_timestamp(text, NOW) == TypedTimestamp(NOW - 1000 * seconds)
 
 
-@pytest.mark.parametrize("text", ["-", "5m", "-5", "-m", "-5m1h", "-5 m", "+5m", "-1.5h"])
+@pytest.mark.parametrize("text", ["-", "5m", "-5", "-m", "+5m", "-5M", "--5m", f"-{10**18}d"])
 def test_a_wrong_relative_time_is_not_a_timestamp(text: str) -> None:
     assert parse_timestamp(text, NOW) is None
 
