@@ -1,10 +1,10 @@
 """Read and write the files of a cluster: each is replaced as a whole, and errors name the file."""
 
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from kcli.errors import Failure
+from kcli.files.atomic_writes import replace_file
 
 
 @contextmanager
@@ -28,16 +28,6 @@ def writing(path: str) -> Iterator[None]:
 
 
 def write_atomically(path: str, text: str, *, secret: bool = False, encoding: str = "utf-8") -> None:
-    """Replace a file. Surrogate escapes in `text` are written as the bytes that they were read from. Raises Failure.
-
-    secret  only the owner can read the file; else it keeps its permissions
-    """
-
-    def opener(name: str, flags: int) -> int:
-        mode = os.stat(path).st_mode & 0o666 if os.path.exists(path) else 0o666
-        return os.open(name, flags, 0o600 if secret else mode)
-
+    """`replace_file`, which raises Failure in place of an OSError."""
     with writing(path):
-        with open(f"{path}.tmp", "w", encoding=encoding, errors="surrogateescape", newline="", opener=opener) as file:
-            file.write(text)
-        os.replace(f"{path}.tmp", path)
+        replace_file(path, text, encoding, secret=secret)

@@ -4,7 +4,9 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-NEW = ".new"  # how a file is called until it is whole
+# A file has this suffix until it is whole.
+NEW = ".new"
+OWNER_ONLY = 0o600
 
 
 @contextmanager
@@ -15,28 +17,45 @@ def lock_folder(folder: str) -> Iterator[None]:
     os.makedirs(folder, exist_ok=True)
     handle = os.open(folder, os.O_RDONLY)
     try:
-        with suppress(OSError):  # some file systems have no locks: there the last write wins
+        # Some file systems have no locks: there the last write wins.
+        with suppress(OSError):
             fcntl.flock(handle, fcntl.LOCK_EX)
         yield
     finally:
         os.close(handle)
 
 
-def replace_file(path: str, text: str, encoding: str = "utf-8") -> None:
-    """Put a text in the place of a file; a link to it stays one. Raises OSError: the file is as it was.
+def replace_file(path: str, text: str, encoding: str = "utf-8", *, secret: bool = False) -> None:
+    """Replace a file atomically, following symbolic links. After an OSError the file is as it was.
 
-    To be called alone in the folder.
+    If other processes may write the same file, the caller must hold `lock_folder`. Surrogate escapes in `text` are
+    written as the bytes that they were read from.
+
+    secret  only the owner may read the file; else it keeps its permissions
     """
     path = os.path.realpath(path)
+    mode = OWNER_ONLY if secret else _permissions(path)
+
+    def create(name: str, flags: int) -> int:
+        return os.open(name, flags, 0o666 if mode is None else mode)
+
     try:
-        with open(path + NEW, "w", encoding=encoding) as file:
-            with suppress(FileNotFoundError):
-                os.fchmod(file.fileno(), os.stat(path).st_mode & 0o777)
+        with open(path + NEW, "w", encoding=encoding, errors="surrogateescape", newline="", opener=create) as file:
+            if mode is not None:
+                os.fchmod(file.fileno(), mode)
             file.write(text)
             file.flush()
-            os.fsync(file.fileno())  # else a crash of the system may leave an empty file of this name
+            # Else a crash of the system may leave an empty file of this name.
+            os.fsync(file.fileno())
         os.replace(path + NEW, path)
     except OSError:
         with suppress(OSError):
             os.remove(path + NEW)
         raise
+
+
+def _permissions(path: str) -> int | None:
+    try:
+        return os.stat(path).st_mode & 0o777
+    except FileNotFoundError:
+        return None
