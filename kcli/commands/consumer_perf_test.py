@@ -6,7 +6,7 @@ ends with exit code 1.
 
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -22,6 +22,8 @@ from kcli.errors import Failure, Setup, Usage
 from kcli.perf import consumer_run, json_results, perf_consumers, progress, render
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import consumer_metrics
+from kcli.perf.model import StatsWindow
+from kcli.perf.perf_consumers import ConsumerOptions
 from kcli.report import Report
 
 CLIENT_ID = "perf-consumer-client"
@@ -37,6 +39,17 @@ Print what the consumer counted over the whole run, under Kafka's names. Left ou
 rebalances, failures that end a run.\
 """
 PURPOSE = "This tool is used to verify the consumer performance."
+
+
+class ConsumerPerfRequest(NamedTuple):
+    """The options of `kcli consumer-perf-test`."""
+
+    topic: str | None
+    include: str | None
+    group: str | None
+    from_latest: bool
+    count_only: bool
+    shared: ConsumerOptions
 
 
 def check_options(given: Given) -> None:
@@ -68,27 +81,29 @@ def check_options(given: Given) -> None:
 @perf_consumers.client
 @perf_consumers.reporting_options(METRICS, "Print a row for each interval instead of one at the end.")
 @options.output
-def command(show_detailed_stats: bool, hide_header: bool, print_metrics: bool, **given: Any) -> Report:
+@options.gathered(shared=ConsumerOptions, request=ConsumerPerfRequest)
+def command(request: ConsumerPerfRequest) -> Report:
     """Read records as fast as possible, and report the rates."""
-    records = perf_consumers.record_count(given)
-    _check_values(given, records)
-    connection = _connection(given)
+    records = perf_consumers.record_count(request.shared)
+    _check_values(request, records)
+    connection = _connection(request)
     settings = FetchSettings.of(connection.settings)
-    task = _task(given, records, connection.settings)
-    format_local_time(options.now_ms(), given["date_format"])  # report a wrong pattern before the run
+    task = _task(request, records, connection.settings)
+    # A wrong pattern is reported before the run.
+    format_local_time(options.now_ms(), request.shared.date_format)
     options.warn_of_ignored_settings("consumer", producer_only_settings(connection.settings))
     unused = sorted(GROUP_MEMBER_SETTINGS & connection.settings.keys()) if task.group is None else []
     if unused:
         click.echo(f"Ignored, since without --group there is no group: {', '.join(unused)}", err=True)
     text = click.get_current_context().params.get("output", "text") == "text"
-    if text and not hide_header:
-        click.echo(render.DETAILED_HEADER if show_detailed_stats else render.HEADER)
+    if text and not request.shared.hide_header:
+        click.echo(render.DETAILED_HEADER if request.shared.show_detailed_stats else render.HEADER)
     bar = progress.ProgressBar(records, options.print_notice)
 
-    def print_interval(window: Any, count: int, size: int, joined_ms: int) -> None:
-        if show_detailed_stats and text:
+    def print_interval(window: StatsWindow, count: int, size: int, joined_ms: int) -> None:
+        if request.shared.show_detailed_stats and text:
             bar.clear()
-            now = format_local_time(options.now_ms(), given["date_format"])
+            now = format_local_time(options.now_ms(), request.shared.date_format)
             click.echo(f"{now}, {render.consumed_since(size, count, window, joined_ms)}")
 
     with stop_on_signals():
@@ -99,60 +114,60 @@ def command(show_detailed_stats: bool, hide_header: bool, print_metrics: bool, *
             on_window=print_interval,
             notice=bar.warn,
             on_progress=bar.update,
-            metered=print_metrics,
+            metered=request.shared.print_metrics,
         )
         result = run.run()
     bar.clear()
-    return _report(result, records, given, connection, metrics=print_metrics, row=not show_detailed_stats)
+    return _report(result, records, request, connection)
 
 
-def _check_values(given: Mapping[str, Any], records: int) -> None:
+def _check_values(request: ConsumerPerfRequest, records: int) -> None:
     """Raise Usage, Setup for values that make no sense."""
     if records <= 0:
         raise Usage("--num-records should be greater than zero.")
-    perf_consumers.check_numbers(given)
-    if given["topic"] == "":
+    perf_consumers.check_numbers(request.shared)
+    if request.topic == "":
         raise Usage("--topic names no topic.")
-    if given["group"] is not None and not given["group"].strip():
+    if request.group is not None and not request.group.strip():
         raise Usage("The configured group.id should not be an empty string or whitespace.")
-    if given["topic"] and "," in given["topic"]:
-        several = given["topic"].replace(",", "|")
-        raise Setup(f"Invalid topics: [{given['topic']}]", f"--topic takes one. For several: --include '{several}'.")
+    if request.topic and "," in request.topic:
+        several = request.topic.replace(",", "|")
+        raise Setup(f"Invalid topics: [{request.topic}]", f"--topic takes one. For several: --include '{several}'.")
 
 
-def _task(given: Mapping[str, Any], records: int, settings: Mapping[str, str]) -> consumer_run.ConsumerTask:
+def _task(request: ConsumerPerfRequest, records: int, settings: Mapping[str, str]) -> consumer_run.ConsumerTask:
     flag = TypedSettings(settings).flag
     selection = TopicSelection(
-        given["topic"],
-        _expression(given["include"]),
+        request.topic,
+        _expression(request.include),
         internal=not flag("exclude.internal.topics", True),
         create=flag("allow.auto.create.topics", False),
     )
-    group = None if given["group"] is None else GroupSettings.of(settings, given["group"])
+    group = None if request.group is None else GroupSettings.of(settings, request.group)
     return consumer_run.ConsumerTask(
         selection,
         records,
-        given["timeout"],
-        given["reporting_interval"],
-        given["from_latest"],
+        request.shared.timeout,
+        request.shared.reporting_interval,
+        request.from_latest,
         group,
-        given["count_only"],
+        request.count_only,
     )
 
 
-def _connection(given: Mapping[str, Any]) -> Connection:
-    connection = perf_consumers.connect_to(given)
+def _connection(request: ConsumerPerfRequest) -> Connection:
+    connection = perf_consumers.connect_to(request.shared)
     for name, option in OVERRIDDEN.items():
         if name in connection.settings:
             click.echo(f"The setting '{name}' is ignored: {option} decides", err=True)
     settings = {"client.id": CLIENT_ID} | dict(connection.settings)
-    settings["auto.offset.reset"] = "latest" if given["from_latest"] else "earliest"
+    settings["auto.offset.reset"] = "latest" if request.from_latest else "earliest"
     settings["max.partition.fetch.bytes"] = str(
-        given["fetch_size"]
-        if given["fetch_size"] is not None
+        request.shared.fetch_size
+        if request.shared.fetch_size is not None
         else settings.get("max.partition.fetch.bytes", perf_consumers.FETCH_BYTES)
     )
-    return connection._replace(settings=perf_consumers.with_buffer_size(settings, given["socket_buffer_size"]))
+    return connection._replace(settings=perf_consumers.with_buffer_size(settings, request.shared.socket_buffer_size))
 
 
 def _expression(text: str | None) -> re.Pattern[str] | None:
@@ -163,32 +178,28 @@ def _expression(text: str | None) -> re.Pattern[str] | None:
 
 
 def _report(
-    run: consumer_run.ConsumerResult,
-    requested: int,
-    given: Mapping[str, Any],
-    connection: Connection,
-    *,
-    metrics: bool,
-    row: bool,
+    run: consumer_run.ConsumerResult, requested: int, request: ConsumerPerfRequest, connection: Connection
 ) -> Report:
     text = ""
     if run.timed_out:
-        text += perf_consumers.timeout_warning(given["timeout"])
-    if row:
+        text += perf_consumers.timeout_warning(request.shared.timeout)
+    if not request.shared.show_detailed_stats:
         columns = render.consumed(run.bytes, run.records, int(run.elapsed_ms), int(run.joined_ms))
-        text += f"{perf_consumers.start_and_end(run.elapsed_ms, given['date_format'])}, {columns}\n"
+        text += f"{perf_consumers.start_and_end(run.elapsed_ms, request.shared.date_format)}, {columns}\n"
     client = connection.settings
-    protocol = None if given["group"] is None else client.get("group.protocol", CLASSIC).lower()
+    protocol = None if request.group is None else client.get("group.protocol", CLASSIC).lower()
     times = run.elapsed_ms, run.started_ms
-    measured = consumer_metrics(run.measurements, client, *times, protocol=protocol) if metrics else {}
+    measured = (
+        consumer_metrics(run.measurements, client, *times, protocol=protocol) if request.shared.print_metrics else {}
+    )
     text += render.metrics(measured)
     options_used = {
-        "topic": given["topic"],
-        "include": given["include"],
+        "topic": request.topic,
+        "include": request.include,
         "num_records": requested,
-        "timeout_ms": given["timeout"],
-        "from_latest": given["from_latest"],
-        "count_only": given["count_only"],
+        "timeout_ms": request.shared.timeout,
+        "from_latest": request.from_latest,
+        "count_only": request.count_only,
     }
     data = json_results.consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
     failures = run.stopped.lines if isinstance(run.stopped, Failure) else ()

@@ -1,7 +1,7 @@
 """kcli e2e-latency: send records one by one, and measure the time until each is read (bin/kafka-e2e-latency.sh)."""
 
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 import click
 
@@ -28,6 +28,18 @@ EXAMPLES = """
     kcli e2e-latency --topic lat --num-records 1000 --producer-acks 1 --record-size 100 --output json
 """
 PURPOSE = "This tool measures end-to-end latency in Kafka by sending messages and timing their reception."
+
+
+class LatencyRequest(NamedTuple):
+    """The options of `kcli e2e-latency` that its JSON result lists as the run."""
+
+    topic: str
+    num_records: int
+    record_size: int
+    record_key_size: int
+    num_headers: int
+    record_header_key_size: int
+    record_header_size: int
 
 
 class Tool(options.Tool):
@@ -61,15 +73,20 @@ def check_options(given: Given) -> None:
         )
 
 
-def _check_numbers(given: Mapping[str, Any]) -> None:
-    if given["num_records"] <= 0:
+def _check_numbers(request: LatencyRequest) -> None:
+    if request.num_records <= 0:
         raise Usage("Value for --num-records must be a positive integer.")
-    for name in ("record_size", "record_key_size", "record_header_key_size"):
-        if given[name] < 0:
-            raise Usage(f"Value for --{name.replace('_', '-')} must be a non-negative integer.")
-    if given["record_header_size"] < -1:
+    sizes = {
+        "record-size": request.record_size,
+        "record-key-size": request.record_key_size,
+        "record-header-key-size": request.record_header_key_size,
+    }
+    for option, size in sizes.items():
+        if size < 0:
+            raise Usage(f"Value for --{option} must be a non-negative integer.")
+    if request.record_header_size < -1:
         raise Usage("Value for --record-header-size must be a non-negative integer or -1 for null header value.")
-    if given["num_headers"] < 0:
+    if request.num_headers < 0:
         raise Usage("Value for --num-headers must be a non-negative integer.")
 
 
@@ -94,18 +111,20 @@ def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[...
 @_number_option("--record-header-size", "BYTES", "The size of the headers' values; -1: null.")
 @options.connection(opened=False)
 @options.output
-def command(connection: Connection, topic: str, num_records: int, producer_acks: str, **given: Any) -> Report:
+@options.gathered(request=LatencyRequest)
+def command(connection: Connection, producer_acks: str, request: LatencyRequest) -> Report:
     """Send records one by one, and measure the time until each is read."""
-    _check_numbers(given | {"num_records": num_records})
+    _check_numbers(request)
+    topic, num_records = request.topic, request.num_records
     settings = dict(connection.settings) | {"acks": producer_acks, "linger.ms": "0", "fetch.max.wait.ms": "0"}
     settings["auto.offset.reset"] = "latest"
     producer, fetch = ProducerSettings.of(settings), FetchSettings.of(settings)
     shape = RecordShape(
-        given["record_size"],
-        given["record_key_size"],
-        given["num_headers"],
-        given["record_header_key_size"],
-        given["record_header_size"],
+        request.record_size,
+        request.record_key_size,
+        request.num_headers,
+        request.record_header_key_size,
+        request.record_header_size,
     )
     text = click.get_current_context().params.get("output", "text") == "text"
 
@@ -126,10 +145,11 @@ def command(connection: Connection, topic: str, num_records: int, producer_acks:
     with stop_on_signals():
         run = LatencyRun(topic, shape, connection, producer, fetch, on_latency=print_latency, notice=bar.warn)
         result = run.run(num_records)
-    return _report(result, num_records, connection, {"topic": topic, "num_records": num_records, **given})
+    return _report(result, request, connection)
 
 
-def _report(run: LatencyResult, requested: int, connection: Connection, options_used: Mapping[str, Any]) -> Report:
+def _report(run: LatencyResult, request: LatencyRequest, connection: Connection) -> Report:
+    requested = request.num_records
     failures = list[str]()
     if isinstance(run.stopped, Failure):
         failures += run.stopped.lines
@@ -138,5 +158,5 @@ def _report(run: LatencyResult, requested: int, connection: Connection, options_
     text = render.latency_summary(run.latencies, run.total_ns) if run.latencies.records else ""
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
     return Report(
-        text, json_results.latency_result(run, options_used, connection.settings), tuple(failures), exit_code=code
+        text, json_results.latency_result(run, request._asdict(), connection.settings), tuple(failures), exit_code=code
     )

@@ -8,7 +8,7 @@ import os
 import re
 from collections.abc import Callable, Mapping, Sequence
 from math import isinf
-from typing import Any
+from typing import NamedTuple
 from uuid import uuid4
 
 import click
@@ -62,6 +62,40 @@ KCLI_OPTIONS = {
 DEPRECATED = {"producer-props": "command-property", "producer.config": "command-config"}
 
 
+class ProducerPerfRequest(NamedTuple):
+    """The options of `kcli producer-perf-test`."""
+
+    bootstrap_server: str | None
+    topic: str | None
+    num_records: int
+    throughput: float
+    record_size: int | None
+    record_size_max: int | None
+    payload_file: str | None
+    payload_delimiter: str
+    payload_monotonic: bool
+    keys: int
+    headers: int
+    header_size: int
+    producers: int
+    command_property: tuple[str, ...]
+    command_config: str | None
+    producer_props: tuple[str, ...]
+    producer_config: str | None
+    transactional_id: str | None
+    transaction_duration_ms: int | None
+    warmup_records: int
+    reporting_interval: int
+    record_key_range: int | None
+    key_distribution: str
+    random_seed: int | None
+
+    @property
+    def topics(self) -> str:
+        """The names of the topics, with commas between them."""
+        return OWN_TOPIC if self.topic is None else self.topic
+
+
 class Tool(argparse4j.Tool):
     """Options for properties take all words up to the next option."""
 
@@ -100,58 +134,62 @@ def check_options(given: Given) -> None:
     for old, new in DEPRECATED.items():
         if given.has(old) and given.has(new):
             raise Usage(f"--{new} and --{old} cannot be specified together.")
-    is_data = given.values("output")[-1:] not in ([], ["text"])  # then notices go to standard error
+    # If the output is data, notices go to standard error.
+    is_data = given.values("output")[-1:] not in ([], ["text"])
     for old, new in DEPRECATED.items():
         if given.has(old):
             click.echo(options.deprecation_notice(old, new), err=is_data)
 
 
-def _check_numbers(given: Mapping[str, Any]) -> None:
-    if given["num_records"] <= 0:
+def _check_numbers(request: ProducerPerfRequest) -> None:
+    if request.num_records <= 0:
         raise Usage("--num-records should be greater than zero.")
-    if given["warmup_records"] >= given["num_records"]:
+    if request.warmup_records >= request.num_records:
         raise Usage(
             "The value for --warmup-records must be strictly fewer than the number of records in the test, "
             "--num-records."
         )
-    if given["record_size"] is not None and given["record_size"] <= 0:
+    if request.record_size is not None and request.record_size <= 0:
         raise Usage("--record-size should be greater than zero.")
-    if given["transaction_duration_ms"] is not None and given["transaction_duration_ms"] <= 0:
+    if request.transaction_duration_ms is not None and request.transaction_duration_ms <= 0:
         raise Usage("--transaction-duration-ms should be greater than zero.")
-    if given["reporting_interval"] <= 0:
+    if request.reporting_interval <= 0:
         raise Usage("--reporting-interval should be greater than zero.")
-    key_range, has_keys = given["record_key_range"], given["key_distribution"] != NO_KEYS
+    key_range, has_keys = request.record_key_range, request.key_distribution != NO_KEYS
     if key_range is not None and key_range <= 0:
         raise Usage("--record-key-range should be greater than zero.")
     if has_keys and key_range is None:
         raise Usage("--record-key-range is required when --key-distribution is 'range' or 'random'.")
     if key_range is not None and not has_keys:
         raise Usage("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
-    if given["throughput"] == 0:
+    if request.throughput == 0:
         raise Usage("--throughput 0 would send nothing, ever. Use -1 for no limit.")
 
 
-def _check_kcli_options(given: Mapping[str, Any]) -> None:
+def _check_kcli_options(request: ProducerPerfRequest) -> None:
     """Check the options that Kafka's tool does not have."""
-    most = given["record_size_max"]
-    if most is not None and (most < (given["record_size"] or RECORD_BYTES) or _has_payloads(given)):
+    most = request.record_size_max
+    if most is not None and (most < (request.record_size or RECORD_BYTES) or _has_payloads(request)):
         raise Usage("--record-size-max goes with --record-size, and is not below it.")
-    for name, value in {"record-size": given["record_size"], "record-size-max": most}.items():
+    for name, value in {"record-size": request.record_size, "record-size-max": most}.items():
         if value is not None and value > payloads.MAX_RECORD_BYTES:
             raise Usage(f"--{name} is above {payloads.MAX_RECORD_BYTES}.")
-    limits = {"producers": (1, MAX_PRODUCERS), "keys": (0, MAX_KEYS), "headers": (0, MAX_HEADERS)}
-    limits["header-size"] = 0, MAX_HEADER_BYTES
-    for name, (low, high) in limits.items():
-        if not low <= given[name.replace("-", "_")] <= high:
+    for name, low, number, high in (
+        ("producers", 1, request.producers, MAX_PRODUCERS),
+        ("keys", 0, request.keys, MAX_KEYS),
+        ("headers", 0, request.headers, MAX_HEADERS),
+        ("header-size", 0, request.header_size, MAX_HEADER_BYTES),
+    ):
+        if not low <= number <= high:
             raise Usage(f"--{name} is a number from {low} to {high}.")
-    if given["keys"] and given["record_key_range"]:
+    if request.keys and request.record_key_range:
         raise Usage("--keys and --record-key-range cannot be specified together.")
-    if given["producers"] > given["num_records"] - given["warmup_records"]:
+    if request.producers > request.num_records - request.warmup_records:
         raise Usage("--producers is above the number of records.")
 
 
-def _has_payloads(given: Mapping[str, Any]) -> bool:
-    return given["payload_file"] is not None or bool(given["payload_monotonic"])
+def _has_payloads(request: ProducerPerfRequest) -> bool:
+    return request.payload_file is not None or request.payload_monotonic
 
 
 def _throughput(text: str) -> float:
@@ -232,58 +270,57 @@ def _throughput(text: str) -> float:
     help="Write the random values and keys that Kafka's tool writes with this seed. Default: 0.",
 )
 @options.output
-def command(print_metrics: bool, **given: Any) -> Report:
+@options.gathered(request=ProducerPerfRequest)
+def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
     """Write records as fast as possible, or at a given rate, and report rates and latencies."""
     # As in Kafka's tool, a negative number means no warm-up.
-    given["warmup_records"] = max(given["warmup_records"], 0)
-    _check_numbers(given)
-    _check_kcli_options(given)
-    connection = _connection(given)
-    creates_topic = given["topic"] is None
-    given["topic"] = OWN_TOPIC if creates_topic else given["topic"]
+    request = request._replace(warmup_records=max(request.warmup_records, 0))
+    _check_numbers(request)
+    _check_kcli_options(request)
+    connection = _connection(request)
     settings = ProducerSettings.of(connection.settings, transactions=True)
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
-    loads = _loads(given, settings)
-    if given["warmup_records"] > 0:
-        text = f"Warmup first {given['warmup_records']} records. Steady state results will print after the complete"
+    loads = _loads(request, settings)
+    if request.warmup_records > 0:
+        text = f"Warmup first {request.warmup_records} records. Steady state results will print after the complete"
         options.print_notice(f"{text} test summary.")
-    if creates_topic:
+    if request.topic is None:
         from kcli.perf import create_topic  # imports the admin client, which other runs do not need
 
         create_topic.create_default_topic(connection)
-    bar = progress.ProgressBar(given["num_records"], options.print_notice)
+    bar = progress.ProgressBar(request.num_records, options.print_notice)
     with stop_on_signals():
         run = _run(loads, connection, settings, bar, metered=print_metrics)
     bar.clear()
-    return _report(run, given, connection, print_metrics)
+    return _report(run, request, connection, print_metrics)
 
 
-def _connection(given: Mapping[str, Any]) -> Connection:
-    typed = (*given["command_property"], *given["producer_props"])
+def _connection(request: ProducerPerfRequest) -> Connection:
+    typed = (*request.command_property, *request.producer_props)
     for text in typed:
         if "=" not in text:  # more of them belong to the value, as in sasl.jaas.config; Kafka's tool refuses that
             raise Setup(f"Invalid property: {text}", "Write it as NAME=VALUE.")
-    config = given["command_config"] or given["producer_config"]
-    connection = options.connect_to(given["bootstrap_server"], config, typed)
+    config = request.command_config or request.producer_config
+    connection = options.connect_to(request.bootstrap_server, config, typed)
     settings = {"client.id": CLIENT_ID} | dict(connection.settings)
-    if given["transactional_id"] is not None:
-        settings["transactional.id"] = given["transactional_id"]
-    elif given["transaction_duration_ms"] is not None:
+    if request.transactional_id is not None:
+        settings["transactional.id"] = request.transactional_id
+    elif request.transaction_duration_ms is not None:
         settings.setdefault("transactional.id", f"performance-producer-{uuid4()}")
     return connection._replace(settings=settings)
 
 
-def _loads(given: Mapping[str, Any], settings: ProducerSettings) -> list[ProducerLoad]:
+def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[ProducerLoad]:
     """The records for each producer. Raises Failure."""
-    total, producers = given["num_records"], given["producers"]
-    make_payloads = _payloads(given, wide=settings.codec != 0)
-    topics = [name for name in (part.strip() for part in given["topic"].split(",")) if name]
+    total, producers = request.num_records, request.producers
+    make_payloads = _payloads(request, wide=settings.codec != 0)
+    topics = [name for name in (part.strip() for part in request.topics.split(",")) if name]
     if not topics:
         raise Usage("--topic names no topic.")
-    throughput = given["throughput"] / producers if given["throughput"] > 0 else -1.0
-    headers = [(f"header-{number}", b"h" * given["header_size"]) for number in range(given["headers"])]
-    transaction_ms = given["transaction_duration_ms"] or TRANSACTION_MS
-    parts = zip(split_evenly(total, producers), split_evenly(given["warmup_records"], producers), strict=True)
+    throughput = request.throughput / producers if request.throughput > 0 else -1.0
+    headers = [(f"header-{number}", b"h" * request.header_size) for number in range(request.headers)]
+    transaction_ms = request.transaction_duration_ms or TRANSACTION_MS
+    parts = zip(split_evenly(total, producers), split_evenly(request.warmup_records, producers), strict=True)
     loads, start = list[ProducerLoad](), 0
     for number, (records, warmup) in enumerate(parts):
         name = settings.transactional_id
@@ -296,7 +333,7 @@ def _loads(given: Mapping[str, Any], settings: ProducerSettings) -> list[Produce
                 make_payloads(number, records, start),
                 throughput,
                 warmup,
-                given["reporting_interval"],
+                request.reporting_interval,
                 headers,
                 name,
                 transaction_ms,
@@ -306,44 +343,44 @@ def _loads(given: Mapping[str, Any], settings: ProducerSettings) -> list[Produce
     return loads
 
 
-def _payloads(given: Mapping[str, Any], *, wide: bool) -> Callable[[int, int, int], Payloads]:
+def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int, int], Payloads]:
     """Makes the payloads of a producer from its number, its records, and how many others write before. Raises Failure.
 
     With several producers, each has its own seed for keys and lines, and all write the same letters.
     """
-    seed, key_range = given["random_seed"] or 0, given["record_key_range"] or 0
-    random_range = key_range if given["key_distribution"] == RANDOM else 0
-    pieces, size = _pieces(given), given["record_size"] or RECORD_BYTES
+    seed, key_range = request.random_seed or 0, request.record_key_range or 0
+    random_range = key_range if request.key_distribution == RANDOM else 0
+    pieces, size = _pieces(request), request.record_size or RECORD_BYTES
     letters: Payloads | None = None
-    if not _has_payloads(given):
-        is_seeded = given["random_seed"] is not None or key_range or size * given["num_records"] <= FEW_BYTES
-        if is_seeded and given["producers"] == 1 and given["record_size_max"] is None:
-            letters = payloads.drawn_letters(size, given["num_records"], seed, random_range)
+    if not _has_payloads(request):
+        is_seeded = request.random_seed is not None or key_range or size * request.num_records <= FEW_BYTES
+        if is_seeded and request.producers == 1 and request.record_size_max is None:
+            letters = payloads.drawn_letters(size, request.num_records, seed, random_range)
         else:
-            letters = payloads.random_letters(size, given["record_size_max"] or 0, seed=seed, wide=wide)
+            letters = payloads.random_letters(size, request.record_size_max or 0, seed=seed, wide=wide)
 
     def make(number: int, records: int, start: int) -> Payloads:
-        made = letters or payloads.rising_numbers(records, start)
+        values = letters or payloads.rising_numbers(records, start)
         if pieces:
-            made = payloads.drawn_pieces(pieces, seed + number, random_range)
-        if given["keys"]:
-            return made._replace(keys=payloads.keys_in_turn(given["keys"], start, b"key-%07d"))
-        if given["key_distribution"] == IN_TURN:
-            return made._replace(keys=payloads.keys_in_turn(key_range, start))
-        if random_range and made.keys is None:
-            return made._replace(keys=payloads.random_keys(SplittableRandom(seed + number), random_range))
-        return made
+            values = payloads.drawn_pieces(pieces, seed + number, random_range)
+        if request.keys:
+            return values._replace(keys=payloads.keys_in_turn(request.keys, start, b"key-%07d"))
+        if request.key_distribution == IN_TURN:
+            return values._replace(keys=payloads.keys_in_turn(key_range, start))
+        if random_range and values.keys is None:
+            return values._replace(keys=payloads.random_keys(SplittableRandom(seed + number), random_range))
+        return values
 
     return make
 
 
-def _pieces(given: Mapping[str, Any]) -> list[bytes]:
+def _pieces(request: ProducerPerfRequest) -> list[bytes]:
     """The pieces of --payload-file. Raises Failure."""
-    if given["payload_file"] is None:
+    if request.payload_file is None:
         return []
-    options.print_notice(f"Reading payloads from: {os.path.abspath(given['payload_file'])}")
+    options.print_notice(f"Reading payloads from: {os.path.abspath(request.payload_file)}")
     try:
-        pieces = payloads.read_pieces(given["payload_file"], given["payload_delimiter"])
+        pieces = payloads.read_pieces(request.payload_file, request.payload_delimiter)
     except re.error as error:
         raise Setup(f"--payload-delimiter is not a regular expression: {error}") from error
     options.print_notice(f"Number of records read: {len(pieces)}")
@@ -358,19 +395,17 @@ def _run(
     *,
     metered: bool,
 ) -> ProducerResult:
-    run_options: dict[str, Any] = {
-        "on_window": bar.window,
-        "notice": bar.warn,
-        "on_progress": bar.update,
-        "metered": metered,
-    }
     if len(loads) > 1:
-        return parallel_producers.run_producers(loads, connection, settings, **run_options)
-    run = ProducerRun(loads[0], connection, settings, **run_options)
+        return parallel_producers.run_producers(
+            loads, connection, settings, on_window=bar.window, notice=bar.warn, on_progress=bar.update, metered=metered
+        )
+    run = ProducerRun(
+        loads[0], connection, settings, on_window=bar.window, notice=bar.warn, on_progress=bar.update, metered=metered
+    )
     return run.run()
 
 
-def _report(run: ProducerResult, given: Mapping[str, Any], connection: Connection, print_metrics: bool) -> Report:
+def _report(run: ProducerResult, request: ProducerPerfRequest, connection: Connection, print_metrics: bool) -> Report:
     lines = [render.total(run.stats.latencies, run.stats.bytes, run.elapsed_ms)]
     if run.steady:
         lines.append(render.total(run.steady.latencies, run.steady.bytes, run.steady_elapsed_ms, steady=True))
@@ -380,7 +415,7 @@ def _report(run: ProducerResult, given: Mapping[str, Any], connection: Connectio
         and click.get_current_context().params["output"] == "text"
     ):
         click.echo("\n".join(lines))  # scripts take the last line of standard output for the totals
-        click.echo(render.corrected(run.latencies_from_due, given["throughput"]), err=True)
+        click.echo(render.corrected(run.latencies_from_due, request.throughput), err=True)
         lines.clear()
     client = connection.settings
     measured = producer_metrics(run.measurements, client, run.elapsed_ms, run.started_ms) if print_metrics else {}
@@ -388,13 +423,13 @@ def _report(run: ProducerResult, given: Mapping[str, Any], connection: Connectio
     failures = list[str]()
     if isinstance(run.stopped, Failure):
         failures += run.stopped.lines
-    missing = given["num_records"] - run.stats.latencies.records
+    missing = request.num_records - run.stats.latencies.records
     if run.failed or run.stopped:
-        failures.append(f"{missing} of {given['num_records']} records were not sent.")
-    options_used = {name: value for name, value in given.items() if value not in (None, (), False)}
-    options_used["random_seed"] = given["random_seed"] or 0
-    options_used["topics"] = options_used.pop("topic").split(",")
-    for name in ("command_property", "producer_props", "command_config", "producer_config"):
+        failures.append(f"{missing} of {request.num_records} records were not sent.")
+    options_used = {name: value for name, value in request._asdict().items() if value not in (None, (), False)}
+    options_used["random_seed"] = request.random_seed or 0
+    options_used["topics"] = request.topics.split(",")
+    for name in ("topic", "command_property", "producer_props", "command_config", "producer_config"):
         options_used.pop(name, None)
     data = json_results.producer_result(run, options_used, connection.settings) | json_results.metrics(measured)
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0

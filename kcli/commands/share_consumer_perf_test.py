@@ -3,8 +3,7 @@
 Unlike Kafka's tool it checks the CRC of every batch, and exits with 1 if it reads fewer records than requested.
 """
 
-from collections.abc import Mapping
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -17,6 +16,8 @@ from kcli.errors import Failure, Usage
 from kcli.perf import json_results, perf_consumers, render, share_consumer_run
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import share_metrics
+from kcli.perf.model import StatsWindow
+from kcli.perf.perf_consumers import ConsumerOptions
 from kcli.report import Report
 
 CLIENT_ID, GROUP = "perf-share-consumer-client", "perf-share-consumer"
@@ -27,6 +28,16 @@ EXAMPLES = """
     kcli share-consumer-perf-test --topic first --num-records 100000 --threads 4 --show-consumer-stats
 """
 PURPOSE = "This tool is used to verify the share consumer performance."
+
+
+class SharePerfRequest(NamedTuple):
+    """The options of `kcli share-consumer-perf-test`."""
+
+    topic: str
+    group: str
+    threads: int
+    show_consumer_stats: bool
+    shared: ConsumerOptions
 
 
 def check_options(given: Given) -> None:
@@ -57,75 +68,86 @@ def check_options(given: Given) -> None:
     "Print the consumers' metrics about the network.", "Also print a row for each interval of each consumer."
 )
 @options.output
-def command(show_detailed_stats: bool, hide_header: bool, print_metrics: bool, **given: Any) -> Report:
+@options.gathered(shared=ConsumerOptions, request=SharePerfRequest)
+def command(request: SharePerfRequest) -> Report:
     """Read as members of a share group as fast as possible, and report the rates."""
-    records = perf_consumers.record_count(given)
-    _check_numbers(given)
-    connection = _connection(given)
-    settings = ShareSettings.of(connection.settings, given["group"])
-    format_local_time(options.now_ms(), given["date_format"])  # report a wrong pattern before the run
+    records = perf_consumers.record_count(request.shared)
+    _check_numbers(request)
+    connection = _connection(request)
+    settings = ShareSettings.of(connection.settings, request.group)
+    # A wrong pattern is reported before the run.
+    format_local_time(options.now_ms(), request.shared.date_format)
     text = click.get_current_context().params.get("output", "text") == "text"
-    if text and not hide_header:
+    if text and not request.shared.hide_header:
         click.echo(render.SHARED)
 
-    def print_interval(index: int, interval: Any, count: int, size: int) -> None:
-        if show_detailed_stats and text:
-            times = perf_consumers.start_and_end(interval.elapsed_ms, given["date_format"])
+    def print_interval(index: int, interval: StatsWindow, count: int, size: int) -> None:
+        if request.shared.show_detailed_stats and text:
+            times = perf_consumers.start_and_end(interval.elapsed_ms, request.shared.date_format)
             row = render.shared(size, count, interval.elapsed_ms, (size - interval.bytes, count - interval.records))
             click.echo(f"{times}, {row} for share consumer {index + 1}")
 
     task = share_consumer_run.ShareConsumerTask(
-        given["topic"], records, given["timeout"], given["reporting_interval"], 0 if records <= 0 else given["threads"]
+        request.topic,
+        records,
+        request.shared.timeout,
+        request.shared.reporting_interval,
+        0 if records <= 0 else request.threads,
     )
     with stop_on_signals():
         run = share_consumer_run.ShareConsumerRun(
-            task, connection, settings, on_window=print_interval, notice=_warn, metered=print_metrics
+            task, connection, settings, on_window=print_interval, notice=_warn, metered=request.shared.print_metrics
         )
         result = run.run()
-    return _report(result, task, given, connection, metrics=print_metrics)
+    return _report(result, task, request, connection)
 
 
 def _warn(text: str) -> None:
     click.echo(text, err=True)
 
 
-def _check_numbers(given: Mapping[str, Any]) -> None:
-    if not 0 < given["threads"] <= MAX_CONSUMERS:
+def _check_numbers(request: SharePerfRequest) -> None:
+    if not 0 < request.threads <= MAX_CONSUMERS:
         raise Usage(f"--threads is a number from 1 to {MAX_CONSUMERS}.")
-    perf_consumers.check_numbers(given)
+    perf_consumers.check_numbers(request.shared)
 
 
-def _connection(given: Mapping[str, Any]) -> Connection:
-    connection = perf_consumers.connect_to(given)
-    settings = {"client.id": CLIENT_ID} | dict(connection.settings) | {"fetch.max.bytes": str(given["fetch_size"])}
-    return connection._replace(settings=perf_consumers.with_buffer_size(settings, given["socket_buffer_size"]))
+def _connection(request: SharePerfRequest) -> Connection:
+    connection = perf_consumers.connect_to(request.shared)
+    settings = (
+        {"client.id": CLIENT_ID} | dict(connection.settings) | {"fetch.max.bytes": str(request.shared.fetch_size)}
+    )
+    return connection._replace(settings=perf_consumers.with_buffer_size(settings, request.shared.socket_buffer_size))
 
 
 def _report(
     run: share_consumer_run.ShareConsumersResult,
     task: share_consumer_run.ShareConsumerTask,
-    given: Mapping[str, Any],
+    request: SharePerfRequest,
     connection: Connection,
-    *,
-    metrics: bool,
 ) -> Report:
     records, size = (sum(getattr(consumer, name) for consumer in run.consumers) for name in ("records", "bytes"))
-    text, times = "", perf_consumers.start_and_end(run.elapsed_ms, given["date_format"])
-    if given["show_consumer_stats"]:
+    text, times = "", perf_consumers.start_and_end(run.elapsed_ms, request.shared.date_format)
+    if request.show_consumer_stats:
         for number, consumer in enumerate(run.consumers, 1):
             row = f"{times}, {render.shared(consumer.bytes, consumer.records, run.elapsed_ms)}"
             text += f"Share consumer {number} having client id {consumer.client_id} consumption metrics- {row}\n"
     if run.timed_out and records < task.records:
-        text += perf_consumers.timeout_warning(given["timeout"])
+        text += perf_consumers.timeout_warning(request.shared.timeout)
     text += f"{times}, {render.shared(size, records, run.elapsed_ms)}\n"
     measured: dict[str, float | str] = {}
-    for consumer in run.consumers if metrics else ():
+    for consumer in run.consumers if request.shared.print_metrics else ():
         client = {**connection.settings, "client.id": consumer.client_id}
         metrics_of_consumer = share_metrics(consumer.measurements, client, run.elapsed_ms, run.started_ms)
         text += render.metrics(metrics_of_consumer)
         measured |= metrics_of_consumer
-    options_used = {name: given[name] for name in ("topic", "group", "threads")}
-    options_used |= {"num_records": task.records, "timeout_ms": given["timeout"]}
+    options_used = {
+        "topic": request.topic,
+        "group": request.group,
+        "threads": request.threads,
+        "num_records": task.records,
+        "timeout_ms": request.shared.timeout,
+    }
     data = json_results.share_consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
     failures = run.stopped.lines if isinstance(run.stopped, Failure) else ()
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0

@@ -6,7 +6,7 @@ Kafka's tool, it exits with 1 if a failure ends the run.
 
 from collections.abc import Collection, Mapping, Sequence
 from itertools import groupby
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -33,6 +33,26 @@ EXAMPLES = """
     kcli verifiable-consumer --topic numbers --group-id check --verbose > read.json      # until Ctrl-C
     kcli verifiable-consumer --topic numbers --group-id check --group-protocol consumer
 """
+
+
+class VerifiableConsumerRequest(NamedTuple):
+    """The options of `kcli verifiable-consumer`."""
+
+    topic: str
+    group_id: str
+    bootstrap_server: str | None
+    group_protocol: str
+    group_remote_assignor: str | None
+    group_instance_id: str | None
+    max_messages: int
+    session_timeout: int | None
+    verbose: bool
+    enable_autocommit: bool
+    close_timeout: int
+    reset_policy: str
+    assignment_strategy: str
+    command_config: str | None
+    consumer_config: str | None
 
 
 def check_options(given: Given) -> None:
@@ -74,48 +94,49 @@ def check_options(given: Given) -> None:
 )
 @click.option("--command-config", metavar="FILE", help="A file of consumer settings; options take precedence.")
 @click.option("--consumer.config", "consumer_config", metavar="FILE", help="Deprecated: --command-config.")
-def command(**given: Any) -> int:
+@options.gathered(request=VerifiableConsumerRequest)
+def command(request: VerifiableConsumerRequest) -> int:
     """Read as a member of a group, and report it as JSON."""
-    if given["close_timeout"] < 0:  # Kafka's tool never ends then
+    if request.close_timeout < 0:  # Kafka's tool never ends then
         raise Usage("The timeout cannot be negative.", "--close-timeout is a number of milliseconds, 0 or more.")
-    connection = options.connect_to(given["bootstrap_server"], given["command_config"] or given["consumer_config"])
-    settings = _settings(given, connection.settings)
+    connection = options.connect_to(request.bootstrap_server, request.command_config or request.consumer_config)
+    settings = _settings(request, connection.settings)
     connection = connection._replace(settings=settings)
-    group = GroupSettings.of(settings, given["group_id"])
-    if not given["enable_autocommit"]:  # each poll is committed after its lines were written
+    group = GroupSettings.of(settings, request.group_id)
+    if not request.enable_autocommit:  # each poll is committed after its lines were written
         group = group._replace(auto_commit=True, commit_ms=int(FOREVER_MS))
-    return _GroupRun(given, FetchSettings.of(settings), group).run(connection)
+    return _GroupRun(request, FetchSettings.of(settings), group).run(connection)
 
 
-def _settings(given: Mapping[str, Any], file_settings: Mapping[str, str]) -> dict[str, str]:
-    settings = {"client.id": f"consumer-{given['group_id']}-{given['group_instance_id'] or 1}"}
+def _settings(request: VerifiableConsumerRequest, file_settings: Mapping[str, str]) -> dict[str, str]:
+    settings = {"client.id": f"consumer-{request.group_id}-{request.group_instance_id or 1}"}
     settings |= file_settings
     typed = {
-        "group.protocol": given["group_protocol"],
-        "group.instance.id": given["group_instance_id"],
-        "auto.offset.reset": given["reset_policy"],
-        "enable.auto.commit": "true" if given["enable_autocommit"] else "false",
-        "session.timeout.ms": given["session_timeout"],  # which the consumer protocol refuses
+        "group.protocol": request.group_protocol,
+        "group.instance.id": request.group_instance_id,
+        "auto.offset.reset": request.reset_policy,
+        "enable.auto.commit": "true" if request.enable_autocommit else "false",
+        "session.timeout.ms": request.session_timeout,  # which the consumer protocol refuses
     }
-    if given["group_protocol"].lower() == CONSUMER:
-        typed["group.remote.assignor"] = given["group_remote_assignor"]
+    if request.group_protocol.lower() == CONSUMER:
+        typed["group.remote.assignor"] = request.group_remote_assignor
     else:
-        typed["partition.assignment.strategy"] = given["assignment_strategy"]
+        typed["partition.assignment.strategy"] = request.assignment_strategy
     return settings | {name: str(value) for name, value in typed.items() if value is not None}
 
 
 class _GroupRun(VerifiableRun, GroupListener):
     """Reports polls. Their records are marked as read after all lines about them were written."""
 
-    def __init__(self, given: Mapping[str, Any], fetch: FetchSettings, group: GroupSettings) -> None:
+    def __init__(self, request: VerifiableConsumerRequest, fetch: FetchSettings, group: GroupSettings) -> None:
         super().__init__()
-        self._topic = given["topic"]
+        self._topic = request.topic
         self._fetch = fetch
         self._group = group
-        self._max_records = given["max_messages"]
-        self._verbose = given["verbose"]
-        self._commits = not given["enable_autocommit"]
-        self._close_ms = max(given["close_timeout"], LEAST_CLOSE_MS)
+        self._max_records = request.max_messages
+        self._verbose = request.verbose
+        self._commits = not request.enable_autocommit
+        self._close_ms = max(request.close_timeout, LEAST_CLOSE_MS)
         self._consumed = 0
         self._read_partitions: set[TopicPartition] = set()
         self._member: GroupReader | None = None

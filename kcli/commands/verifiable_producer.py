@@ -4,9 +4,8 @@ A program that reads the lines can check that no acknowledged record is lost. Th
 tool, it exits with 1 if a record could not be sent.
 """
 
-from collections.abc import Mapping
 from itertools import count
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -38,6 +37,21 @@ EXAMPLES = """
 """
 
 
+class VerifiableProducerRequest(NamedTuple):
+    """The options of `kcli verifiable-producer`."""
+
+    topic: str
+    bootstrap_server: str | None
+    max_messages: int
+    throughput: int
+    acks: str
+    message_create_time: int
+    value_prefix: int | None
+    repeating_keys: int | None
+    command_config: str | None
+    producer_config: str | None
+
+
 def check_options(given: Given) -> None:
     argparse4j.check_config(given, "producer.config")
 
@@ -65,29 +79,30 @@ def check_options(given: Given) -> None:
 @click.option("--repeating-keys", type=INT, metavar="N", help="Repeat the keys 0 to N-1. Default: no keys.")
 @click.option("--command-config", metavar="FILE", help="A file of producer settings, which take precedence.")
 @click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
-def command(**given: Any) -> int:
+@options.gathered(request=VerifiableProducerRequest)
+def command(request: VerifiableProducerRequest) -> int:
     """Write rising numbers, and report each as JSON."""
-    if given["throughput"] == 0:
+    if request.throughput == 0:
         raise Usage("--throughput 0 would send nothing, ever. Use -1 for no limit.")
-    if (first_ms := given["message_create_time"]) > 0 and (doubt := doubtful_number(first_ms)):
+    if (first_ms := request.message_create_time) > 0 and (doubt := doubtful_number(first_ms)):
         warn(f"Warning: --message-create-time {doubt.message}")
-    config = given["command_config"] or given["producer_config"]
+    config = request.command_config or request.producer_config
     in_file = config is not None and bool(properties.load(config).get("bootstrap.servers"))
-    connection = options.connect_to(None if in_file else given["bootstrap_server"], config)
-    settings = {"client.id": CLIENT_ID, "acks": given["acks"], "retries": "0"} | dict(connection.settings)
+    connection = options.connect_to(None if in_file else request.bootstrap_server, config)
+    settings = {"client.id": CLIENT_ID, "acks": request.acks, "retries": "0"} | dict(connection.settings)
     connection = connection._replace(settings=settings)
-    return _ProducerRun(given, ProducerSettings.of(settings)).run(connection)
+    return _ProducerRun(request, ProducerSettings.of(settings)).run(connection)
 
 
 class _ProducerRun:
-    def __init__(self, given: Mapping[str, Any], settings: ProducerSettings) -> None:
-        self._topic = given["topic"]
+    def __init__(self, request: VerifiableProducerRequest, settings: ProducerSettings) -> None:
+        self._topic = request.topic
         self._settings = settings
-        self._max_records = given["max_messages"]
-        self._throughput = given["throughput"]
-        self._prefix = "" if given["value_prefix"] is None else f"{given['value_prefix']}."
-        self._keys = given["repeating_keys"]
-        self._create_ms = given["message_create_time"]
+        self._max_records = request.max_messages
+        self._throughput = request.throughput
+        self._prefix = "" if request.value_prefix is None else f"{request.value_prefix}."
+        self._keys = request.repeating_keys
+        self._create_ms = request.message_create_time
         self._sent = self._acknowledged = 0
         self._lines: list[bytes] = []
 

@@ -4,8 +4,8 @@ The fields are those of bin/kafka-verifiable-share-consumer.sh. Records are acce
 written. Unlike Kafka's tool, it exits with 1 if a failure ends the run.
 """
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
+from typing import NamedTuple
 
 import click
 
@@ -32,6 +32,20 @@ EXAMPLES = """
     kcli verifiable-share-consumer --topic numbers --group-id check --verbose > read.json      # until Ctrl-C
     kcli verifiable-share-consumer --topic n --group-id check --acknowledgement-mode sync --ack-pattern accept,reject
 """
+
+
+class VerifiableShareRequest(NamedTuple):
+    """The options of `kcli verifiable-share-consumer`."""
+
+    topic: str
+    group_id: str
+    bootstrap_server: str | None
+    max_messages: int
+    verbose: bool
+    acknowledgement_mode: str
+    ack_pattern: str
+    offset_reset_strategy: str
+    command_config: str | None
 
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES, bare_help=True)
@@ -65,13 +79,14 @@ EXAMPLES = """
     help="Where the group starts: earliest or latest. This changes the group's setting permanently.",
 )
 @click.option("--command-config", metavar="FILE", help="A file of consumer settings; options take precedence.")
-def command(**given: Any) -> int:
+@options.gathered(request=VerifiableShareRequest)
+def command(request: VerifiableShareRequest) -> int:
     """Read as a member of a share group, and report it as JSON."""
-    mode = given["acknowledgement_mode"]
+    mode = request.acknowledgement_mode
     if mode.lower() not in MODES:
         tool = "org.apache.kafka.tools.VerifiableShareConsumer.AcknowledgementMode"
         raise Failure(f"No enum constant {tool}.{mode.upper()}", f"Choose from {', '.join(MODES)}.")
-    pattern = read_pattern(given["ack_pattern"])
+    pattern = read_pattern(request.ack_pattern)
     if pattern and mode.lower() == AUTO:
         raise Usage("--ack-pattern requires --acknowledgement-mode to be 'sync' or 'async', not 'auto'")
     if pattern and set(pattern) == {RENEW}:
@@ -79,10 +94,10 @@ def command(**given: Any) -> int:
             "--ack-pattern must contain at least one non-RENEW type; a pattern of only 'renew' would re-deliver every "
             "record indefinitely without ever resolving it"
         )
-    connection = options.connect_to(given["bootstrap_server"], given["command_config"])
-    settings = {"client.id": f"consumer-{given['group_id']}-1"} | dict(connection.settings)
+    connection = options.connect_to(request.bootstrap_server, request.command_config)
+    settings = {"client.id": f"consumer-{request.group_id}-1"} | dict(connection.settings)
     connection = connection._replace(settings=settings)
-    return _ShareRun(given, mode.lower(), pattern, ShareSettings.of(settings, given["group_id"])).run(connection)
+    return _ShareRun(request, mode.lower(), pattern, ShareSettings.of(settings, request.group_id)).run(connection)
 
 
 def read_pattern(text: str) -> list[int]:
@@ -98,12 +113,14 @@ def read_pattern(text: str) -> list[int]:
 class _ShareRun(VerifiableRun):
     """Reports and acknowledges records, up to the limit of acknowledged ones."""
 
-    def __init__(self, given: Mapping[str, Any], mode: str, pattern: Sequence[int], settings: ShareSettings) -> None:
+    def __init__(
+        self, request: VerifiableShareRequest, mode: str, pattern: Sequence[int], settings: ShareSettings
+    ) -> None:
         super().__init__()
-        self._topic = given["topic"]
-        self._verbose = given["verbose"]
-        self._max_records = given["max_messages"]
-        self._offset_reset = given["offset_reset_strategy"].lower()
+        self._topic = request.topic
+        self._verbose = request.verbose
+        self._max_records = request.max_messages
+        self._offset_reset = request.offset_reset_strategy.lower()
         self._mode = mode
         self._pattern = pattern
         self._next_steps: dict[tuple[TopicPartition, int], int] = {}  # where in the pattern renewed records go on

@@ -87,7 +87,7 @@ def machine_data() -> dict[str, Any]:
     }
 
 
-def latency_result(run: LatencyResult, options: Mapping[str, Any], client: Mapping[str, str]) -> dict[str, Any]:
+def latency_result(run: LatencyResult, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
     """The result of e2e-latency."""
     return {
         **machine_data(),
@@ -99,8 +99,8 @@ def latency_result(run: LatencyResult, options: Mapping[str, Any], client: Mappi
     }
 
 
-def producer_result(run: ProducerResult, options: Mapping[str, Any], client: Mapping[str, str]) -> dict[str, Any]:
-    """The JSON result of a run with these options, whose producer had the settings `client`."""
+def producer_result(run: ProducerResult, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
+    """The result of producer-perf-test, with the options of the run and the settings of its `client`."""
     stats = run.stats
     return {
         "tool": "producer-perf-test",
@@ -122,8 +122,8 @@ def producer_result(run: ProducerResult, options: Mapping[str, Any], client: Map
     }
 
 
-def consumer_result(run: ConsumerResult, options: Mapping[str, Any], client: Mapping[str, str]) -> dict[str, Any]:
-    """The JSON result of a run with these options, whose consumer had the settings `client`."""
+def consumer_result(run: ConsumerResult, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
+    """The result of consumer-perf-test, with the options of the run and the settings of its `client`."""
     return {
         "tool": "consumer-perf-test",
         **machine_data(),
@@ -139,9 +139,9 @@ def consumer_result(run: ConsumerResult, options: Mapping[str, Any], client: Map
 
 
 def share_consumer_result(
-    run: ShareConsumersResult, options: Mapping[str, Any], client: Mapping[str, str]
+    run: ShareConsumersResult, options: Mapping[str, object], client: Mapping[str, str]
 ) -> dict[str, Any]:
-    """The JSON result of a run with these options, whose consumers had the settings `client`."""
+    """The result of share-consumer-perf-test, with the options of the run and the settings of its `client`."""
     records, size = (
         sum(consumer.records for consumer in run.consumers),
         sum(consumer.bytes for consumer in run.consumers),

@@ -1,7 +1,7 @@
 """What consumer-perf-test and share-consumer-perf-test share: options, usage rules, parts of the report."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -27,6 +27,25 @@ client = together(
     ),
     click.option("--consumer.config", "consumer_config", metavar="FILE", help="Deprecated: --command-config."),
 )
+
+
+class ConsumerOptions(NamedTuple):
+    """The options that both tools have, except for --topic."""
+
+    bootstrap_server: str | None
+    num_records: int | None
+    messages: int | None
+    fetch_size: int | None
+    socket_buffer_size: int | None
+    command_property: tuple[str, ...]
+    command_config: str | None
+    consumer_config: str | None
+    print_metrics: bool
+    show_detailed_stats: bool
+    reporting_interval: int
+    hide_header: bool
+    date_format: str
+    timeout: int
 
 
 def reporting_options(metrics: str, details: str) -> Decorator:
@@ -73,32 +92,32 @@ def check_records(given: Given) -> None:
 def warn_of_old_names(given: Given) -> None:
     """Report old names of options. Raises Usage: the new one was given, too."""
     given.forbid("consumer.config", "command-config")
-    is_data = given.values("output")[-1:] not in ([], ["text"])  # then notices go to standard error
+    # If the output is data, notices go to standard error.
+    is_data = given.values("output")[-1:] not in ([], ["text"])
     for old, new in {"messages": "num-records", "consumer.config": "command-config"}.items():
         if given.has(old):
             click.echo(f"Warning: --{old} is deprecated. Use --{new} instead.", err=is_data)
 
 
-def check_numbers(given: Mapping[str, Any]) -> None:
+def check_numbers(shared: ConsumerOptions) -> None:
     """Raise Usage for a number that makes no sense."""
-    if given["reporting_interval"] <= 0:
+    if shared.reporting_interval <= 0:
         raise Usage("Reporting interval must be greater than 0.")
-    if given["timeout"] < 0:
+    if shared.timeout < 0:
         raise Usage("--timeout is a number of milliseconds, 0 at least.")
-    if given["fetch_size"] is not None and given["fetch_size"] <= 0:
+    if shared.fetch_size is not None and shared.fetch_size <= 0:
         raise Usage("--fetch-size should be greater than zero.")
 
 
-def record_count(given: Mapping[str, Any]) -> int:
+def record_count(shared: ConsumerOptions) -> int:
     """How many records are to be read."""
-    count: int = given["num_records"] if given["num_records"] is not None else given["messages"]
-    return count
+    return shared.num_records or shared.messages or 0
 
 
-def connect_to(given: Mapping[str, Any]) -> Connection:
+def connect_to(shared: ConsumerOptions) -> Connection:
     """The connection that the options name. Raises Setup."""
-    config = given["command_config"] or given["consumer_config"]
-    return options.connect_to(given["bootstrap_server"], config, given["command_property"])
+    config = shared.command_config or shared.consumer_config
+    return options.connect_to(shared.bootstrap_server, config, shared.command_property)
 
 
 def with_buffer_size(settings: Mapping[str, str], size: int | None) -> dict[str, str]:

@@ -6,7 +6,7 @@ N records, ranges of times and offsets, filters by key, header and text; keys an
 
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -28,6 +28,8 @@ from kcli.commands.console_consumer.reader import ReadTask
 from kcli.errors import Setup, Usage
 from kcli.records.consoles import formatter_options
 from kcli.records.consoles import options as shared
+from kcli.records.consoles.format_options import FormatOptions
+from kcli.records.consoles.options import PrintingOptions
 from kcli.records.plan import console as plan
 from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges import options as range_options
@@ -52,10 +54,40 @@ DEPRECATED = {
     "consumer-property": "command-property",
     "consumer.config": "command-config",
 }
-# Options that need a reader without a group.
-BEFORE_THE_GROUP = ("offset", "since", "until", "from_offset", "until_offset")
-NUMBER_FORMATS, TEXT_FORMATS = ("int", "long", "double"), (None, "auto", "text", "bytes", "uuid")  # of keys
+# The formats of keys whose bytes follow from --key.
+NUMBER_FORMATS, TEXT_FORMATS = ("int", "long", "double"), (None, "auto", "text", "bytes", "uuid")
 GROUP_ADVICE = "A group starts at its committed offsets, and reads on without an end."
+
+
+class ConsumerRequest(NamedTuple):
+    """The options of `kcli console-consumer`."""
+
+    topic: str | None
+    include: str | None
+    partition: int | None
+    group: str | None
+    offset: str | None
+    from_beginning: bool
+    since: str | None
+    until: str | None
+    from_offset: int | None
+    until_offset: int | None
+    isolation_level: str | None
+    key: str | None
+    key_regex: str | None
+    grep: tuple[str, ...]
+    ignore_case: bool
+    header: tuple[str, ...]
+    skip_message_on_error: bool
+    bootstrap_server: str | None
+    command_property: tuple[str, ...]
+    consumer_property: tuple[str, ...]
+    command_config: str | None
+    consumer_config: str | None
+    max_messages: int | None
+    timeout_ms: int | None
+    enable_systest_events: bool
+    printing: PrintingOptions
 
 
 def check_options(given: Given) -> None:
@@ -84,7 +116,7 @@ def check_options(given: Given) -> None:
 
 
 def _check_offsets(first: int | None, end: int | None) -> None:
-    """Check that --from-offset and --until-offset are a range. Raises Setup."""
+    """Raise Setup unless --from-offset and --until-offset make a range."""
     for option, offset in (("--from-offset", first), ("--until-offset", end)):
         if offset is not None and offset < 0:
             raise Setup(f"{option} {offset} is not an offset", f"For the last records: --offset {offset}")
@@ -92,15 +124,22 @@ def _check_offsets(first: int | None, end: int | None) -> None:
         raise Setup(f"--from-offset {first} is not before --until-offset {end}", "No record can be between them.")
 
 
-def _group(given: Mapping[str, Any]) -> str | None:
+def _group(request: ConsumerRequest) -> str | None:
     """The group to join, if any. Raises Usage: options contradict each other."""
-    pairs = (*given["consumer_property"], *given["command_property"])
-    group = shared.group_id(given["group"], given["consumer_config"] or given["command_config"], pairs)
-    if group is not None and given["partition"] is not None:
+    pairs = (*request.consumer_property, *request.command_property)
+    group = shared.group_id(request.group, request.consumer_config or request.command_config, pairs)
+    if group is not None and request.partition is not None:
         raise Usage("Options group and partition cannot be specified together.")
-    for option in BEFORE_THE_GROUP:
-        if group is not None and given[option] is not None:
-            raise Usage(f"Options group and {option.replace('_', '-')} cannot be specified together.", GROUP_ADVICE)
+    bounds = {
+        "offset": request.offset,
+        "since": request.since,
+        "until": request.until,
+        "from-offset": request.from_offset,
+        "until-offset": request.until_offset,
+    }
+    for option, bound in bounds.items():
+        if group is not None and bound is not None:
+            raise Usage(f"Options group and {option} cannot be specified together.", GROUP_ADVICE)
     return group
 
 
@@ -150,17 +189,18 @@ def _group(given: Mapping[str, Any]) -> str | None:
 @shared.client
 @click.option("--consumer.config", "consumer_config", metavar="FILE", help="Deprecated: --command-config.")
 @click.option("--enable-systest-events", is_flag=True, help="Print shutdown_complete at the end.")
-def command(**given: Any) -> int:
+@options.gathered(formats=FormatOptions, printing=PrintingOptions, request=ConsumerRequest)
+def command(request: ConsumerRequest) -> int:
     """Print the records of a topic."""
-    _check_offsets(given["from_offset"], given["until_offset"])
-    group = _group(given)
+    _check_offsets(request.from_offset, request.until_offset)
+    group = _group(request)
     connection = options.connect_to(
-        given["bootstrap_server"],
-        given["command_config"] or given["consumer_config"],
-        (*given["command_property"], *given["consumer_property"]),
+        request.bootstrap_server,
+        request.command_config or request.consumer_config,
+        (*request.command_property, *request.consumer_property),
     )
-    connection = connection._replace(settings=_settings(connection.settings, given))
-    return _run(_task(given, connection, group), connection)
+    connection = connection._replace(settings=_settings(connection.settings, request))
+    return _run(_task(request, connection, group), connection)
 
 
 def _run(task: ReadTask, connection: Connection) -> int:
@@ -186,88 +226,93 @@ def _run(task: ReadTask, connection: Connection) -> int:
         return stopped.exit_code
 
 
-def _task(given: Mapping[str, Any], connection: Connection, group: str | None) -> ReadTask:
+def _task(request: ConsumerRequest, connection: Connection, group: str | None) -> ReadTask:
     settings = FetchSettings.of(connection.settings)
     flag = TypedSettings(connection.settings).flag
     selection = TopicSelection(
-        given["topic"],
-        _expression(given["include"]) if given["include"] is not None else None,
-        given["partition"],
+        request.topic,
+        _expression(request.include) if request.include is not None else None,
+        request.partition,
         internal=not flag("exclude.internal.topics", True),
         create=flag("allow.auto.create.topics", False),
     )
-    max_records, timeout_ms = shared.limits(given)
-    until, until_end = given["until"], given["until"] is not None or given["until_offset"] is not None
-    formatter = formatter_options.create_formatter(given, connection)
-    conditions = (given["key"], given["key_regex"], given["grep"], given["header"])
+    max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
+    until, until_end = request.until, request.until is not None or request.until_offset is not None
+    starts_at_time = (request.offset or "").startswith("@")
+    formatter = formatter_options.create_formatter(
+        request.printing, connection, request.topic, starts_at_time=starts_at_time
+    )
+    conditions = (request.key, request.key_regex, request.grep, request.header)
     return ReadTask(
         selection,
         settings,
         ReadRange(
-            _start(given, settings),
+            _start(request, settings),
             until_end=until_end,
             until_time=None if until is None or until.strip().lower() == plan.LATEST else until,
-            until_offset=given["until_offset"],
+            until_offset=request.until_offset,
             committed=settings.committed,
-            key=_key_bytes(given),
+            key=_key_bytes(request),
         ),
         formatter,
-        record_filter(*conditions, ignore_case=given["ignore_case"], decoder=formatter.decoder),
+        record_filter(*conditions, ignore_case=request.ignore_case, decoder=formatter.decoder),
         max_records,
         timeout_ms,
-        skip=given["skip_message_on_error"],
+        skip=request.skip_message_on_error,
         until_end=until_end,
-        systest=given["enable_systest_events"],
+        systest=request.enable_systest_events,
         group=None if group is None else GroupSettings.of(connection.settings, group),
     )
 
 
-def _key_bytes(given: Mapping[str, Any]) -> bytes | None:
+def _key_bytes(request: ConsumerRequest) -> bytes | None:
     """The bytes of --key, by which a producer chooses the partition. None: they are not known."""
-    typed: str | None = given["key"]
-    if typed is None or given["key_schema"] is not None:
+    typed, named = request.key, request.printing.formats
+    if typed is None or named.key_schema is not None:
         return None
-    if given["key_format"] not in NUMBER_FORMATS:
-        return typed.encode() if given["key_format"] in TEXT_FORMATS else None
+    if named.key_format is None or named.key_format not in NUMBER_FORMATS:
+        return typed.encode() if named.key_format in TEXT_FORMATS else None
     from kcli.records.serialization.encoder import format_encoder
 
-    encoder = format_encoder(Format(given["key_format"]))
+    encoder = format_encoder(Format(named.key_format))
     try:
         return encoder.encode_text(typed.encode()) if encoder else None
     except InvalidValue as error:
         raise Setup(error.describe("--key")) from error
 
 
-def _settings(settings: Mapping[str, str], given: Mapping[str, Any]) -> dict[str, str]:
+def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str, str]:
     merged = {"client.id": CLIENT_ID} | dict(settings)
-    if given["isolation_level"] is not None:
-        merged["isolation.level"] = given["isolation_level"]
+    if request.isolation_level is not None:
+        merged["isolation.level"] = request.isolation_level
     reset = merged.get("auto.offset.reset")
-    if given["from_beginning"] and reset not in (None, "earliest"):
+    if request.from_beginning and reset not in (None, "earliest"):
         raise Setup(
             f"Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}', please remove one option"
         )
-    if given["from_beginning"]:
+    if request.from_beginning:
         merged["auto.offset.reset"] = "earliest"
-    if given["since"] is not None or given["from_offset"] is not None or (given["offset"] or "").startswith(("@", "-")):
-        merged.setdefault("auto.offset.reset", "earliest")  # after records were deleted, the rest is still read
+    if request.since is not None or request.from_offset is not None or (request.offset or "").startswith(("@", "-")):
+        # After records were deleted, the rest is still read.
+        merged.setdefault("auto.offset.reset", "earliest")
     return merged
 
 
-def _start(given: Mapping[str, Any], settings: FetchSettings) -> plan.StartOffset:
-    if given["since"] is not None:
-        word = given["since"].strip().lower()
+def _start(request: ConsumerRequest, settings: FetchSettings) -> plan.StartOffset:
+    if request.since is not None:
+        word = request.since.strip().lower()
         return (
             plan.StartOffset(word=word)
             if word in (plan.EARLIEST, plan.LATEST)
-            else plan.StartOffset(when=given["since"])
+            else plan.StartOffset(when=request.since)
         )
-    if given["offset"] is not None:
-        return plan.parse_start_offset(given["offset"])
-    if given["from_offset"] is not None or given["until_offset"] is not None:
-        return plan.StartOffset(at_least=given["from_offset"] or 0)
-    if given["partition"] is not None:  # then Kafka's tool ignores auto.offset.reset
-        return plan.StartOffset(word=plan.EARLIEST if given["from_beginning"] else plan.LATEST)
+    if request.offset is not None:
+        return plan.parse_start_offset(request.offset)
+    if request.from_offset is not None or request.until_offset is not None:
+        return plan.StartOffset(at_least=request.from_offset or 0)
+    if request.partition is not None:
+        # With a partition, Kafka's tool ignores auto.offset.reset.
+        return plan.StartOffset(word=plan.EARLIEST if request.from_beginning else plan.LATEST)
     return plan.StartOffset(word=plan.LATEST if settings.reset == "none" else settings.reset)
 
 

@@ -6,7 +6,7 @@ are one transaction: they become visible together, or never.
 """
 
 from collections.abc import Collection, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
@@ -18,6 +18,7 @@ from kcli.command_line.options import INT, LONG, Given
 from kcli.commands.console_producer.sender import LineSender
 from kcli.errors import Setup, Usage
 from kcli.records.consoles import format_options
+from kcli.records.consoles.format_options import FormatOptions
 from kcli.records.plan import console as plan
 from kcli.report import Report
 
@@ -35,27 +36,52 @@ EXAMPLES = """
     kcli console-producer --topic events --reader-property parse.headers=true   # h1:v1,h2:v2<TAB>value
     kcli console-producer --topic orders --command-property transactional.id=load < orders.txt   # all or nothing
 """
-ENCODING_OPTIONS = ("schema", "key_format", "key_schema", "key_type", "value_format", "value_schema", "value_type")
-# option: (producer setting, Kafka's default for this tool)
-SETTINGS = {
-    "batch_size": ("batch.size", 16384),
-    "message_send_max_retries": ("retries", 3),
-    "retry_backoff_ms": ("retry.backoff.ms", 100),
-    "timeout": ("linger.ms", 1000),
-    "request_required_acks": ("acks", "-1"),
-    "request_timeout_ms": ("request.timeout.ms", 1500),
-    "metadata_expiry_ms": ("metadata.max.age.ms", 300000),
-    "max_block_ms": ("max.block.ms", 60000),
-    "max_memory_bytes": ("buffer.memory", 33554432),
-    "socket_buffer_size": ("send.buffer.bytes", -1),  # Kafka's 102400 would only slow it down
-    "compression_codec": ("compression.type", "none"),
-}
 DEPRECATED = {
     "property": "reader-property",
     "producer-property": "command-property",
     "producer.config": "command-config",
     "max-partition-memory-bytes": "batch-size",
 }
+
+
+class TuningOptions(NamedTuple):
+    """The options that stand for settings of the producer."""
+
+    batch_size: int | None
+    max_partition_memory_bytes: int | None
+    message_send_max_retries: int | None
+    retry_backoff_ms: int | None
+    timeout: int | None
+    request_required_acks: str | None
+    request_timeout_ms: int | None
+    metadata_expiry_ms: int | None
+    max_block_ms: int | None
+    max_memory_bytes: int | None
+    socket_buffer_size: int | None
+    compression_codec: str | None
+
+
+class ProducerRequest(NamedTuple):
+    """The options of `kcli console-producer`."""
+
+    topic: str
+    bootstrap_server: str | None
+    sync: bool
+    input: str
+    ignore_partitions: bool
+    schema: str | None
+    skip_message_on_error: bool
+    print_offsets: bool
+    line_reader: str
+    reader_config: str | None
+    reader_property: tuple[str, ...]
+    old_property: tuple[str, ...]
+    command_config: str | None
+    producer_config: str | None
+    command_property: tuple[str, ...]
+    producer_property: tuple[str, ...]
+    formats: FormatOptions
+    tuning: TuningOptions
 
 
 def check_options(given: Given) -> None:
@@ -66,7 +92,8 @@ def check_options(given: Given) -> None:
             raise Usage(f"Options --{new} and --{old} cannot be specified together.")
     if given.has("ignore-partitions") and given.values("input")[-1:] != ["json"]:
         raise Usage("--ignore-partitions goes with --input json")
-    is_data = given.values("output")[-1:] not in ([], ["text"])  # then notices go to standard error
+    # If the output is data, notices go to standard error.
+    is_data = given.values("output")[-1:] not in ([], ["text"])
     for old, new in DEPRECATED.items():
         if given.has(old):
             until = "in a future version" if new != "batch-size" else "in Apache Kafka 5.0"
@@ -152,50 +179,49 @@ def check_options(given: Given) -> None:
 @click.option("--producer-property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --command-property.")
 @click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
 @options.output
-def command(
-    topic: str, sync: bool, line_reader: str, reader_config: str | None, reader_property: tuple[str, ...], **given: Any
-) -> Report:
+@options.gathered(formats=FormatOptions, tuning=TuningOptions, request=ProducerRequest)
+def command(request: ProducerRequest) -> Report:
     """Write lines of standard input to a topic."""
-    if line_reader not in (*LINE_READERS, *confluent_scripts.READERS):
-        raise Setup(line_reader, f"Choose from {', '.join((LINE_READERS[0], *confluent_scripts.READERS))}.")
+    if request.line_reader not in (*LINE_READERS, *confluent_scripts.READERS):
+        raise Setup(request.line_reader, f"Choose from {', '.join((LINE_READERS[0], *confluent_scripts.READERS))}.")
     connection = options.connect_to(
-        given["bootstrap_server"],
-        given["command_config"] or given["producer_config"],
-        (*given["command_property"], *given["producer_property"]),
+        request.bootstrap_server,
+        request.command_config or request.producer_config,
+        (*request.command_property, *request.producer_property),
     )
-    connection = connection._replace(settings=_settings(connection.settings, given))
+    connection = connection._replace(settings=_settings(connection.settings, request.tuning))
     settings = ProducerSettings.of(connection.settings, transactions=True)
-    texts = (properties.load(reader_config) if reader_config else {}) | {"topic": topic}
-    texts |= properties.parse_pairs((*reader_property, *given["old_property"]))
-    encoders = _encoders(given, line_reader, texts, format_options.take_registry_settings(connection, texts))
+    texts = (properties.load(request.reader_config) if request.reader_config else {}) | {"topic": request.topic}
+    texts |= properties.parse_pairs((*request.reader_property, *request.old_property))
+    encoders = _encoders(request, texts, format_options.take_registry_settings(connection, texts))
     sender = LineSender(
         texts["topic"],
-        _parser(given, texts, encoders),
-        sync,
-        skips_invalid=given["skip_message_on_error"],
-        prints_offsets=given["print_offsets"],
+        _parser(request, texts, encoders),
+        request.sync,
+        skips_invalid=request.skip_message_on_error,
+        prints_offsets=request.print_offsets,
         reports_json=click.get_current_context().params["output"] == "json",
     )
     return sender.run(connection, settings)
 
 
-def _encoders(
-    given: Mapping[str, Any], line_reader: str, texts: Mapping[str, str], connection: Connection
-) -> "Mapping[str, Encoder]":
+def _encoders(request: ProducerRequest, texts: Mapping[str, str], connection: Connection) -> "Mapping[str, Encoder]":
     """The encoders of keys and values; warns of properties without effect. Raises Failure."""
-    if line_reader in confluent_scripts.READERS:
+    if request.line_reader in confluent_scripts.READERS:
         from kcli.commands.console_producer import confluent_reader
         from kcli.records.registry import discovery
 
         _warn_of_properties(texts, (*PROPERTIES, *confluent_reader.PROPERTIES, *confluent_reader.UNSUPPORTED))
         registry = discovery.require_registry(format_options.with_confluents_default(connection))
-        return confluent_reader.ConfluentReader(confluent_scripts.READERS[line_reader], texts, registry).encoders()
+        return confluent_reader.ConfluentReader(
+            confluent_scripts.READERS[request.line_reader], texts, registry
+        ).encoders()
     _warn_of_properties(texts, PROPERTIES)
-    if all(given[option] is None for option in ENCODING_OPTIONS):
+    if request.schema is None and all(option is None for option in request.formats):
         return {}
     from kcli.commands.console_producer import encoding  # most runs send bytes
 
-    return encoding.encoders_of(given, texts["topic"], connection)
+    return encoding.encoders_of(request.formats, request.schema, texts["topic"], connection)
 
 
 def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> None:
@@ -203,13 +229,13 @@ def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> Non
         click.echo(complaint, err=True)
 
 
-def _parser(given: Mapping[str, Any], texts: Mapping[str, str], encoders: "Mapping[str, Encoder]") -> plan.LineParser:
+def _parser(request: ProducerRequest, texts: Mapping[str, str], encoders: "Mapping[str, Encoder]") -> plan.LineParser:
     parser: plan.LineParser = plan.RecordParser({"parse.key": str("key" in encoders), **texts})
-    if given["input"] == "json":
+    if request.input == "json":
         from kcli.records.plan.json_records import JsonRecordParser
 
         as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
-        parser = JsonRecordParser(keeps_partitions=not given["ignore_partitions"], encoded=as_json)
+        parser = JsonRecordParser(keeps_partitions=not request.ignore_partitions, encoded=as_json)
     if not encoders:
         return parser
     from kcli.commands.console_producer.encoding import EncodingParser
@@ -217,14 +243,24 @@ def _parser(given: Mapping[str, Any], texts: Mapping[str, str], encoders: "Mappi
     return EncodingParser(parser, encoders)
 
 
-def _settings(settings: Mapping[str, str], given: Mapping[str, Any]) -> dict[str, str]:
+def _settings(settings: Mapping[str, str], tuning: TuningOptions) -> dict[str, str]:
     """Kafka's order: an option on the command line, then the file or a property, then this tool's default."""
     merged = {"client.id": CLIENT_ID} | dict(settings)
-    for option, (name, default) in SETTINGS.items():
-        if given[option] is not None:
-            merged[name] = str(given[option])
-        else:
-            merged.setdefault(name, str(default))
-    if given["max_partition_memory_bytes"] is not None:
-        merged["batch.size"] = str(given["max_partition_memory_bytes"])
+    for name, typed, default in (
+        ("batch.size", tuning.batch_size, 16384),
+        ("retries", tuning.message_send_max_retries, 3),
+        ("retry.backoff.ms", tuning.retry_backoff_ms, 100),
+        ("linger.ms", tuning.timeout, 1000),
+        ("acks", tuning.request_required_acks, "-1"),
+        ("request.timeout.ms", tuning.request_timeout_ms, 1500),
+        ("metadata.max.age.ms", tuning.metadata_expiry_ms, 300000),
+        ("max.block.ms", tuning.max_block_ms, 60000),
+        ("buffer.memory", tuning.max_memory_bytes, 33554432),
+        # Kafka's default of 102400 would only slow it down.
+        ("send.buffer.bytes", tuning.socket_buffer_size, -1),
+        ("compression.type", tuning.compression_codec, "none"),
+    ):
+        merged[name] = merged.get(name, str(default)) if typed is None else str(typed)
+    if tuning.max_partition_memory_bytes is not None:
+        merged["batch.size"] = str(tuning.max_partition_memory_bytes)
     return merged

@@ -3,12 +3,11 @@
 import os
 from collections.abc import Mapping
 from functools import partial
-from typing import Any
 
 from kcli.client.connection import Connection
 from kcli.errors import Failure, Setup, Usage
 from kcli.records.consoles import format_options
-from kcli.records.consoles.format_options import OWN_SUBJECT
+from kcli.records.consoles.format_options import OWN_SUBJECT, FormatOptions
 from kcli.records.plan.console import LineParser, ParsedRecord, PrintedPart
 from kcli.records.plan.json_records import SKIP_ADVICE
 from kcli.records.registry import discovery
@@ -20,7 +19,7 @@ _NOT_PRINTED = PrintedPart(None, has_frame=False, message=None)
 
 
 class EncodingParser:
-    """Encodes the keys and values that another parser finds. encoders: by KEY and VALUE"""
+    """Encodes the keys and values that another parser finds. The keys of `encoders` are KEY and VALUE."""
 
     plain = False
 
@@ -31,7 +30,7 @@ class EncodingParser:
         self._warned, self._warnings = set[str](), list[str]()
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
-        """None: the line is empty. Raises Failure: it is invalid."""
+        """The record of a line, or None if the line is empty. Raises Failure if it is invalid."""
         record = self._parser.parse(line, number) if line.strip() else None
         if record is None:
             return None
@@ -101,21 +100,22 @@ def _original_payload(part: str, printed: PrintedPart, headers: Headers) -> byte
         return None
 
 
-def encoders_of(given: Mapping[str, Any], topic: str, connection: Connection) -> dict[str, Encoder]:
-    """The encoders that the options name, by KEY and VALUE. Raises Failure."""
-    if given["schema"] is not None and given["value_schema"] is not None:
+def encoders_of(named: FormatOptions, schema: str | None, topic: str, connection: Connection) -> dict[str, Encoder]:
+    """The encoders that the options name, by KEY and VALUE. `schema` is the value of --schema. Raises Failure."""
+    if schema is not None and named.value_schema is not None:
         raise Usage("--schema names a schema of the registry, and --value-schema a file", "Leave one of them out.")
-    registered = {KEY: None if _names_file(given) else given["key_schema"], VALUE: given["schema"]}
+    registered = {KEY: None if _names_file(named) else named.key_schema, VALUE: schema}
     encoders = {}
     for part, name in registered.items():
-        if name is not None and given[f"{part}_format"] not in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES):
+        format_name, _, message_type = named.of(part)
+        if name is not None and format_name not in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES):
             raise Usage(f"The schema {name} and --{part}-format each name a format", "Leave one of them out.")
         if name is not None:
-            encoders[part] = _registered_encoder(part, name, given[f"{part}_type"], topic, connection)
+            encoders[part] = _registered_encoder(part, name, message_type, topic, connection)
             continue
-        chosen = format_options.chosen_format(part, given)
+        chosen = format_options.chosen_format(part, named, topic)
         if chosen.subject is not None:
-            raise Usage(f"There is no file {given['value_schema']}", "For a subject of the registry, use --schema.")
+            raise Usage(f"There is no file {named.value_schema}", "For a subject of the registry, use --schema.")
         if chosen.name != formats.AUTOMATIC and chosen.uses_registry:
             options = "--schema SUBJECT, or --value-schema FILE" if part == VALUE else "--key-schema SUBJECT or FILE"
             raise Usage(f"--{part}-format {chosen.name} needs a schema", f"Add {options}.")
@@ -124,11 +124,11 @@ def encoders_of(given: Mapping[str, Any], topic: str, connection: Connection) ->
     return encoders
 
 
-def _names_file(given: Mapping[str, Any]) -> bool:
+def _names_file(named: FormatOptions) -> bool:
     """Whether --key-schema is a file. It may also be a subject, and those of Protobuf imports end in .proto."""
-    name = given["key_schema"] or ""
+    name = named.key_schema or ""
     ending = os.path.splitext(name)[1].lower()
-    is_schema_file = os.path.isfile(name) and (given["key_format"] is not None or ending in formats.BY_FILE_ENDING)
+    is_schema_file = os.path.isfile(name) and (named.key_format is not None or ending in formats.BY_FILE_ENDING)
     return is_schema_file or ending == ".avsc"
 
 

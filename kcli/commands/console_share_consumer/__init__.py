@@ -3,8 +3,7 @@
 A record is acknowledged after its text has been written; records that are not printed are released.
 """
 
-from collections.abc import Mapping
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -17,6 +16,8 @@ from kcli.commands.console_share_consumer import reader
 from kcli.errors import Usage
 from kcli.records.consoles import formatter_options
 from kcli.records.consoles import options as shared
+from kcli.records.consoles.format_options import FormatOptions
+from kcli.records.consoles.options import PrintingOptions
 
 CLIENT_ID = GROUP = "console-share-consumer"
 EXAMPLES = """
@@ -32,6 +33,25 @@ DEPRECATED = {
 }
 
 
+class ShareConsumerRequest(NamedTuple):
+    """The options of `kcli console-share-consumer`."""
+
+    topic: str
+    group: str | None
+    release: bool
+    reject: bool
+    reject_message_on_error: bool
+    bootstrap_server: str | None
+    command_property: tuple[str, ...]
+    consumer_property: tuple[str, ...]
+    command_config: str | None
+    consumer_config: str | None
+    max_messages: int | None
+    timeout_ms: int | None
+    enable_systest_events: bool
+    printing: PrintingOptions
+
+
 def check_options(given: Given) -> None:
     """Kafka's rules of usage, in its order."""
     if not given.has("topic"):
@@ -42,7 +62,8 @@ def check_options(given: Given) -> None:
     for old, new in DEPRECATED.items():
         if given.has(old) and given.has(new):
             raise Usage(f"Options --{old} and --{new} cannot be specified together.")
-    is_json = given.values("output")[-1:] == ["json"]  # then notices go to standard error
+    # If the output is JSON, notices go to standard error.
+    is_json = given.values("output")[-1:] == ["json"]
     for old, new in DEPRECATED.items():
         if given.has(old):
             notice = f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
@@ -71,25 +92,26 @@ def check_options(given: Given) -> None:
 @shared.client
 @click.option("--consumer-config", metavar="FILE", help="Deprecated: --command-config.")
 @click.option("--enable-systest-events", is_flag=True, help="Print shutdown_complete at the end.")
-def command(**given: Any) -> int:
+@options.gathered(formats=FormatOptions, printing=PrintingOptions, request=ShareConsumerRequest)
+def command(request: ShareConsumerRequest) -> int:
     """Print records as a member of a share group."""
-    config = given["command_config"] or given["consumer_config"]
-    pairs = (*given["command_property"], *given["consumer_property"])
-    group = shared.group_id(given["group"], config, pairs, "consumer-config") or GROUP
-    connection = options.connect_to(given["bootstrap_server"], config, pairs)
+    config = request.command_config or request.consumer_config
+    pairs = (*request.command_property, *request.consumer_property)
+    group = shared.group_id(request.group, config, pairs, "consumer-config") or GROUP
+    connection = options.connect_to(request.bootstrap_server, config, pairs)
     connection = connection._replace(settings={"client.id": CLIENT_ID, **connection.settings})
-    return reader.run(_task(given, connection, group), connection)
+    return reader.run(_task(request, connection, group), connection)
 
 
-def _task(given: Mapping[str, Any], connection: Connection, group: str) -> reader.ShareTask:
-    max_records, timeout_ms = shared.limits(given)
+def _task(request: ShareConsumerRequest, connection: Connection, group: str) -> reader.ShareTask:
+    max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
     return reader.ShareTask(
-        given["topic"],
+        request.topic,
         ShareSettings.of(connection.settings, group),
-        formatter_options.create_formatter(given, connection),
-        REJECT if given["reject"] else RELEASE if given["release"] else ACCEPT,
+        formatter_options.create_formatter(request.printing, connection, request.topic),
+        REJECT if request.reject else RELEASE if request.release else ACCEPT,
         max_records,
         timeout_ms,
-        rejects=given["reject_message_on_error"],
-        systest=given["enable_systest_events"],
+        rejects=request.reject_message_on_error,
+        systest=request.enable_systest_events,
     )

@@ -45,11 +45,11 @@ def _parse_sizes(text: str) -> list[int]:
     return [int(item) for item in items]
 
 
-def _check_numbers(given: Mapping[str, int]) -> None:
-    for name, value in given.items():
+def _check_numbers(numbers: Mapping[str, int]) -> None:
+    for name, value in numbers.items():
         if value <= 0:
             raise Usage(f"--{name} should be greater than zero.")
-    if given["record-size"] > payloads.MAX_RECORD_BYTES:
+    if numbers["record-size"] > payloads.MAX_RECORD_BYTES:
         raise Usage(f"--record-size is above {payloads.MAX_RECORD_BYTES}.")
 
 
@@ -74,14 +74,22 @@ def _create_topic(connection: Connection) -> str:
 @click.option("--compressions", default="none", metavar="CODEC,...", help=f"Of {', '.join(CODECS)}. Default: none.")
 @options.connection(opened=False)
 @options.output
-def sweep(connection: Connection, topic: str | None, num_records: int, record_size: int, **given: Any) -> Report:
+def sweep(
+    connection: Connection,
+    topic: str | None,
+    num_records: int,
+    record_size: int,
+    batch_sizes: str,
+    acks: str,
+    compressions: str,
+) -> Report:
     """Measure every combination of batch size, acks and compression, and print a table."""
     _check_numbers({"num-records": num_records, "record-size": record_size})
     combinations = list(
         product(
-            _parse_list(given["compressions"], "compressions", CODECS),
-            _parse_list(given["acks"], "acks", ("0", "1", "all", "-1")),
-            _parse_sizes(given["batch_sizes"]),
+            _parse_list(compressions, "compressions", CODECS),
+            _parse_list(acks, "acks", ("0", "1", "all", "-1")),
+            _parse_sizes(batch_sizes),
         )
     )
     if len(combinations) > MAX_RUNS:
@@ -91,25 +99,28 @@ def sweep(connection: Connection, topic: str | None, num_records: int, record_si
     rows, failures = list[dict[str, Any]](), list[str]()
     stopped: BaseException | None = None
     with stop_on_signals():
-        for number, (codec, acks, size) in enumerate(combinations, 1):
-            options.print_notice(f"{number} of {len(combinations)}: {codec}, acks {acks}, batch.size {size}")
+        for number, (codec, run_acks, size) in enumerate(combinations, 1):
+            options.print_notice(f"{number} of {len(combinations)}: {codec}, acks {run_acks}, batch.size {size}")
             client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
-            client_settings |= {"compression.type": codec, "acks": acks, "batch.size": str(size)}
+            client_settings |= {"compression.type": codec, "acks": run_acks, "batch.size": str(size)}
             settings = ProducerSettings.of(client_settings)
             values = payloads.random_letters(record_size, wide=settings.codec != 0)
             load = ProducerLoad([topic], num_records, values, interval_ms=INTERVAL_MS)
             bar = progress.ProgressBar(num_records, options.print_notice)
-            callbacks: dict[str, Any] = {
-                "on_window": lambda window, first: None,
-                "notice": bar.warn,
-                "on_progress": bar.update,
-            }
-            result = ProducerRun(load, connection._replace(settings=client_settings), settings, **callbacks).run()
+            run = ProducerRun(
+                load,
+                connection._replace(settings=client_settings),
+                settings,
+                on_window=lambda window, first: None,
+                notice=bar.warn,
+                on_progress=bar.update,
+            )
+            result = run.run()
             bar.clear()
             rows.append(
                 {
                     "compression": codec,
-                    "acks": acks,
+                    "acks": run_acks,
                     "batch_size": size,
                     **json_results.rates(result.stats.latencies.records, result.stats.bytes, result.elapsed_ms),
                     "latency_ms": json_results.latency_data(result.stats.latencies),

@@ -1,8 +1,7 @@
 """The options of the console tools that name the formats of keys and values, and the registry of their schemas."""
 
 import os
-from collections.abc import Mapping
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -17,11 +16,25 @@ CONFLUENTS_DEFAULT_URL = "http://localhost:8081"
 OWN_SUBJECT = "topic"
 
 
-def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
-    """Declare the options for formats and schemas.
+class FormatOptions(NamedTuple):
+    """The formats that the user has named for keys and values."""
 
-    `automatic` says what happens without a format; `value_schema` and `key_schema` are the help of these options.
-    """
+    key_format: str | None
+    key_schema: str | None
+    key_type: str | None
+    value_format: str | None
+    value_schema: str | None
+    value_type: str | None
+
+    def of(self, part: str) -> tuple[str | None, str | None, str | None]:
+        """The format, the schema and the Protobuf message of KEY or VALUE."""
+        if part == KEY:
+            return self.key_format, self.key_schema, self.key_type
+        return self.value_format, self.value_schema, self.value_type
+
+
+def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
+    """The options of `FormatOptions`. `automatic` says what happens without a format; the others are help texts."""
     names, others = click.Choice(formats.NAMES), ", ".join(formats.NAMES[1:])
     return together(
         click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),
@@ -33,12 +46,12 @@ def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
     )
 
 
-def chosen_format(part: str, given: Mapping[str, Any]) -> Format:
+def chosen_format(part: str, named: FormatOptions, topic: str | None) -> Format:
     """The format that the options name for keys or values. Raises Usage."""
-    name, file, message_type = (given[f"{part}_{option}"] for option in ("format", "schema", "type"))
+    name, file, message_type = named.of(part)
     if file is not None and name in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES) and _is_subject(file):
         subject, at, version = file.partition("@")
-        own_subject = f"{given['topic']}-{part}" if subject == OWN_SUBJECT and given["topic"] else subject
+        own_subject = f"{topic}-{part}" if subject == OWN_SUBJECT and topic else subject
         return Format(message_type=message_type, subject=f"{own_subject}{at}{version}")
     if file is not None and name in (None, formats.AUTOMATIC):
         name = formats.BY_FILE_ENDING.get(os.path.splitext(file)[1].lower())

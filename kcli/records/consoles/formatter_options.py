@@ -2,7 +2,6 @@
 
 import sys
 from collections.abc import Mapping
-from typing import Any
 
 from kcli.client.connection import Connection, properties
 from kcli.command_line import confluent_scripts
@@ -11,6 +10,8 @@ from kcli.command_line.notices import warn
 from kcli.errors import Failure, Setup
 from kcli.records.consoles import format_options
 from kcli.records.consoles.decoding_formatter import DecodingFormatter, SchemaIds
+from kcli.records.consoles.format_options import FormatOptions
+from kcli.records.consoles.options import PrintingOptions
 from kcli.records.plan import console as plan
 from kcli.records.render import console as render
 from kcli.records.serialization import KEY, VALUE, Notation, formats
@@ -21,19 +22,27 @@ PRINT_IDS, ID_SEPARATOR, PROTO_NAMES = "print.schema.ids", "schema.id.separator"
 KNOWN_PROPERTIES = (*FORMATTER_PROPERTIES, PRINT_IDS, ID_SEPARATOR, PROTO_NAMES)
 
 
-def create_formatter(given: Mapping[str, Any], connection: Connection) -> DecodingFormatter:
-    """The formatter that a console consumer's options ask for. Raises Usage, Setup."""
-    texts = _properties(given)
-    given = {**given, "value_schema": given["schema"] or given["value_schema"]}
+def create_formatter(
+    printing: PrintingOptions, connection: Connection, topic: str | None, *, starts_at_time: bool = False
+) -> DecodingFormatter:
+    """The formatter that the options select. Raises Usage, Setup.
+
+    topic           the one that is read, if it is only one; schemas may be named after it
+    starts_at_time  whether the user has typed a time as --offset
+    """
+    texts = _properties(printing)
+    named = printing.formats._replace(value_schema=printing.schema or printing.formats.value_schema)
     connection = format_options.take_registry_settings(connection, texts)
-    is_confluents = given["formatter"] in confluent_scripts.FORMATTERS
+    is_confluents = printing.formatter in confluent_scripts.FORMATTERS
     notation = Notation.READABLE
     if is_confluents:
         connection = format_options.with_confluents_default(connection)
         notation = Notation.CONFLUENT_PROTO_NAMES if plan.is_true(texts.get(PROTO_NAMES, "")) else Notation.CONFLUENT
-    formatter = _formatter(given, render.DEFAULT if is_confluents else given["formatter"], texts)
+    formatter = _formatter(
+        printing, render.DEFAULT if is_confluents else printing.formatter, texts, starts_at_time=starts_at_time
+    )
     has_deserializers = isinstance(formatter, render.Text)
-    chosen = {part: _format(part, given, texts if has_deserializers else {}) for part in (KEY, VALUE)}
+    chosen = {part: _format(part, named, topic, texts if has_deserializers else {}) for part in (KEY, VALUE)}
     decoder = record_decoder(connection, chosen[KEY], chosen[VALUE], notation=notation, on_outage=_report_outage)
     for part, (name, schema_file, *_) in chosen.items():
         if name in ("avro", "protobuf") and schema_file is None and not decoder.has_registry:
@@ -44,19 +53,19 @@ def create_formatter(given: Mapping[str, Any], connection: Connection) -> Decodi
     return DecodingFormatter(formatter, decoder, schema_ids if prints_ids else None)
 
 
-def _properties(given: Mapping[str, Any]) -> dict[str, str]:
-    texts = properties.load(given["formatter_config"]) if given["formatter_config"] else {}
-    for part in (KEY, VALUE):
-        if given[f"{part}_deserializer"]:
-            texts[f"{part}.deserializer"] = given[f"{part}_deserializer"]
-    texts |= properties.parse_pairs((*given["formatter_property"], *given["old_property"]))
+def _properties(printing: PrintingOptions) -> dict[str, str]:
+    texts = properties.load(printing.formatter_config) if printing.formatter_config else {}
+    for part, deserializer in ((KEY, printing.key_deserializer), (VALUE, printing.value_deserializer)):
+        if deserializer:
+            texts[f"{part}.deserializer"] = deserializer
+    texts |= properties.parse_pairs((*printing.formatter_property, *printing.old_property))
     # Confluent's deserializers do what happens without any.
     return {name: text for name, text in texts.items() if text not in confluent_scripts.DESERIALIZERS}
 
 
-def _format(part: str, given: Mapping[str, Any], texts: Mapping[str, str]) -> Format:
+def _format(part: str, named: FormatOptions, topic: str | None, texts: Mapping[str, str]) -> Format:
     """One of Kafka's deserializers gets the bytes as they are."""
-    chosen = format_options.chosen_format(part, given)
+    chosen = format_options.chosen_format(part, named, topic)
     if not texts.get(f"{part}.deserializer"):
         return chosen
     if chosen.subject is not None or chosen.name not in (formats.AUTOMATIC, formats.BYTES):
@@ -64,15 +73,17 @@ def _format(part: str, given: Mapping[str, Any], texts: Mapping[str, str]) -> Fo
     return Format(formats.BYTES)
 
 
-def _formatter(given: Mapping[str, Any], class_name: str, texts: Mapping[str, str]) -> render.Formatter:
-    if given["output"] == "json":
+def _formatter(
+    printing: PrintingOptions, class_name: str, texts: Mapping[str, str], *, starts_at_time: bool
+) -> render.Formatter:
+    if printing.output == "json":
         return render.Json()
-    if given["format"] is not None:
+    if printing.format is not None:
         from kcli.records.render.record_template import Template  # few runs need it
 
-        return Template(given["format"])
+        return Template(printing.format)
     # A user at a terminal who typed a time gets readable times; programs get what Kafka's tool prints.
-    dates = (given.get("offset") or "").startswith("@") and sys.stdout.isatty()
+    dates = starts_at_time and sys.stdout.isatty()
     formatter = render.formatter(class_name, texts, warn, _read_coordinator, dates=dates)
     if isinstance(formatter, render.Text):
         for complaint in plan.property_warnings("formatter", texts, KNOWN_PROPERTIES):

@@ -1,7 +1,7 @@
 """The options that console-consumer and console-share-consumer share."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
+from typing import NamedTuple
 
 import click
 
@@ -9,6 +9,7 @@ from kcli.client.connection import properties
 from kcli.command_line.options import INT, LONG, Decorator, Given, setting_names, together
 from kcli.errors import Usage
 from kcli.records.consoles import format_options
+from kcli.records.consoles.format_options import FormatOptions
 from kcli.records.render import console as render
 
 FOREVER = 1 << 62
@@ -35,8 +36,27 @@ client = together(
 )
 
 
+class PrintingOptions(NamedTuple):
+    """What `printing_options` declares, and --property."""
+
+    output: str
+    formatter: str
+    formatter_property: tuple[str, ...]
+    old_property: tuple[str, ...]
+    formatter_config: str | None
+    format: str | None
+    key_deserializer: str | None
+    value_deserializer: str | None
+    schema: str | None
+    formats: FormatOptions
+
+
 def printing_options(formatters: str, more: str = "") -> Decorator:
-    """How records are printed. formatters: the help of --formatter; more: properties of only one of the tools"""
+    """The options that say how records are printed.
+
+    formatters  the help of --formatter
+    more        the properties that only this tool has
+    """
     return together(
         click.option(
             "--output",
@@ -82,11 +102,10 @@ def check_output(given: Given) -> None:
         given.forbid("format", "output")
 
 
-def limits(given: Mapping[str, Any]) -> tuple[int, float]:
+def limits(max_messages: int | None, timeout_ms: int | None) -> tuple[int, float]:
     """The maximum number of records, and how many ms may pass without one."""
-    max_records, timeout_ms = given["max_messages"], given["timeout_ms"]
     return (
-        FOREVER if max_records in (None, -1) else max(max_records, 0),
+        FOREVER if max_messages is None or max_messages == -1 else max(max_messages, 0),
         float(FOREVER) if timeout_ms is None or timeout_ms < 0 else timeout_ms,
     )
 
