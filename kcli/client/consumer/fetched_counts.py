@@ -1,15 +1,15 @@
 """Read or count the records of a fetched partition, for performance tools.
 
 With a `receive` function every visible record is created and passed to it, as a consumer passes records to an
-application. Without one the records are only counted in the fetched bytes, which is several times as fast. Both check
-every CRC. Compressed and transactional batches are handled by `FetchedBatch`, as for every reader.
+application. Without one, batches that resemble earlier ones are only counted, which is several times as fast. Both
+check every CRC. Compressed and transactional batches are handled by `FetchedBatch`, as for every reader.
 """
 
 import struct
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from kcli.client.consumer.batch_data_size import data_size
+from kcli.client.consumer.batch_data_size import known_data_size, remember_data_size
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.visible_batches import VisibleBatches
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, record_bounds
@@ -32,9 +32,8 @@ from kcli_protocol.records.fast_reader import FastRecord
 # Base offset, length, format, CRC, attributes, last delta, count: what decides about an ordinary batch.
 _ordinary = struct.Struct(">qi4xbIhi30xi").unpack_from
 _SPECIAL = CODEC_MASK | CONTROL | TRANSACTIONAL
-
-
-Receive = Callable[[Sequence[FastRecord]], int]  # gets records, returns the bytes of their keys and values
+# It gets records, and returns the bytes of their keys and values.
+Receive = Callable[[Sequence[FastRecord]], int]
 
 
 class FetchedCount(NamedTuple):
@@ -87,21 +86,21 @@ def count_partition(
         ):
             try:
                 if receive is None:
-                    data_bytes += data_size(records_data, count, batch_start + HEADER_SIZE, batch_end)
+                    size = known_data_size(records_data, count, batch_start + HEADER_SIZE, batch_end)
+                    data_bytes += _read_data_size(records_data[batch_start:batch_end], count) if size is None else size
                 elif small := fast_reader.records_of_small_batch(data := records_data[batch_start:batch_end], count):
                     data_bytes += receive(small)
                 else:
                     data_bytes += sum(map(receive, fast_reader.record_lists_of_batch(data, header(data))))
             except (IndexError, Rejected) as error:
-                raise Corrupt(
-                    f"{_block(row, batch_start, batch_end, position).description} has a record that cannot be read"
-                ) from error
+                description = _fetched_batch(row, batch_start, batch_end, position).description
+                raise Corrupt(f"{description} has a record that cannot be read") from error
             records += count
             batches += 1
             encoded_bytes += batch_end - batch_start - HEADER_SIZE
             position = base_offset + last_delta + 1
         else:
-            batch = _block(row, batch_start, batch_end, position)
+            batch = _fetched_batch(row, batch_start, batch_end, position)
             if check:
                 batch.verify()
             is_visible = not attributes & (CONTROL | TRANSACTIONAL) or visibility.is_visible(batch)
@@ -115,23 +114,36 @@ def count_partition(
     return FetchedCount(records, data_bytes, batches, encoded_bytes), position
 
 
-def _block(data: FetchedPartition, batch_start: int, batch_end: int, position: int) -> FetchedBatch:
+def _read_data_size(batch: memoryview, count: int) -> int:
+    """Read the records of an uncompressed batch for the bytes of their keys and values. Raises Rejected."""
+    small = fast_reader.records_of_small_batch(batch, count)
+    record_lists = [small] if small else fast_reader.record_lists_of_batch(batch, header(batch))
+    size = sum(map(record_bytes, record_lists))
+    remember_data_size(batch[HEADER_SIZE:], count, size)
+    return size
+
+
+def _fetched_batch(data: FetchedPartition, batch_start: int, batch_end: int, position: int) -> FetchedBatch:
     return FetchedBatch(
         data.topic, data.partition, header(data.records, batch_start), data.records[batch_start:batch_end], position
     )
 
 
 def _count_batch(batch: FetchedBatch, receive: Receive | None) -> FetchedCount:
-    """Read or count the records of a batch from `block.start` on, which may lie inside it."""
+    """Read or count the records of a batch from `batch.start` on, which may lie inside it."""
     records_data, head = batch.decompressed(), batch.head
     try:
-        if receive is None and batch.start <= head.base_offset:
-            return FetchedCount(head.count, data_size(records_data, head.count), 1, len(records_data))
+        only_counts = receive is None and batch.start <= head.base_offset
+        if only_counts and (known := known_data_size(records_data, head.count, 0, len(records_data))) is not None:
+            return FetchedCount(head.count, known, 1, len(records_data))
         size = count = 0
         for records_part in fast_reader.record_lists(bytes(records_data), head):
             records = [record for record in records_part if record.offset >= batch.start]
             size += (receive or record_bytes)(records)
             count += len(records)
+        if only_counts:
+            remember_data_size(records_data, count, size)
+            return FetchedCount(count, size, 1, len(records_data))
         return FetchedCount(count, size, 1, len(records_data) - _records_end(records_data, head.count - count))
     except (IndexError, Rejected) as error:
         raise Corrupt(f"{batch.description} has a record that cannot be read") from error
