@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 # A file has this suffix until it is whole.
-NEW = ".new"
+TEMPORARY = ".tmp"
 OWNER_ONLY = 0o600
 
 
@@ -40,17 +40,19 @@ def replace_file(path: str, text: str, encoding: str = "utf-8", *, secret: bool 
         return os.open(name, flags, 0o666 if mode is None else mode)
 
     try:
-        with open(path + NEW, "w", encoding=encoding, errors="surrogateescape", newline="", opener=create) as file:
+        with open(
+            path + TEMPORARY, "w", encoding=encoding, errors="surrogateescape", newline="", opener=create
+        ) as file:
             if mode is not None:
                 os.fchmod(file.fileno(), mode)
             file.write(text)
             file.flush()
             # Else a crash of the system may leave an empty file of this name.
             os.fsync(file.fileno())
-        os.replace(path + NEW, path)
+        os.replace(path + TEMPORARY, path)
     except OSError:
         with suppress(OSError):
-            os.remove(path + NEW)
+            os.remove(path + TEMPORARY)
         raise
 
 

@@ -16,7 +16,7 @@ def test_a_link_and_the_permissions_stay(tmp_path: Path) -> None:
 
 
 def test_a_secret_is_for_the_owner_even_after_an_interrupted_write(tmp_path: Path) -> None:
-    path, leftover = tmp_path / "login", tmp_path / "login.new"
+    path, leftover = tmp_path / "login", tmp_path / "login.tmp"
     leftover.touch(0o644)
     replace_file(str(path), "password", secret=True)
     assert (stat.S_IMODE(path.stat().st_mode), leftover.exists()) == (0o600, False)
