@@ -97,13 +97,15 @@ def check_options(given: Given) -> None:
 @options.gathered(request=VerifiableConsumerRequest)
 def command(request: VerifiableConsumerRequest) -> int:
     """Read as a member of a group, and report it as JSON."""
-    if request.close_timeout < 0:  # Kafka's tool never ends then
+    # With a negative timeout, Kafka's tool never ends.
+    if request.close_timeout < 0:
         raise Usage("The timeout cannot be negative.", "--close-timeout is a number of milliseconds, 0 or more.")
     connection = options.connect_to(request.bootstrap_server, request.command_config or request.consumer_config)
     settings = _settings(request, connection.settings)
     connection = connection._replace(settings=settings)
     group = GroupSettings.of(settings, request.group_id)
-    if not request.enable_autocommit:  # each poll is committed after its lines were written
+    # Without autocommit, each poll is committed after its lines were written.
+    if not request.enable_autocommit:
         group = group._replace(auto_commit=True, commit_ms=int(FOREVER_MS))
     return _GroupRun(request, FetchSettings.of(settings), group).run(connection)
 
@@ -116,7 +118,8 @@ def _settings(request: VerifiableConsumerRequest, file_settings: Mapping[str, st
         "group.instance.id": request.group_instance_id,
         "auto.offset.reset": request.reset_policy,
         "enable.auto.commit": "true" if request.enable_autocommit else "false",
-        "session.timeout.ms": request.session_timeout,  # which the consumer protocol refuses
+        # The consumer protocol refuses this setting.
+        "session.timeout.ms": request.session_timeout,
     }
     if request.group_protocol.lower() == CONSUMER:
         typed["group.remote.assignor"] = request.group_remote_assignor

@@ -142,7 +142,8 @@ def remote_log_format() -> ContentFormat:
     return ContentFormat(decode)
 
 
-DECODERS: Mapping[str, Callable[[], ContentFormat]] = {  # by option; the first given one is used
+# The decoder of each option. Of several options, the first in this order is used.
+DECODERS: Mapping[str, Callable[[], ContentFormat]] = {
     "offsets-decoder": lambda: coordinator_format("GROUPS"),
     "transaction-log-decoder": lambda: coordinator_format("TRANSACTIONS"),
     "cluster-metadata-decoder": cluster_metadata_format,

@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from kcli.client.admin import response_values
 from kcli.client.admin.retries import chunks
 from kcli.client.admin.routing import MAX_PARTITIONS, Routing, partitions_by_topic
-from kcli.client.model import Reassignment
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
@@ -14,11 +14,11 @@ ELECTIONS = {"PREFERRED": 0, "UNCLEAN": 1}
 
 
 def elect_leaders(
-    kafka: Routing, kind: str, partitions: Collection[tuple[str, int]] | None
-) -> Mapping[tuple[str, int], Refused | None]:
+    kafka: Routing, kind: str, partitions: Collection[TopicPartition] | None
+) -> Mapping[TopicPartition, Refused | None]:
     from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, ElectLeadersResponse, TopicPartitions
 
-    def send_election(broker: int, topics: list[TopicPartitions] | None) -> dict[tuple[str, int], Refused | None]:
+    def send_election(broker: int, topics: list[TopicPartitions] | None) -> dict[TopicPartition, Refused | None]:
         request = ElectLeadersRequest(ELECTIONS[kind], topics, kafka.request_ms)
         response: ElectLeadersResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
@@ -28,7 +28,7 @@ def elect_leaders(
             raise Refused(ErrorCode.NOT_CONTROLLER)
         return {(name, row.partition_id): response_values.error_of(row) for name, row in rows}
 
-    def send(broker: int, partitions_to_elect: list[tuple[str, int]]) -> dict[tuple[str, int], Refused | None]:
+    def send(broker: int, partitions_to_elect: list[TopicPartition]) -> dict[TopicPartition, Refused | None]:
         return send_election(
             broker, [TopicPartitions(name, rows) for name, rows in partitions_by_topic(partitions_to_elect).items()]
         )
@@ -66,8 +66,8 @@ def list_partition_reassignments(kafka: Routing) -> tuple[Reassignment, ...]:
 
 
 def alter_partition_reassignments(
-    kafka: Routing, targets: Mapping[tuple[str, int], Sequence[int] | None], *, allow_factor_change: bool = True
-) -> Mapping[tuple[str, int], Refused | None]:
+    kafka: Routing, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
+) -> Mapping[TopicPartition, Refused | None]:
     from kcli_protocol.messages.alter_partition_reassignments import (
         AlterPartitionReassignmentsRequest,
         AlterPartitionReassignmentsResponse,
@@ -75,7 +75,7 @@ def alter_partition_reassignments(
         ReassignableTopic,
     )
 
-    def send(broker: int, partitions: list[tuple[str, int]]) -> Mapping[tuple[str, int], Refused | None]:
+    def send(broker: int, partitions: list[TopicPartition]) -> Mapping[TopicPartition, Refused | None]:
         topics = [
             ReassignableTopic(name, [ReassignablePartition(index, targets[name, index]) for index in rows])
             for name, rows in partitions_by_topic(partitions).items()
@@ -90,7 +90,7 @@ def alter_partition_reassignments(
             for row in topic.partitions
         }
 
-    def find_results(partitions: list[tuple[str, int]]) -> dict[tuple[str, int], None]:
+    def find_results(partitions: list[TopicPartition]) -> dict[TopicPartition, None]:
         """The moves that are already cancelled: the broker would refuse to cancel them again."""
         moving = {(reassignment.topic, reassignment.partition) for reassignment in list_partition_reassignments(kafka)}
         return {key: None for key in partitions if targets[key] is None and key not in moving}
@@ -132,8 +132,8 @@ def describe_log_dirs(kafka: Routing, broker: int) -> tuple[LogDirectory, ...]:
 
 
 def alter_replica_log_dirs(
-    kafka: Routing, broker: int, moves: Mapping[tuple[str, int], str]
-) -> Mapping[tuple[str, int], Refused | None]:
+    kafka: Routing, broker: int, moves: Mapping[TopicPartition, str]
+) -> Mapping[TopicPartition, Refused | None]:
     from kcli_protocol.messages.alter_replica_log_dirs import (
         AlterReplicaLogDir,
         AlterReplicaLogDirsRequest,
@@ -141,9 +141,9 @@ def alter_replica_log_dirs(
         AlterReplicaLogDirTopic,
     )
 
-    errors: dict[tuple[str, int], Refused | None] = {}
+    errors: dict[TopicPartition, Refused | None] = {}
     for partitions in chunks(moves, MAX_PARTITIONS):
-        by_path: dict[str, list[tuple[str, int]]] = {}
+        by_path: dict[str, list[TopicPartition]] = {}
         for partition in partitions:
             by_path.setdefault(moves[partition], []).append(partition)
         directories = [

@@ -28,7 +28,7 @@ class _Layout(NamedTuple):
     data_size: int
 
 
-# Both know batches by the size and the count of their records. None: the records are too varied for a layout.
+# The keys are the size and the count of a batch's records. Records that are too varied have None as their layout.
 _layouts: dict[tuple[int, int], _Layout | None] = {}
 _seen_once: set[tuple[int, int]] = set()
 
@@ -36,7 +36,7 @@ _seen_once: set[tuple[int, int]] = set()
 def known_data_size(data: Buffer, count: int, start: int, end: int) -> int | None:
     """The bytes of keys and values in the `count` uncompressed records in data[start:end].
 
-    None: no layout matches. The caller then reads the records, and passes the result to `remember_data_size`.
+    If no layout matches, it is None. The caller then reads the records, and passes the result to `remember_data_size`.
     """
     layout = _layouts.get((end - start, count))
     return layout.data_size if layout and layout.pattern.fullmatch(data, start, end) else None
@@ -58,7 +58,7 @@ def remember_data_size(records: Buffer, count: int, data_size: int) -> None:
 
 
 def _batch_pattern(records: bytes) -> bytes | None:
-    """None: a record has headers, or there are too many runs."""
+    """The expression for these records; None if one has headers, or if there are too many runs."""
     runs: list[bytes] = []
     for pattern, run in groupby(_record_patterns(records)):
         if pattern is None or len(runs) == MAX_RUNS:

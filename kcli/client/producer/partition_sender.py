@@ -8,6 +8,7 @@ here.
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import PRODUCE
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.meter import CLIENT
@@ -98,7 +99,7 @@ class PartitionSender:
 
 def _read_results(
     connection: BrokerConnection, version: int, body: memoryview, topics: Iterable[Topic]
-) -> dict[tuple[str, int], ProduceResult]:
+) -> dict[TopicPartition, ProduceResult]:
     """The broker's result for each batch of a request."""
     response: ProduceResponse = connection.decode_response(PRODUCE, version, body)
     if connection.meter:
@@ -115,7 +116,7 @@ def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]]
         batches.setdefault(sender.topic, []).append((sender.queue.partition, batch.pieces(options.attributes)))
     body = produce_request.encode_request(version, options.acks, options.timeout_ms, batches, options.transactional_id)
 
-    def pass_on(results: Mapping[tuple[str, int], ProduceResult], default: ProduceResult) -> None:
+    def pass_on(results: Mapping[TopicPartition, ProduceResult], default: ProduceResult) -> None:
         for sender, batch in batches_to_send:
             sender.on_result(sender.queue, (batch,), results.get(sender.queue.key, default))
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 from uuid import UUID
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import PRODUCE, TOPIC_IDS
 from kcli.client.pipeline.topology import Topic
 from kcli_protocol import api
@@ -112,7 +113,7 @@ def _success(version: int, topic: Topic, partition: int) -> bytes:
     return array_of_one + encoded_topic + array_of_one + struct.pack(">ih", partition, ErrorCode.NONE)
 
 
-def read_results(response: ProduceResponse, names: Mapping[UUID, str]) -> dict[tuple[str, int], ProduceResult]:
+def read_results(response: ProduceResponse, names: Mapping[UUID, str]) -> dict[TopicPartition, ProduceResult]:
     """The result of each partition; `names` has those of the topic ids in the request."""
     return {
         (topic.name or names.get(topic.topic_id, ""), partition.index): ProduceResult(

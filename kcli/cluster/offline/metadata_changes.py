@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from uuid import UUID
 
+from kcli.client.model import TopicPartition
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, ProducerId, TopicId
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
@@ -71,7 +72,7 @@ def add_partitions(image: Image, name: str, count: int, random_below: Callable[[
     return apply_records(image, records)
 
 
-def choose_leaders(image: Image, leaders: Mapping[tuple[str, int], tuple[NodeId, int]]) -> Image:
+def choose_leaders(image: Image, leaders: Mapping[TopicPartition, tuple[NodeId, int]]) -> Image:
     """Make one replica of each partition the only one that may lead, in a new epoch.
 
     leaders  the broker, and the lowest leader epoch that the partition is to have

@@ -220,7 +220,7 @@ class LineSender:
             )
 
     def _parse(self, line: bytes) -> plan.ParsedRecord | None:
-        """None: nothing to send. An invalid line at a terminal can be typed again. Raises Failure for other input."""
+        """The record of a line, if it has one. Raises Failure for an invalid line, unless it can be typed again."""
         try:
             return self._lines.parse(line, self._line_number)
         except Failure as failure:

@@ -105,7 +105,7 @@ ERROR_PREFIXES = tuple(prefix for known in FORMATS for prefix in known.prefixes)
 
 
 class Cause(NamedTuple):
-    """None: the headers do not say it. `consumer` is a connector or a group."""
+    """Why a record failed; a field that its headers lack is None. `consumer` is a connector or a group."""
 
     format: HeaderFormat | None = None
     origin: str | None = None
@@ -171,7 +171,10 @@ def _text(value: bytes | None) -> str | None:
 
 
 def _number(value: bytes | None, *, is_binary: bool) -> int | None:
-    """None: it is missing, negative, or no number. Letters that went through a text format have digits everywhere."""
+    """The number in a header; None if it is missing, negative, or no number.
+
+    Letters that went through a text format have digits in place of binary numbers.
+    """
     if value is None:
         return None
     if value.isdigit():

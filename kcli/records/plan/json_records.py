@@ -44,7 +44,7 @@ class JsonRecordParser:
         self._has_doubted_timestamp = False
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
-        """None: the line is empty. Raises Failure: it is no record."""
+        """The record of a line, or None if the line is empty. Raises Failure if it is no record."""
         if not line.strip():
             return None
         if line.lstrip().startswith(b"["):

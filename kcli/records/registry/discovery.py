@@ -49,7 +49,7 @@ def schema_source(connection: Connection) -> SchemaSource | None:
 
 
 def find_registry(connection: Connection) -> "RegistryClient | None":
-    """None: the cluster has no known registry. Raises Setup: a setting is invalid."""
+    """The registry of the cluster, if one is known. Raises Setup for an invalid setting."""
     url = connection.settings.get(URL)
     if url is None:
         return _local_registry(_local_brokers(connection))

@@ -26,7 +26,8 @@ _CLOUD_HEADERS = {
     "bearer.auth.logical.cluster": "target-sr-cluster",
     "bearer.auth.identity.pool.id": "Confluent-Identity-Pool-Id",
 }
-_OAUTH_SETTINGS = {  # with the names under which the brokers' login has them
+# The values are the names under which the brokers' login has these settings.
+_OAUTH_SETTINGS = {
     ISSUER: token_sources.ENDPOINT,
     "bearer.auth.client.id": token_sources.CLIENT_ID,
     "bearer.auth.client.secret": token_sources.CLIENT_SECRET,

@@ -117,7 +117,7 @@ class Formatter:
         raise NotImplementedError
 
     def values(self, values: Sequence[bytes | None]) -> bytes | None:
-        """None: one of them needs `records`."""
+        """The text of these values, or None if one of them needs `records`."""
         raise NotImplementedError
 
     def count_values(

@@ -38,7 +38,7 @@ class Conversion(NamedTuple):
 
 
 def conversion(schema: Mapping[str, Any], notation: Notation) -> Conversion | None:
-    """None: the schema has no valid logical type, so its underlying type applies, as the specification says."""
+    """The conversion for the schema's logical type. Without a valid one it is None: the underlying type applies."""
     size = schema.get("size") if schema["type"] == "fixed" else None
     kind, _, unit = str(schema.get("logicalType")).rpartition("-")
     match schema["type"], kind, unit:

@@ -105,7 +105,7 @@ class RecordDecoder:
     def value(
         self, data: bytes | None, headers: Headers = (), topic: str = "", *, is_shown: bool = True
     ) -> Decoded | None:
-        """None: it is null, has no schema, or cannot be decoded.
+        """The decoded key or value; None if it is null, has no schema, or cannot be decoded.
 
         topic     decides in which context an id counts
         is_shown  False: it is only searched, so its odd fields are not counted

@@ -33,7 +33,7 @@ Read = Callable[[bytes, Headers, Remark], tuple[JsonValue, SchemaFacts]]
 def reader(
     chosen: Format, part: str, notation: Notation, find_source: Callable[[], SchemaSource | None]
 ) -> Read | None:
-    """None: the records name their schemas, or are not decoded. part: KEY or VALUE. Raises Failure."""
+    """The reader for KEY or VALUE; None if the records name their schemas, or are not decoded. Raises Failure."""
     if chosen.subject is not None:
         return _subject_reader(chosen.subject, chosen.message_type, part, notation, find_source())
     if chosen.name == "protobuf" and chosen.schema_file is not None:

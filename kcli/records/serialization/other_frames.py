@@ -38,7 +38,7 @@ def frame_of(data: bytes) -> OtherFrame | None:
 
 
 def payload_of(data: bytes) -> bytes | None:
-    """None: the data has none of these prefixes. Raises Undecodable."""
+    """The uncompressed data after its prefix; None if it has none of these prefixes. Raises Undecodable."""
     frame = frame_of(data)
     if frame is None or not frame.is_compressed:
         return None if frame is None else data[frame.size :]

@@ -8,7 +8,8 @@ from kcli.errors import Failure
 
 CLASSIC, CONSUMER = "classic", "consumer"  # group protocols; the second is that of KIP-848
 PACKAGE = "org.apache.kafka.clients.consumer."
-ASSIGNORS = {  # class: name in the protocol
+# For each class, the name that the protocol has for it.
+ASSIGNORS = {
     "RangeAssignor": "range",
     "RoundRobinAssignor": "roundrobin",
     "StickyAssignor": "sticky",
