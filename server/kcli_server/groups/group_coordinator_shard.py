@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from functools import partial
-from typing import Any, Protocol, TypeVar
+from typing import Any, TypeVar
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -40,17 +40,17 @@ from kcli_protocol.messages.streams_group_topology_description_update import (
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupResponse
 from kcli_protocol.messages.txn_offset_commit import TxnOffsetCommitRequest, TxnOffsetCommitResponse
 from kcli_server.groups import offset_requests
-from kcli_server.groups.classic import classic_group_rebalance, classic_group_requests
 from kcli_server.groups.classic.classic_group import ClassicGroup
 from kcli_server.groups.classic.classic_group_rebalance import join_error
 from kcli_server.groups.classic.classic_group_records import CLASSIC_GROUP_TYPES, GroupMetadataKey, GroupMetadataValue
 from kcli_server.groups.classic.classic_group_requests import JoinGroupCaller
-from kcli_server.groups.consumer import classic_members, consumer_group_heartbeat, migration
+from kcli_server.groups.consumer import consumer_group_heartbeat, migration
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
 from kcli_server.groups.consumer.consumer_group_update import ConsumerGroupUpdate
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group import Group
+from kcli_server.groups.group_modules import CLASSIC_PROTOCOL, MODULES, ClassicProtocolModule
 from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings, ShareSettings, StreamsSettings
 from kcli_server.groups.incremental_sweep import IncrementalSweep
 from kcli_server.groups.modern_group import Topics
@@ -77,51 +77,6 @@ DEAD = "Dead"
 FIRST_NOT_FOUND_VERSION = 6
 
 
-class _GroupModule(Protocol):
-    """What the module of each group type offers, with the group and the settings of its type."""
-
-    def on_loaded(self, group: Any, decision: DecisionBuilder, settings: Any) -> None:
-        """This broker has become the group's coordinator: start the sessions of its members."""
-
-    def on_timer(self, group: Any, decision: DecisionBuilder, settings: Any, kind: str, member_id: str) -> None:
-        """Handle a timer, which may be that of an earlier group of this id. A group's own timer has no member id."""
-
-
-class _ClassicProtocolModule(Protocol):
-    """The requests of the classic protocol, with the group and the settings of its type."""
-
-    def join_group(
-        self,
-        group: Any,
-        decision: DecisionBuilder,
-        settings: GroupSettings,
-        request: JoinGroupRequest,
-        caller: JoinGroupCaller,
-    ) -> JoinGroupResponse | None: ...
-
-    def sync_group(
-        self, group: Any, decision: DecisionBuilder, request: SyncGroupRequest
-    ) -> SyncGroupResponse | None: ...
-
-    def heartbeat(
-        self, group: Any, decision: DecisionBuilder, settings: GroupSettings, request: HeartbeatRequest
-    ) -> ErrorCode: ...
-
-    def leave_group(
-        self, group: Any, decision: DecisionBuilder, settings: GroupSettings, request: LeaveGroupRequest
-    ) -> LeaveGroupResponse: ...
-
-
-_MODULES: Mapping[str, _GroupModule] = {
-    ClassicGroup.group_type: classic_group_rebalance,
-    ConsumerGroup.group_type: consumer_group_heartbeat,
-    ShareGroup.group_type: share_group_heartbeat,
-    StreamsGroup.group_type: streams_group_heartbeat,
-}
-_CLASSIC_PROTOCOL: Mapping[str, _ClassicProtocolModule] = {
-    ClassicGroup.group_type: classic_group_requests,
-    ConsumerGroup.group_type: classic_members,
-}
 _MODERN_GROUP_RECORDS = (
     (ConsumerGroup, CONSUMER_TYPES),
     (ShareGroup, SHARE_TYPES),
@@ -226,7 +181,7 @@ class GroupCoordinatorShard:
         self.is_live = True
         decision = DecisionBuilder(now)
         for group in self.groups.values():
-            _MODULES[group.group_type].on_loaded(group, decision, self._settings_of(group))
+            MODULES[group.group_type].on_loaded(group, decision, self._settings_of(group))
         decision.set_timer(EXPIRE_OFFSETS, self.settings.retention_check_interval_ms)
         return decision.build(None)
 
@@ -266,7 +221,7 @@ class GroupCoordinatorShard:
             group = self.groups.get(group_id)
             if group is not None:
                 settings = self._settings_of(group)
-                _MODULES[group.group_type].on_timer(group, decision, settings, kind, "".join(member_id))
+                MODULES[group.group_type].on_timer(group, decision, settings, kind, "".join(member_id))
         return decision.build(None)
 
     def _expire_offsets(self, decision: DecisionBuilder) -> None:
@@ -324,18 +279,18 @@ class GroupCoordinatorShard:
         if group is None:
             group = self.groups[group_id] = ClassicGroup(group_id, now.timestamp_ms)
             decision.records.append(group.empty_record())
-        module = _CLASSIC_PROTOCOL.get(group.group_type)
+        module = CLASSIC_PROTOCOL.get(group.group_type)
         if module is None:
             raise Rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
         return decision.build(module.join_group(group, decision, self._settings_of(group), request, caller))
 
-    def _classic_protocol_group(self, group_id: str) -> tuple[Group, _ClassicProtocolModule]:
+    def _classic_protocol_group(self, group_id: str) -> tuple[Group, ClassicProtocolModule]:
         """A group whose members may use the classic protocol, and the module that serves them.
 
         Raises Rejected(UNKNOWN_MEMBER_ID).
         """
         group = self.groups.get(group_id)
-        module = None if group is None else _CLASSIC_PROTOCOL.get(group.group_type)
+        module = None if group is None else CLASSIC_PROTOCOL.get(group.group_type)
         if group is None or module is None:
             raise Rejected(ErrorCode.UNKNOWN_MEMBER_ID)
         return group, module
