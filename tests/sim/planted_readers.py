@@ -33,9 +33,9 @@ READER_BUGS = (
         "partitions-that-are-lost-are-read-on",
         "reader",
         "kcli/commands/console_consumer/group_printer.py",
-        """    def stop(self, keys: Collection[Key]) -> None:
+        """    def stop(self, keys: Collection[TopicPartition]) -> None:
         self._uncount(self._queue.drop(keys))""",
-        """    def stop(self, keys: Collection[Key]) -> None:
+        """    def stop(self, keys: Collection[TopicPartition]) -> None:
         pass""",
         "two members print the same records",
     ),
