@@ -53,7 +53,7 @@ class BrokerReport(NamedTuple):
 def reason_to_keep_all(
     nodes: Sequence[LocalNode], quorum: Quorum, committed: int, reports: Sequence[BrokerReport]
 ) -> str | None:
-    """Why no node of a cluster should be stopped now; None: one may be.
+    """Why no node of a cluster should be stopped now; None if one may be.
 
     committed  the offset up to which every node must have the metadata log
     """

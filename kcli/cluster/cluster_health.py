@@ -32,7 +32,7 @@ def connect(nodes: Sequence[LocalNode]) -> Iterator[admin_client.Admin]:
 
 
 def describe_quorum(nodes: Sequence[LocalNode]) -> Quorum | None:
-    """The quorum, from the first of these nodes that answers. None: none does."""
+    """The quorum, from the first of these nodes that answers; None if none does."""
     for node in nodes:
         with contextlib.suppress(Unreachable, Refused), connect([node]) as admin:
             return admin.describe_quorum()
@@ -40,7 +40,7 @@ def describe_quorum(nodes: Sequence[LocalNode]) -> Quorum | None:
 
 
 def describe_topics(nodes: Sequence[LocalNode], first: int | None = None) -> tuple[Topic, ...] | None:
-    """All topics, from the first broker that answers; node `first` is tried before the others. None: none answers."""
+    """All topics, from the first broker that answers; None if none does. Node `first` is tried before the others."""
     for node in sorted((node for node in nodes if node.port is not None), key=lambda node: node.id != first):
         with contextlib.suppress(Unreachable, Refused), connect([node]) as admin:
             return admin.describe_topics()

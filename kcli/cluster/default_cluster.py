@@ -23,7 +23,7 @@ def _nodes(*, running: bool) -> list[LocalNode]:
 
 
 def bootstrap_advice(message: str) -> str | None:
-    """How to connect to the default cluster. None: it does not run, needs a login, or was tried already.
+    """How to connect to the default cluster; None if it does not run, needs a login, or was tried already.
 
     message  the failure of the command, with the addresses that it tried
     """

@@ -64,7 +64,7 @@ class LocalCluster:
         return [folder for folder in self._all_folders() if os.path.exists(folder.settings)]
 
     def missing_settings_file(self) -> str | None:
-        """The server.properties that a node should have and has not. None: the cluster is complete."""
+        """The server.properties that a node should have and has not; None if the cluster is complete."""
         complete = {folder.node for folder in self.folders()}
         expected = {*range(max((folder.node for folder in self._all_folders()), default=-1) + 1)} - self._removed_ids()
         return next((self.folder(node).settings for node in sorted(expected - complete)), None)

@@ -175,7 +175,7 @@ def remove_brokers(cluster: LocalCluster, folders: Sequence[NodeFolder], *, forc
 
 
 def _unregister(nodes: Sequence[LocalNode], broker: int) -> bool:
-    """Unregister a broker; False: no node could do that."""
+    """Unregister a broker. Returns False if no node could do that."""
     for node in nodes:
         try:
             with connect([node]) as admin:

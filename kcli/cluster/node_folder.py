@@ -83,7 +83,7 @@ class NodeFolder:
         return self.state().status not in (STOPPED, CRASHED)
 
     def exit_reason(self) -> str | None:
-        """Why the process ended, as it logged it. None: unknown, as for a process that was killed."""
+        """Why the process ended, as it logged it; None if that is unknown, as for a process that was killed."""
         record = process_record.read_record(self._process_record)
         last_lines = servers.log_tail(self.log, record.log_start if record else 0)
         if last_lines and not last_lines[-1].startswith("["):  # only the reason for an exit has no time before it
@@ -220,13 +220,13 @@ class NodeFolder:
 
     @property
     def cluster_id(self) -> str | None:
-        """The cluster id in meta.properties. None: no log directory has that file."""
+        """The cluster id in meta.properties; None if no log directory has that file."""
         paths = (os.path.join(path, META) for path in self.log_dirs)
         return next((properties.load(path).get("cluster.id") for path in paths if os.path.exists(path)), None)
 
 
 def node_folder_of(settings: str) -> NodeFolder | None:
-    """The node's folder that contains a server.properties. None: the file is not part of a local cluster."""
+    """The node's folder that contains a server.properties; None if the file is not part of a local cluster."""
     path, name = os.path.split(os.path.abspath(settings))
     node = os.path.basename(path).removeprefix(PREFIX)
     return NodeFolder(path, int(node)) if name == SETTINGS and node.isdigit() and path.endswith(PREFIX + node) else None

@@ -71,7 +71,7 @@ def parse_config(texts: Sequence[str]) -> dict[str, str]:
 
 
 class NodeAddresses(NamedTuple):
-    """Where the nodes of a cluster are to listen. None: no change, or the default.
+    """Where the nodes of a cluster are to listen. None stands for no change, or the default.
 
     port             of the first broker, the others follow; 0: any free port for each
     controller_port  of the first controller, the others follow; None: P + id + 10000 if that is free, else any port
@@ -220,7 +220,7 @@ def _check_size(nodes: int) -> None:
 
 
 def server_properties(nodes: Sequence[Node], node: Node, data: str, config: Mapping[str, str]) -> dict[str, str]:
-    """The settings of one node. config: the user's settings for all nodes; they replace our defaults"""
+    """The settings of one node. `config` has the user's settings for all nodes, which replace our defaults."""
     settings = {
         "process.roles": ",".join(node.roles),
         "node.id": str(node.id),

@@ -152,7 +152,7 @@ def check_names(nodes: Sequence[LocalNode]) -> None:
 
 
 def port_conflict(node: LocalNode) -> str | None:
-    """Why a node could not listen at its ports; None: it could."""
+    """Why a node could not listen at its ports; None if it could."""
     listeners = (
         (node.host, node.port),
         (node_settings.connect_host(node.host), node.controller_port),

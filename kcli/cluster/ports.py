@@ -119,7 +119,7 @@ def _first_connection_port() -> int:
 
 
 def port_holder(port: int) -> PortHolder | None:
-    """The socket at `port`: one that listens, else one of a connection. None: the system shows none."""
+    """The socket at `port`: one that listens, else one of a connection; None if the system shows none."""
     sockets = _sockets_at(port)
     if not sockets:
         return None
@@ -129,7 +129,7 @@ def port_holder(port: int) -> PortHolder | None:
 
 
 def listening_pid(port: int) -> int | None:
-    """The pid of the process that listens at `port`. None: there is none, or the system does not show it."""
+    """The pid of the process that listens at `port`; None if there is none, or the system does not show it."""
     pid = _owner({file for state, file in _sockets_at(port) if state == LISTEN})
     return None if pid is None else int(pid)
 
@@ -170,13 +170,13 @@ def _describe_process(pid: str) -> str:
 
 
 def answers_api_versions(host: str, port: int, login: Mapping[str, str] = {}) -> bool:
-    """Whether a broker or controller at this address answers ApiVersions. login: settings of the connection"""
+    """Whether a broker or controller at this address answers ApiVersions to a client with the settings `login`."""
     response = _response(host, port, login, API_VERSIONS)
     return response is not None and response[:2] == bytes(2)  # no error
 
 
 def broker_identity(host: str, port: int, login: Mapping[str, str] = {}) -> tuple[str, int] | None:
-    """The cluster id and node id of the kcli broker at this address. None: there is none.
+    """The cluster id and node id of the kcli broker at this address; None if there is none.
 
     The node id is that of the controller in the response: a kcli broker names itself there, one of Apache Kafka any.
     """
@@ -189,7 +189,7 @@ def broker_identity(host: str, port: int, login: Mapping[str, str] = {}) -> tupl
 
 
 def _response(host: str, port: int, login: Mapping[str, str], request: bytes) -> bytes | None:
-    """What follows the correlation id in the response to a request. None: no valid response within RESPONSE_S."""
+    """What follows the correlation id in the response to a request; None if no valid one comes within RESPONSE_S."""
     deadline = Deadline(RESPONSE_S)
     try:
         with _connect(host, port, login) as connection:

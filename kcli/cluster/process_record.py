@@ -54,7 +54,7 @@ def write_record(path: str, record: ProcessRecord) -> None:
 
 
 def read_record(path: str) -> ProcessRecord | None:
-    """The record, if it belongs to the folder that the file is in. None: there is none."""
+    """The record, if it belongs to the folder that the file is in; None if there is none."""
     try:
         with reading(path), open(path, encoding="ascii", errors="replace") as file:
             first, *others = file.read().splitlines() or [""]

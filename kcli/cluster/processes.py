@@ -134,7 +134,10 @@ def send_signal(process: Process, number: signal.Signals) -> bool:
 
 
 def runs_in(process: Process, folder: str) -> bool | None:
-    """Whether a running process has this folder as its current directory. None: it has ended, or this is not known."""
+    """Whether a running process has this folder as its current directory.
+
+    Returns None if it has ended, or this is not known.
+    """
     try:
         is_same = os.path.samefile(f"/proc/{process.pid}/cwd", folder)
     except OSError:
@@ -151,7 +154,7 @@ def pid_namespace() -> str:
 
 
 def lock_holder(path: str) -> int | None:
-    """The pid of the process that holds a lock on this file. None: there is none, or this is not known."""
+    """The pid of the process that holds a lock on this file; None if there is none, or this is not known."""
     try:
         inode = f":{os.stat(path).st_ino} "
         with open("/proc/locks", encoding="ascii") as file:
@@ -170,7 +173,7 @@ def reap_children() -> None:
 
 
 def terminating_signal(process: Process) -> str | None:
-    """The name of the signal that ended a process. None: it ended otherwise, or is not our child."""
+    """The name of the signal that ended a process; None if it ended otherwise, or is not our child."""
     reap_children()
     number = _end_signals.get(process.pid)
     if number is None:

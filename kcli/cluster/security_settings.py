@@ -48,7 +48,7 @@ def node_security(secrets: Secrets) -> dict[str, str]:
 
 
 def client_properties(authority: str, user: str, password: str) -> dict[str, str]:
-    """The client.properties of a user, for kcli and Java clients. authority: the certificate, in PEM"""
+    """The client.properties of a user, for kcli and Java clients. `authority` is a certificate in PEM."""
     return _client_settings(authority, JAAS.format(user, password))
 
 

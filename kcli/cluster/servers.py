@@ -45,7 +45,7 @@ def state_dir() -> str:
 
 
 def server_command(config: str, overrides: Sequence[str] = ()) -> list[str]:
-    """The command line of a server. overrides: texts like key=value"""
+    """The command line of a server. Each of the overrides is a text like key=value."""
     options = [word for text in overrides for word in ("--override", text)]
     return processes.python_command("kcli_server", [config, *options])
 
@@ -102,7 +102,7 @@ class StartupEvent(Enum):
 def next_startup_event(
     servers: Sequence[StartingServer], tick: Callable[[], None]
 ) -> tuple[StartingServer, StartupEvent] | None:
-    """Wait for the next event of these servers. None: there is none within START_TIMEOUT_S.
+    """Wait for the next event of these servers. Returns None if there is none within START_TIMEOUT_S.
 
     tick  called now and then, to show progress
     """

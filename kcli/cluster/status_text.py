@@ -17,7 +17,7 @@ SHOWN_URLS = 2
 
 
 class NodeRow(NamedTuple):
-    """A node in the table. None: it has no process, or no broker reports the value.
+    """A node in the table. A field is None if the node has no process, or no broker reports the value.
 
     leaders           how many partitions it leads
     under_replicated  how many of those have an ISR that lacks replicas
@@ -110,7 +110,7 @@ def _wrapped(lines: str) -> str:
 def summary(
     active: int | None, partitions: int | None, under_replicated: int, without_leader: int, running: int
 ) -> str:
-    """A line about the cluster as a whole. partitions: None if no broker reports them"""
+    """A line about the cluster as a whole. `partitions` is None if no broker reports them."""
     if not running:
         return "No node runs: kcli cluster up starts them.\n"
     controller = f"{ACTIVE} active controller: {active}" if active is not None else "no active controller is known"

@@ -7,7 +7,7 @@ import click
 
 
 class LazySubcommands(Mapping[str, click.Command]):
-    """Sub-commands by name. modules: for each name, the module that has a command of that name"""
+    """Sub-commands by name. For each name, `modules` has the module with a command of that name."""
 
     def __init__(self, modules: Mapping[str, str]) -> None:
         self._modules = modules

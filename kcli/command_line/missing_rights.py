@@ -74,7 +74,7 @@ TOPIC_PURPOSES = {"cluster": "READ"}  # commands that read topics, and only desc
 
 
 class MissingRight(NamedTuple):
-    """Kafka's names, in capitals. name: None if neither the request nor the response contains it."""
+    """A right in Kafka's names, in capitals. `name` is None if neither the request nor the response contains it."""
 
     operation: str
     kind: str
@@ -82,7 +82,7 @@ class MissingRight(NamedTuple):
 
 
 class MissingRights:
-    """Collects the rights that requests lacked, each once, in `missing`. command: the one that sends the requests."""
+    """Collects the rights that the requests of a command lacked, each once, in `missing`."""
 
     def __init__(self, command: str) -> None:
         self._purpose = PURPOSES.get(command, "DESCRIBE")

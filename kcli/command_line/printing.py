@@ -15,7 +15,7 @@ def print_safely(text: str, *, nl: bool = True, err: bool = False) -> None:
 
 
 def terminal_columns() -> int | None:
-    """The width of the terminal that shows standard output. None: a program reads it, and lines stay as they are."""
+    """The width of the terminal that shows standard output; None if a program reads it, so that lines stay whole."""
     if not sys.stdout.isatty():
         return None
     import shutil  # slow to import

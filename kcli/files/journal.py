@@ -59,7 +59,7 @@ EntryType = TypeVar("EntryType", bound=Entry)
 
 
 class Change(NamedTuple):
-    """The entry of most tools. former: the state before the change; new: the state after it, if known."""
+    """The entry of most tools: the state before the change, and the state after it if that is known."""
 
     id: str
     cluster_id: str | None
@@ -181,11 +181,11 @@ class Journal(Generic[EntryType]):
         return tuple(readable), tuple(errors)
 
     def get(self, entry: str) -> EntryType | None:
-        """The entry with this id; None: there is none. Raises Failure: it cannot be read."""
+        """The entry with this id; None if there is none. Raises Failure: it cannot be read."""
         return self._entry(entry) if entry in self.ids() else None
 
     def newest(self, cluster_id: str | None) -> EntryType | None:
-        """The last entry of a cluster; None: there is none. Raises Failure: it, or a newer one, cannot be read."""
+        """The last entry of a cluster; None if there is none. Raises Failure: it, or a newer one, cannot be read."""
         return next((each for each in map(self._entry, reversed(self.ids())) if each.cluster_id == cluster_id), None)
 
     def newest_readable(self, cluster_id: str | None) -> EntryType | None:
@@ -198,7 +198,7 @@ class Journal(Generic[EntryType]):
         return None
 
     def find(self, entry: str | None, cluster_id: str | None) -> EntryType:
-        """The entry with this id; None: the newest one of this cluster. Raises Failure: there is none."""
+        """The entry with this id, or for None the newest one of this cluster. Raises Failure if there is none."""
         try:
             result = self.newest(cluster_id) if entry is None else self.get(entry)
         except Failure as failure:

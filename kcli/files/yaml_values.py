@@ -16,7 +16,7 @@ TIMESTAMP = "tag:yaml.org,2002:timestamp"
 
 
 class InvalidYaml(ValueError):
-    """`line` counts from 1; None: unknown."""
+    """A mistake in a YAML text. `line` counts from 1, and is None if it is unknown."""
 
     def __init__(self, message: str, line: int | None = None) -> None:
         super().__init__(message)
@@ -24,7 +24,7 @@ class InvalidYaml(ValueError):
 
 
 class Extent(NamedTuple):
-    """The size of a value if each alias is replaced by what it stands for. depth: 0 for a scalar"""
+    """The size of a value if each alias is replaced by what it stands for. A scalar has the depth 0."""
 
     values: int
     characters: int

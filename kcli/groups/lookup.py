@@ -18,7 +18,7 @@ Failed = dict[FailedItem, Refused]  # by partition or group: what could not be r
 
 
 class GroupKind(NamedTuple):
-    """A kind of groups that not all brokers support. describe: the API key of the request that describes one"""
+    """A kind of groups that not all brokers support. `describe` is the API key of the request that describes one."""
 
     name: str
     type: str

@@ -50,7 +50,10 @@ class AbortedTxn(NamedTuple):
 
 
 class ProducerEntry(NamedTuple):
-    """An entry of a snapshot. -1: no batch (last_sequence, last_offset), no open transaction."""
+    """An entry of a snapshot.
+
+    A field is -1 if there is no batch (last_sequence, last_offset), or no open transaction.
+    """
 
     producer_id: int
     epoch: int

@@ -29,7 +29,7 @@ class LookupStep(NamedTuple):
 
 
 class LookupResult(NamedTuple):
-    """The steps of a search, and its result as a sentence. record: None if there is none."""
+    """The steps of a search, its result as a sentence, and the record if there is one."""
 
     steps: tuple[LookupStep, ...]
     record: DumpedRecord | None

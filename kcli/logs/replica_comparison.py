@@ -106,7 +106,7 @@ def _difference(first: SegmentBatch, second: SegmentBatch) -> tuple[int, str, tu
 def _within(
     first: SegmentBatch, second: SegmentBatch, headers: tuple[Header, Header]
 ) -> tuple[int, str, tuple[Any, Any]] | None:
-    """The first record that differs; None: the records are equal, or cannot be read."""
+    """The first record that differs; None if the records are equal, or cannot be read."""
     for first_record, second_record in zip(_records(first, headers[0]), _records(second, headers[1]), strict=False):
         for name, kafka_name in _RECORD.items():
             values = getattr(first_record, name), getattr(second_record, name)

@@ -19,7 +19,9 @@ BEGUN, OVER = "begun", "over"
 
 
 class AlertRule(NamedTuple):
-    """A row of the user's file. `when`: one of the words above; `above`: records, seconds, partitions, or percent.
+    """A row of the user's file.
+
+    `when` is one of the words above, and `above` is in records, seconds, partitions, or percent.
 
     group, topic  regular expressions that must match whole names
     lasting       seconds; None: the value for all rules
@@ -55,7 +57,7 @@ class ActiveAlert(NamedTuple):
 
 
 class AlertNews(NamedTuple):
-    """An alert that is to be sent. `state`: BEGUN or OVER."""
+    """An alert that is to be sent, whose state is BEGUN or OVER."""
 
     at_ms: int
     state: str

@@ -69,14 +69,14 @@ class Alerting:
 
     @property
     def error(self) -> Failure | None:
-        """Why alerts could not be delivered; None: all were."""
+        """Why alerts could not be delivered; None if all were."""
         errors = [delivery.error for delivery in self.deliveries if delivery.error]
         if not errors:
             return None
         return Failure(f"An alert could not be delivered. {'; '.join(errors)}", "It is tried again after each poll.")
 
     def update(self, state: ClusterState | None, error: Failure | None) -> None:
-        """Check the rules after a poll, and hand over new alerts. `error`: why the poll failed."""
+        """Check the rules after a poll, and hand over new alerts. If the poll failed, `error` says why."""
         conditions: alert_rules.Conditions = {}
         if error is not None:
             conditions = dict.fromkeys(self.active)

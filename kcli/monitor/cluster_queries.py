@@ -232,6 +232,6 @@ def _level_name(feature: str, level: int) -> str:
 
 
 def _release(features: Features) -> str | None:
-    """The release of a broker, by the newest metadata version that it supports; None: it is too old to have one."""
+    """The release of a broker, by the newest metadata version that it supports; None if it is too old to have one."""
     newest = next((feature.highest for feature in features.features if feature.name == METADATA_VERSION), None)
     return None if newest is None else _level_name(METADATA_VERSION, newest)

@@ -157,7 +157,7 @@ def _undo_form(receipts: IO[bytes]) -> dict[str, str] | None:
 
 
 class CommandRunner:
-    """The changes of one cluster. after_command: called before a command counts as ended, to poll the cluster"""
+    """The changes of one cluster. `after_command` polls the cluster before a command counts as ended."""
 
     def __init__(self, log: AuditLog, after_command: Callable[[], None]) -> None:
         self._log, self._after_command = log, after_command

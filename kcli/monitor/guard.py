@@ -37,7 +37,7 @@ def is_loopback(host: str) -> bool:
 
 
 def refusal(path: str, headers: Mapping[str, str], hosts: Collection[str] | None) -> str | None:
-    """Why a request is refused; None: it is allowed.
+    """Why a request is refused; None if it is allowed.
 
     hosts  the allowed host names; None: all, because a request with the right password is meant for this monitor
     """
@@ -68,7 +68,7 @@ class Guard:
         await (refused or self._app)(scope, receive, send_with_security_headers)
 
     async def _refuse(self, scope: Scope) -> Response | None:
-        """The response to a request that is not allowed; None: it is."""
+        """The response to a request that is not allowed; None if it is."""
         headers = Headers(scope=scope)
         reason = refusal(scope["path"], headers, self._hosts)
         if reason:

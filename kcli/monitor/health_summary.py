@@ -33,7 +33,7 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
 
 
 def outage(poll: Poll) -> str | None:
-    """The brokers that are down, and then what follows from that; None: all are up."""
+    """The brokers that are down, and then what follows from that; None if all are up."""
     down = sorted(poll.broker_ids.difference(poll.alive))
     if not down:
         return None

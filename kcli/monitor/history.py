@@ -87,7 +87,7 @@ class History:
         return times, [[row[column] for row in rows] for column in range(len(series))]
 
     def sample_before(self, at_ms: int) -> Mapping[Series, float]:
-        """The last sample before a time, or else the first one after it; empty: there is none."""
+        """The last sample before a time, or else the first one after it; empty if there is none."""
         query = (
             "select coalesce(max(case when at_ms <= :at then at_ms end), min(at_ms)) from samples where span = :span"
         )

@@ -68,7 +68,10 @@ class Passwords:
         return frozenset(self._hashes)
 
     async def user(self, header: str) -> User | None:
-        """Who an Authorization header belongs to; None: its password is wrong. Raises TooManyPasswordChecks."""
+        """Who an Authorization header belongs to.
+
+        Returns None if its password is wrong. Raises TooManyPasswordChecks.
+        """
         scheme, _, credentials = header.partition(" ")
         if scheme.lower() != "basic":
             return None

@@ -89,7 +89,7 @@ class PollLoop:
 
     @property
     def error(self) -> Failure | None:
-        """Why the state that is shown is old; None: it is current."""
+        """Why the state that is shown is old; None if it is current."""
         overdue_s = time.monotonic() - self._last_poll_ended_s - self.interval_s
         if self.status.error is None and overdue_s > OVERDUE_S:
             return Failure(f"The current poll has been running for {format_duration(overdue_s)}")

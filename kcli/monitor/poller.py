@@ -221,7 +221,7 @@ def _disk(directory: LogDirectory) -> Disk:
 
 
 def _moves(admin: Admin) -> tuple[Reassignment, ...] | None:
-    """The reassignments in progress; None: this user may not see them, or there is no active controller."""
+    """The reassignments in progress; None if this user may not see them, or there is no active controller."""
     try:
         with admin.within(SHORT_TIMEOUT_MS):
             return tuple(admin.list_partition_reassignments())

@@ -71,7 +71,7 @@ def replica_spread(topic: Topic, live_brokers: Sequence[int]) -> ReplicaSpread:
 
 
 def trend(before: float | None, after: float | None) -> str | None:
-    """Whether a lag grows or shrinks; None: one of the values is unknown."""
+    """Whether a lag grows or shrinks; None if one of the values is unknown."""
     if before is None or after is None:
         return None
     if abs(after - before) <= max(MIN_TREND_RECORDS, MIN_TREND * before):
@@ -80,7 +80,7 @@ def trend(before: float | None, after: float | None) -> str | None:
 
 
 def total(values: Iterable[float | None]) -> float | None:
-    """The sum of the known values. None: there are none, or all are 0 and the unknown ones may be more."""
+    """The sum of the known values; None if there are none, or all are 0 and the unknown ones may be more."""
     all_values = [*values]
     known = [value for value in all_values if value is not None]
     is_complete = len(known) == len(all_values)

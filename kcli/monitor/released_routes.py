@@ -24,7 +24,7 @@ class AlreadyChanging(Failure):
 
 
 class ReleasedRoutes:
-    """The routes of one cluster. allows_changes: whether the monitor has --allow-changes"""
+    """The routes of one cluster. `allows_changes` says whether the monitor has --allow-changes."""
 
     def __init__(self, endpoints: Endpoints, *, allows_changes: bool) -> None:
         self._endpoints, self._commands, self._allows_changes = endpoints, endpoints.commands, allows_changes

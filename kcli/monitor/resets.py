@@ -25,7 +25,7 @@ class Resets(NamedTuple):
     moved_ms: Mapping[str, int] = {}
 
     def after(self, previous: Poll, poll: Poll, announced: Collection[str] = ()) -> "Resets":
-        """What is known after another poll. announced: groups that the monitor itself resets"""
+        """What is known after another poll. The `announced` groups are reset by the monitor itself."""
         now_ms = poll.clock_ms
         reset_ms = {group: ms for group, ms in self.reset_ms.items() if now_ms - ms < REMEMBERED_MS}
         moved_ms = {group: ms for group, ms in self.moved_ms.items() if now_ms - ms < SECOND_MOVE_MS}

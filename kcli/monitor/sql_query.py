@@ -84,7 +84,7 @@ def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources
 
 
 def query_environment(environment: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
-    """The environment of a query. settings: those of the connection to the cluster"""
+    """The environment of a query, given the settings of the connection to the cluster."""
     has_login = settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in settings
     # Without HOME, Python might not find what was installed with pip install --user.
     user_packages = {"PYTHONUSERBASE": site.getuserbase()} if site.ENABLE_USER_SITE else {}

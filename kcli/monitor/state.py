@@ -12,7 +12,10 @@ from kcli_protocol.errors import ErrorCode
 
 
 class Disk(NamedTuple):
-    """A log directory of a broker. `error_code`: why it is offline, else 0. None: the broker does not report it."""
+    """A log directory of a broker.
+
+    `error_code` says why it is offline, or is 0. What the broker does not report is None.
+    """
 
     path: str
     error_code: int

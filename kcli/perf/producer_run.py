@@ -259,7 +259,7 @@ class ProducerRun:
 
 
 def brokers_failure(failed: FailedRecords, untaken_ms: float, limit_ms: int) -> Failure | None:
-    """The failure if no broker has accepted a record for that long; None: there is another reason."""
+    """The failure if no broker has accepted a record for that long; None if there is another reason."""
     if failed.error != ErrorCode.REQUEST_TIMED_OUT or untaken_ms < limit_ms:
         return None
     return Failure(

@@ -146,7 +146,10 @@ class _Run:
         return Observation(next_batch.cluster_state(topics, moves, statuses), topics, moves)
 
     def _check_fit(self) -> None:
-        """Raises Failure: the cluster has changed since the plan was made, or moves partitions to other places."""
+        """Check that the cluster has not changed since the plan was made, and moves no partition to another place.
+
+        Raises Failure.
+        """
         changed = checks.changed_partitions(self._plan, self._first.cluster.replicas)
         if changed:
             raise Failure(render.stale(changed), render.STALE_PLAN_ADVICE)

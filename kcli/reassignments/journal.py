@@ -20,7 +20,10 @@ def record(
     former: Iterable[TargetReplicas],
     undoes: str | None = None,
 ) -> str | None:
-    """Write an entry, and return its id. None: it cannot be written; the reassignment continues without it."""
+    """Write an entry, and return its id.
+
+    Returns None if it cannot be written; the reassignment continues without it.
+    """
     return JOURNAL.write(
         {
             "cluster_id": cluster_id,

@@ -16,7 +16,7 @@ MAX_NAMED = 20  # partitions in a message
 
 
 def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
-    """Raises Refused: a topic does not exist."""
+    """Describe these topics. Raises Refused if one does not exist."""
     names = sorted({*names})
     topics = admin.describe_topics(names) if names else ()
     missing = sorted({*names} - {topic.name for topic in topics})

@@ -91,7 +91,7 @@ def before(current: Iterable[TargetReplicas]) -> str:
 
 
 def stale(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> str:
-    """rows: partition, replicas when the plan was made, replicas now"""
+    """The message for changed partitions, each with its replicas when the plan was made, and now."""
     lines = [f"{name(key)}: replicas were {_ids(then)}, now they are {_ids(now)}" for key, then, now in rows]
     return "\n".join(["The cluster has changed since this plan was made", *few_lines(lines, MAX_LINES)])
 

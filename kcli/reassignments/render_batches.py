@@ -107,7 +107,7 @@ def preview_data(effects: MovePreview) -> dict[str, object]:
 
 
 def conflicts(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> str:
-    """rows: partition, its replicas according to the plan, those that it is moving to"""
+    """The message for partitions that move elsewhere, each with its planned replicas and its actual destination."""
     lines = [
         f"{topic}-{partition} is moving to {_ids(destination)}, not to {_ids(target)}"
         for (topic, partition), target, destination in rows

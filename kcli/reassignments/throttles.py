@@ -78,14 +78,14 @@ def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
 
 
 class ClearedThrottles(NamedTuple):
-    """places: where throttles were cleared. remaining: a line for each throttle that could not be cleared"""
+    """Where throttles were cleared, and a line for each throttle that could not be cleared."""
 
     places: LeftoverThrottles = NOWHERE
     remaining: tuple[str, ...] = ()
 
     @property
     def data(self) -> dict[str, object] | None:
-        """For --output json; None: there was nothing to clear."""
+        """For --output json. Returns None if there was nothing to clear."""
         brokers, topics = self.places
         return {"brokers": list(brokers), "topics": list(topics)} if brokers or topics else None
 

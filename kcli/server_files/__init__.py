@@ -44,7 +44,7 @@ def name_for_topics(name: str) -> str | None:
 
 
 def name_for_brokers(name: str) -> str | None:
-    """Advice for a setting that brokers do not have; None: they have it."""
+    """Advice for a setting that brokers do not have; None if they have it."""
     from kcli_server.config import knows
     from kcli_server.model.settings.broker import DYNAMIC
     from kcli_server.model.settings.topic import TOPIC
@@ -87,7 +87,7 @@ def new_id() -> str:
 
 
 def id_trouble(text: str) -> str | None:
-    """Why a text is not a valid id of a directory or topic, with Kafka's message; None: it is valid."""
+    """Why a text is not a valid id of a directory or topic, with Kafka's message; None if it is valid."""
     from kcli_protocol.ids import uuid_of
 
     try:

@@ -22,7 +22,7 @@ def release_levels(version: str | None) -> tuple[FeatureLevel, ...]:
 
 
 def release_name(level: int) -> str | None:
-    """The release name of a level of metadata.version; None: there is none."""
+    """The release name of a level of metadata.version; None if there is none."""
     return NAMES.get(level)
 
 

@@ -95,7 +95,7 @@ def registered_directories(path: str, node_id: int) -> set[str]:
 
 
 def metadata_folder(path: str) -> str | None:
-    """The folder of the metadata log that `path` is or contains; None: there is none."""
+    """The folder of the metadata log that `path` is or contains; None if there is none."""
     inner = os.path.join(path, FOLDER)
     if os.path.isdir(inner):
         return inner
@@ -140,7 +140,7 @@ class _Reading:
         return LoadedImage(image, tuple(self.troubles), frozenset(self._unsaid))
 
     def snapshot(self, path: str, id_: SnapshotId) -> bool:
-        """Read a snapshot that the log continues; False: it is damaged."""
+        """Read a snapshot that the log continues. Returns False if it is damaged."""
         former_troubles = len(self.troubles)
         self.file(path)
         self.next_offset = id_.end_offset

@@ -50,7 +50,7 @@ def write_response(api_key: int, version: int, long: Portions) -> Iterator[bytea
 
 
 def in_portions(api_key: int, version: int, message: Any) -> Portions | None:
-    """A response that is to be written in portions, as one of its lists is long; None: no list is."""
+    """A response that is to be written in portions, as one of its lists is long; None if no list is."""
     for name in _lists(api_key, version):
         rows = getattr(message, name)
         if rows is not None and len(rows) > ROWS:

@@ -29,7 +29,10 @@ class Stored(Protocol):
         ...
 
     def start_loading(self, start: int, size: int, on_loaded: Callable[[], None]) -> bool:
-        """Let a thread load bytes for which a read would wait. False: there are none. Raises Rejected, as `read`."""
+        """Let a thread load bytes for which a read would wait.
+
+        Returns False if there are none. Raises Rejected, as `read`.
+        """
         ...
 
 

@@ -29,7 +29,7 @@ class ValueSources(NamedTuple):
 
 
 class BadProvider(ValueError):
-    """A provider is not available, or has no such value. setting: the name of the setting that is wrong"""
+    """A provider is not available, or has no such value. `setting` is the name of the setting that is wrong."""
 
     def __init__(self, setting: str, message: str) -> None:
         super().__init__(message)

@@ -81,7 +81,7 @@ def _function(source: Source, result: str) -> Source:
 
 
 def _struct(source: Source, struct: Struct, depth: int, *, row: bool = False) -> str:
-    """Generate code that decodes a struct, and return its variable. row: the struct is an element of an array"""
+    """Generate code that decodes a struct, and return its variable. A `row` is an element of an array."""
     run = Run(source)
     values: dict[str, str] = {}
     uuids: list[str] = []

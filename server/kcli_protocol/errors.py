@@ -260,7 +260,7 @@ class ErrorCode(IntEnum):
 
 
 class Rejected(Exception):
-    """A request is refused. `code` and `message` are for the response; None: the code's own message."""
+    """A request is refused. `code` and `message` are for the response; without a message, the code's own is used."""
 
     def __init__(self, code: ErrorCode, message: str | None = None) -> None:
         super().__init__(code, message)

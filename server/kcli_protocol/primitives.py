@@ -70,7 +70,7 @@ def read_uvarint(buffer: Buffer, at: int) -> tuple[int, int]:
 
 
 def past_tags(buffer: Buffer, at: int, end: int, first: int, what: str) -> int:
-    """Skip unknown tagged fields. first: the first byte of their number. Raises Malformed, IndexError."""
+    """Skip unknown tagged fields, whose number begins with the byte `first`. Raises Malformed, IndexError."""
     count, at = rest_of_uvarint(buffer, at, first) if first > 127 else (first, at)
     if count * 2 > end - at:
         raise short(what)

@@ -35,7 +35,7 @@ class Property(NamedTuple):
 
 
 class BadProperties(ValueError):
-    """The format is violated. line: where, from 1"""
+    """The format is violated in `line`, which is counted from 1."""
 
     def __init__(self, line: int, message: str) -> None:
         super().__init__(message)

@@ -63,7 +63,7 @@ def _words(message: str) -> str:
 
 
 def regex_error(text: str) -> str | None:
-    """The error of an expression, as the message of RE2/J; None: it is valid."""
+    """The error of an expression, as the message of RE2/J; None if it is valid."""
     try:
         Regex(text)
     except ValueError as error:

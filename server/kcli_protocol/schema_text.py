@@ -142,7 +142,7 @@ class _Parser:
 
 
 def defaults_of(make: Callable[..., Any]) -> dict[str, object] | None:
-    """The default of each argument, or REQUIRED. None: the constructor takes any keyword."""
+    """The default of each argument, or REQUIRED; None if the constructor takes any keyword."""
     if dataclasses.is_dataclass(make):
         return {field.name: _default(field) for field in dataclasses.fields(make)}
     parameters = inspect.signature(make).parameters

@@ -16,7 +16,7 @@ Type = dict[str, Any]
 
 
 class AvroTypes:
-    """A schema, with its named types by their full names. is_bare: as in a Layout. Raises InvalidSchema."""
+    """A schema, with its named types by their full names. `is_bare` is as in a Layout. Raises InvalidSchema."""
 
     def __init__(self, text: str, imports: Iterable[str] = (), *, is_bare: bool = False) -> None:
         self.root = rewritten(text, imports, Layout(inlines_imports=True, has_full_names=True, is_bare=is_bare))

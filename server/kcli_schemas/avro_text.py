@@ -38,7 +38,10 @@ class Layout(NamedTuple):
 
 
 def rewritten(text: str, imports: Iterable[str], layout: Layout) -> object:
-    """The schema as a JSON value. imports: their texts; each comes after those that it needs. Raises InvalidSchema."""
+    """The schema as a JSON value.
+
+    `imports` has the texts of other schemas, each after those that it needs. Raises InvalidSchema.
+    """
     imported_types: dict[str, Attributes] = {}
     for imported_text in imports:
         importer = _Writer(_parse(imported_text), Layout(), imported_types)

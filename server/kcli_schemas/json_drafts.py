@@ -11,7 +11,7 @@ _TOLERATED = ("uniqueItems", "minItems")
 
 
 def violation(draft: type[Validator], schema: Any, formats: FormatChecker | None = None) -> ValidationError | None:
-    """The most relevant reason why the schema is invalid; None: it is valid."""
+    """The most relevant reason why the schema is invalid; None if it is valid."""
     errors = draft(draft.META_SCHEMA, format_checker=formats).iter_errors(schema)
     error: ValidationError | None = best_match(error for error in errors if not _is_tolerated(error))
     return error

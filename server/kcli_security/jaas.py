@@ -39,7 +39,7 @@ def _character(escape: re.Match[str]) -> str:
 
 
 def entry_in_file(environment: Mapping[str, str], mechanism: str, *sections: str) -> str | None:
-    """The mechanism's entry in the first of these sections that the file of KAFKA_OPTS has. None: there is none.
+    """The mechanism's entry in the first of these sections that the file of KAFKA_OPTS has; None if there is none.
 
     Raises SecurityError: the file cannot be read.
     """

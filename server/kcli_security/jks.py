@@ -39,7 +39,7 @@ class Key(NamedTuple):
 
 
 class Store(NamedTuple):
-    """The content of a store. trusted: certificates in DER"""
+    """The content of a store, with the trusted certificates in DER."""
 
     trusted: tuple[bytes, ...]
     keys: tuple[Key, ...]

@@ -37,7 +37,7 @@ def service(settings: Mapping[str, str], options: Mapping[str, str]) -> str:
 
 
 def default_realm() -> str | None:
-    """The default realm in krb5.conf; None: it has none."""
+    """The default realm in krb5.conf; None if it has none."""
     gssapi = _library()
     try:
         name = gssapi.Name("any", gssapi.NameType.kerberos_principal).canonicalize(gssapi.MechType.kerberos)
@@ -73,7 +73,7 @@ def _client(gssapi: Any, service_name: str, host: str, options: Mapping[str, str
 
 
 def _credentials(gssapi: Any, options: Mapping[str, str]) -> Any:
-    """The client's credentials; None: those of the system, as after kinit."""
+    """The client's credentials, or None for those of the system, as after kinit."""
     principal = options.get("principal")
     name = gssapi.Name(principal, gssapi.NameType.kerberos_principal) if principal else None
     if options.get("useKeyTab", "").lower() == "true" and options.get("keyTab"):
@@ -85,7 +85,7 @@ def _credentials(gssapi: Any, options: Mapping[str, str]) -> Any:
 
 
 class Server:
-    """The server's side of one log-in. key_file: has the key of `principal`"""
+    """The server's side of one log-in. `key_file` has the key of `principal`."""
 
     def __init__(self, key_file: str, principal: str) -> None:
         """Prepare to accept a client, with the key of `principal` from a keytab file. Raises SecurityError."""

@@ -44,7 +44,10 @@ class LoginRefused(Exception):
 
 
 def credential(algorithm: str, salt: bytes, salted: bytes, iterations: int) -> Credential:
-    """The credential of a password. salted: the result of PBKDF2, which the client that sets the password computes"""
+    """The credential of a password.
+
+    `salted` is the result of PBKDF2, which the client that sets the password computes.
+    """
     stored = hashlib.new(algorithm, _mac(algorithm, salted, b"Client Key")).digest()
     return Credential(salt, stored, _mac(algorithm, salted, b"Server Key"), iterations)
 

@@ -70,12 +70,12 @@ def identity(path: str, password: str | None, key_password: str | None) -> Ident
 
 
 def certificates(text: str) -> str:
-    """The certificates in a PEM text, also if its line ends are lost; empty: there are none."""
+    """The certificates in a PEM text, also if its line ends are lost; empty if there are none."""
     return _blocks(text, lambda label: label in CERTIFICATES)
 
 
 def private_key(text: str) -> str:
-    """The first private key in a PEM text; empty: there is none."""
+    """The first private key in a PEM text; empty if there is none."""
     return _blocks(text, lambda label: label.endswith("PRIVATE KEY"), 1)
 
 

@@ -141,7 +141,7 @@ def _trust_error(settings: Mapping[str, str], error: OSError) -> SecurityError:
 
 
 def certificate_advice(error: ssl.SSLCertVerificationError) -> str | None:
-    """Advice for the user of a client that refuses a broker's certificate; None: there is none."""
+    """Advice for the user of a client that refuses a broker's certificate; None if there is none."""
     match error.verify_code:
         case 10:  # X509_V_ERR_CERT_HAS_EXPIRED
             return "The certificate of the broker, or of its authority, must be renewed. Your settings are right."
@@ -192,7 +192,7 @@ def _versions(settings: Mapping[str, str]) -> list[str]:
 
 
 def _trusted(settings: Mapping[str, str]) -> str | None:
-    """The trusted certificates, as PEM text; None: those of the system."""
+    """The trusted certificates as PEM text, or None for those of the system."""
     text, path = settings.get(CERTIFICATES), settings.get("ssl.truststore.location")
     if text:
         certificates = stores.certificates(text)
@@ -203,7 +203,7 @@ def _trusted(settings: Mapping[str, str]) -> str | None:
 
 
 def _identity(settings: Mapping[str, str]) -> stores.Identity | None:
-    """The private key and certificates of this client or listener; None: there are none."""
+    """The private key and certificates of this client or listener; None if there are none."""
     key, chain = settings.get("ssl.keystore.key"), settings.get("ssl.keystore.certificate.chain")
     if key or chain:
         result = stores.Identity(stores.private_key(key or ""), stores.certificates(chain or ""))

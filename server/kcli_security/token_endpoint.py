@@ -42,7 +42,7 @@ class TokenEndpoint(NamedTuple):
     timeout_s: float = TIMEOUT_S
 
     def token(self, form: Mapping[str, str], basic: tuple[str, str] | None = None) -> Token:
-        """Request a token. basic: the client's id and secret. Raises SecurityError."""
+        """Request a token. `basic` has the client's id and secret. Raises SecurityError."""
         if scheme(self.url) not in ("http", "https"):
             raise SecurityError(f"The URL of the token endpoint is neither http nor https: {self.url}")
         headers = {"Accept": "application/json", "Content-Type": "application/x-www-form-urlencoded"}
@@ -90,7 +90,7 @@ class TokenEndpoint(NamedTuple):
 
 
 def scheme(url: str) -> str:
-    """The scheme of a URL; empty: the text is not a URL."""
+    """The scheme of a URL; empty if the text is not a URL."""
     try:
         return urlsplit(url).scheme
     except ValueError:
@@ -108,7 +108,7 @@ def _reason(response: http_exchange.Response) -> str:
 
 
 def _seconds(value: Any) -> float | None:
-    """The value of `expires_in`, which some servers send as text; None: it is invalid."""
+    """The value of `expires_in`, which some servers send as text; None if it is invalid."""
     try:
         seconds = float(value)
     except (TypeError, ValueError, OverflowError):

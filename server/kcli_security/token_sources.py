@@ -50,7 +50,7 @@ class TokenCache:
         self._lock = Lock()
 
     def get(self, settings: Texts, options: Texts) -> str:
-        """The current token. options: those of the JAAS entry. Raises SecurityError."""
+        """The current token for the options of a JAAS entry. Raises SecurityError."""
         key = frozenset(settings.items()), frozenset(options.items())
         with self._lock:
             token, until_s = self._tokens.get(key, (None, 0.0))

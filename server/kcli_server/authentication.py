@@ -217,7 +217,7 @@ class LogIn:
         return encode(reply.last_answer, None, self._logged_in(name, reply))
 
     def _refuse(self, reason: str, message: str, encode: EncodeResponse) -> Awaitable[Bytes]:
-        """Refuse the log-in. reason: for the log; message: for the client"""
+        """Refuse the log-in, with a reason for the log and a message for the client."""
         if self._logged_in_as is not None:
             message = message.replace(FIRST_TIME, REPEATED)
         last_answer = [] if self._without_headers else encode(b"", message, 0)

@@ -116,7 +116,7 @@ class ClientSession:
         self._fast_paths = ConnectionFastPaths(self._broker) if self._plane == BROKER else None
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        """Let the fast paths answer requests; None: they have done nothing."""
+        """Let the fast paths answer requests. Returns None if they have done nothing."""
         return None if self._fast_paths is None else self._fast_paths.answer(received, start, end)
 
     def reserve_turn(self, frame: memoryview) -> Future[None] | None:
@@ -334,7 +334,7 @@ class Call(AfterWrite[Settled]):
         return self.broker.request_metrics.of_api(name, self.route.version)
 
     def _count(self, response: Any) -> None:
-        """Count this request, which is finished. response: None if there is none."""
+        """Count this request, which is finished, and its response if it has one."""
         served, now_ms = self.served, self.broker.clock.now_ms()
         waits_ms = now_ms if self.waits_ms is None else self.waits_ms
         served.count_requests(1, waits_ms - self.began_ms, now_ms - waits_ms)

@@ -40,7 +40,10 @@ STANDARD = (
 
 
 def authorizer_settings(settings: Mapping[str, str | None] | None) -> AuthorizerSettings:
-    """The authorizer's settings, from those of a broker; a value of None is secret. None: the broker returns none."""
+    """The authorizer's settings, from those of a broker; a value of None is secret.
+
+    Returns None if the broker returns none.
+    """
     if settings is None:
         return AuthorizerSettings(None, None)
     super_users, allow_if_no_acl = settings.get(SUPER_USERS, ""), settings.get(ALLOW_IF_NO_ACL, "")
@@ -94,7 +97,7 @@ def _matches(acl_host: str, host: str) -> bool:
 
 
 def check_acls(acls: Iterable[Acl], question: AccessQuestion) -> AccessVerdict:
-    """The answer of the ACLs alone. `acls`: those that apply to the resource."""
+    """The answer of the ACLs alone, given those that apply to the resource."""
     implied_by = {operation.name for operation in IMPLIED.get(Operation[question.operation], ())}
     sufficient = {question.operation, "ALL", *implied_by}
     allowing_acl = None

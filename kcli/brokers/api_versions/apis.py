@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 
 class Api(NamedTuple):
-    """An API, with its oldest and newest supported version; newest: -1 if it is no longer supported.
+    """An API, with its oldest and newest supported version. `newest` is -1 if it is no longer supported.
 
     of_clients  whether clients use it; otherwise only brokers and controllers do
     """

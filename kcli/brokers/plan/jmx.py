@@ -37,7 +37,7 @@ def parse_jmx_url(url: str) -> JmxAddress:
 
 
 def choose_broker(brokers: Sequence[Broker], broker_id: int | None) -> Broker:
-    """The broker with this id; None: the first one. Raises Setup."""
+    """The broker with this id, or the first one for None. Raises Setup."""
     for broker in brokers:
         if broker_id in (None, broker.id):
             return broker

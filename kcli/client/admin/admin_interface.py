@@ -61,7 +61,7 @@ class Admin(Protocol):
         """All topics that this user may see, by name."""
 
     def describe_topics(self, names: Sequence[str] | None = None, *, page: int = PAGE) -> tuple[Topic, ...]:
-        """The existing topics among these names, by name; None: all."""
+        """The existing topics among these names, or all topics for None, by name."""
 
     def describe_topics_by_id(self, ids: Sequence[str]) -> tuple[Topic, ...]:
         """The existing topics among these ids, by name."""
@@ -103,7 +103,7 @@ class Admin(Protocol):
         """Change settings."""
 
     def cluster_id(self) -> str | None:
-        """The cluster's id, from brokers or controllers; None: the brokers are too old to have one."""
+        """The cluster's id, from brokers or controllers; None if the brokers are too old to have one."""
 
     def describe_cluster(self, *, controllers: bool = False, fenced: bool = False) -> Cluster:
         """The live brokers, by id.
@@ -124,7 +124,7 @@ class Admin(Protocol):
     def elect_leaders(
         self, kind: str, partitions: Collection[tuple[str, int]] | None
     ) -> Mapping[tuple[str, int], Refused | None]:
-        """Elect leaders. kind: PREFERRED or UNCLEAN. partitions: (topic, index) each; None: all.
+        """Elect PREFERRED or UNCLEAN leaders for these partitions, or for all if `partitions` is None.
 
         With None, partitions that need no election are not in the result.
         """
@@ -132,7 +132,7 @@ class Admin(Protocol):
     def alter_partition_reassignments(
         self, targets: Mapping[tuple[str, int], Sequence[int] | None], *, allow_factor_change: bool = True
     ) -> Mapping[tuple[str, int], Refused | None]:
-        """Move partitions, each to its list of replicas; None: cancel the reassignment in progress."""
+        """Move partitions, each to its list of replicas. None in its place cancels the reassignment in progress."""
 
     def describe_log_dirs(self, broker: int) -> tuple[LogDirectory, ...]:
         """The log directories of one broker with their contents, from that broker. Raises Unreachable."""
@@ -146,7 +146,10 @@ class Admin(Protocol):
         """The quorum of the controllers."""
 
     def add_raft_voter(self, node: int, directory_id: str, endpoints: Sequence[tuple[str, str, int]]) -> None:
-        """Make a controller a voter; returns when that is committed. endpoints: (listener name, host, port) each."""
+        """Make a controller a voter, and return when that is committed.
+
+        Each endpoint is a listener name, a host and a port.
+        """
 
     def remove_raft_voter(self, node: int, directory_id: str) -> None:
         """Make a voter an observer; returns when that is committed."""
@@ -200,7 +203,7 @@ class Admin(Protocol):
     def list_share_group_offsets(
         self, groups: Collection[str]
     ) -> Mapping[str, Mapping[TopicPartition, ShareStart | Refused | None] | Refused]:
-        """The start offsets of share groups. None: nothing has been read from the partition."""
+        """The start offsets of share groups; None for a partition from which nothing has been read."""
 
     def alter_share_group_offsets(
         self, group: str, offsets: Mapping[TopicPartition, int]
@@ -260,7 +263,7 @@ class Admin(Protocol):
         """Abort the transaction of a transactional id, and fence its producer. Raises Refused."""
 
     def describe_client_quotas(self, wanted: Mapping[str, str | bool | None]) -> Mapping[Entity, Mapping[str, float]]:
-        """The quotas of entities with exactly these parts: a name each; None: the default; True: any."""
+        """The quotas of entities with exactly these parts. Each is a name, None for the default, or True for any."""
 
     def alter_client_quotas(
         self, entity: Entity, changes: Mapping[str, float | None], *, validate_only: bool = False
@@ -270,7 +273,7 @@ class Admin(Protocol):
     def describe_user_scram_credentials(
         self, users: Collection[str] | None = None
     ) -> Mapping[str, tuple[Scram, ...] | Refused]:
-        """The SCRAM credentials of those of these users that have any; None: of all."""
+        """The SCRAM credentials of those of these users that have any, or of all users for None."""
 
     def alter_user_scram_credentials(self, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
         """Set a user's SCRAM credentials, and delete those of the mechanisms in `gone`. Raises Refused."""
@@ -282,10 +285,10 @@ class Admin(Protocol):
         """The oldest and newest version of each request that a node supports, by API key. Raises Unreachable."""
 
     def read_telemetry(self, broker: int) -> tuple[ClientTelemetry, ...] | None:
-        """The metrics that clients have recently sent to a broker; None: it does not return them."""
+        """The metrics that clients have recently sent to a broker; None if it does not return them."""
 
     def describe_acls(self, pattern: ResourcePattern | None = None) -> tuple[Acl, ...]:
-        """The ACLs of these resources; None: all. Raises Refused: the cluster has no authorizer."""
+        """The ACLs of these resources, or all for None. Raises Refused if the cluster has no authorizer."""
 
     def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
         """Add ACLs. Adding one that exists is no error."""
@@ -305,7 +308,7 @@ class Admin(Protocol):
         """Let a token expire after this time (-1: now); returns when it expires. Raises Refused."""
 
     def describe_delegation_tokens(self, owners: Collection[str] | None = None) -> tuple[DelegationToken, ...]:
-        """The tokens of these owners that this user may see; None: of all. Raises Refused."""
+        """The tokens that this user may see, of these owners or of all for None. Raises Refused."""
 
     def read_replicas(
         self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
@@ -317,9 +320,9 @@ class Admin(Protocol):
         """
 
     def describe_features(self, node: int | None = None) -> Features:
-        """The features that one node reports; None: any node."""
+        """The features that this node reports, or any node for None."""
 
     def update_features(
         self, levels: Mapping[str, int], way: str, *, validate_only: bool = False
     ) -> Mapping[str, Refused | None]:
-        """Set feature levels. way: upgrade, downgrade, or unsafe, which may lose metadata."""
+        """Set feature levels. `way` is upgrade, downgrade, or unsafe, which may lose metadata."""

@@ -105,7 +105,7 @@ class BlockingConnection:
         return codec(name).key in self.versions
 
     def version(self, name: str) -> int | None:
-        """The newest version of an API that both sides support; None: there is none."""
+        """The newest version of an API that both sides support; None if there is none."""
         return self._version(codec(name))
 
     def _version(self, api_codec: ApiCodec) -> int | None:

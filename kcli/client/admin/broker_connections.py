@@ -171,7 +171,7 @@ class BrokerConnections:
         raise AssertionError("the second attempt returns or raises")
 
     def version_at(self, broker: int, name: str) -> int:
-        """The newest version of an API that both kcli and the broker support; -1: there is none."""
+        """The newest version of an API that both kcli and the broker support; -1 if there is none."""
         version = self._connection_to(broker, self.clock() + self.request_ms / 1000).version(name)
         return -1 if version is None else version
 

@@ -22,7 +22,7 @@ OF_BROKERS = (
 
 
 def advice_on_refusal(message: str) -> str | None:
-    """The advice for a broker's message about an invalid setting; None: it is not about a new one."""
+    """The advice for a broker's message about an invalid setting; None if it is not about a new one."""
     problem, _, name = message.partition(": ")
     new_names = {"Unknown topic config name": OF_TOPICS, "Unknown group config name": OF_GROUPS}
     return NEEDED_RELEASE if name in new_names.get(problem, ()) else None

@@ -91,7 +91,7 @@ def alter_user_scram_credentials(kafka: Routing, user: str, new: Sequence[NewScr
 
 
 def _match(name: str | bool | None) -> dict[str, Any]:
-    """The filter for a name; None: the default entity; True: any entity."""
+    """The filter for a name, where None is the default entity and True is any entity."""
     if name is True:
         return {"match_type": ANYBODY, "match": None}
     return {"match_type": DEFAULT if name is None else EXACT, "match": name}

@@ -17,7 +17,7 @@ UNKNOWN_TOPIC = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_I
 
 
 def error_of(row: Any) -> Refused | None:
-    """The error of a response or of a row in it; None: success. Some rows have no message."""
+    """The error of a response or of a row in it, if it has one. Some rows have no message."""
     if not row.error_code:
         return None
     refused = Refused(row.error_code, getattr(row, "error_message", None))

@@ -129,7 +129,7 @@ class RetryingRequests(BrokerConnections):
         keys: Iterable[Key],
         results: dict[Key, Answer | Refused | Unreachable],
     ) -> bool:
-        """Look up the results of changes without a response. False: no broker can be asked."""
+        """Look up the results of changes without a response. Returns False if no broker can be asked."""
         failed_keys = [key for key in keys if isinstance(results[key], Refused | Unreachable)]
         try:
             results.update(find_results(failed_keys) if failed_keys else {})

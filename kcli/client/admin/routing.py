@@ -219,7 +219,7 @@ class Routing(RetryingRequests):
     # -- where things are
 
     def described_cluster(self, endpoints: int, *, fenced: bool = False) -> Cluster:
-        """The brokers or the controllers with their addresses. fenced: also brokers that are not alive."""
+        """The brokers or the controllers with their addresses; with `fenced`, also brokers that are not alive."""
         from kcli_protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
 
         request = DescribeClusterRequest(endpoint_type=endpoints, include_fenced_brokers=fenced)
@@ -237,7 +237,7 @@ class Routing(RetryingRequests):
         return frozenset(row.node_id for row in self.metadata([]).brokers)
 
     def named_controller(self) -> int | None:
-        """The id of the controller as any broker or controller reports it; None: there is none now."""
+        """The id of the controller as any broker or controller reports it; None if there is none now."""
         if self.supports("Metadata"):
             cluster = self.cluster_and_topics([]).cluster
         else:

@@ -123,7 +123,7 @@ def _starts(row: Any) -> Starts:
 
 
 def _start(partition: Any) -> ShareStart | Refused | None:
-    """The start offset; None: nothing has been read yet. The lag is None if the broker does not know it (-1)."""
+    """The start offset, or None if nothing has been read yet. The lag is None if the broker does not know it."""
     if partition.error_code or partition.start_offset < 0:
         return error_of(partition)
     return ShareStart(partition.start_offset, partition.leader_epoch, partition.lag if partition.lag >= 0 else None)

@@ -51,7 +51,7 @@ def create_topics(
     new_topics = {topic.name: topic for topic in topics}
 
     def row(topic: NewTopic) -> CreatableTopic:
-        """The description of a new topic; -1: the broker or the assignment decides the number."""
+        """The description of a new topic, with -1 for a number that the broker or the assignment decides."""
         count, factor = (None, None) if topic.assignment else (topic.partitions, topic.replication_factor)
         return CreatableTopic(
             topic.name,

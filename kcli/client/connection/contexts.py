@@ -187,7 +187,7 @@ def _errors_as_setup() -> Iterator[None]:
 
 
 def _data() -> bytes:
-    """The bytes of the file; empty: it does not exist. Raises Setup."""
+    """The bytes of the file; empty if it does not exist. Raises Setup."""
     try:
         with open(path(), "rb") as file:
             return file.read()

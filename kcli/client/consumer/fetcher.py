@@ -141,7 +141,7 @@ class Fetcher:
             self._partitions.pop(key, None)
 
     def position(self, key: TopicPartition) -> int:
-        """The offset after the last returned record; negative: not known yet."""
+        """The offset after the last returned record; negative while it is not known."""
         return self._partitions[key].position
 
     def position_epoch(self, key: TopicPartition) -> int:

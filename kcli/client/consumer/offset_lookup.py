@@ -54,7 +54,10 @@ def _not_searchable(key: TopicPartition) -> Failure:
 
 
 class OffsetRequests:
-    """Requests offsets from leaders, one request per leader at a time. `committed`: ignore open transactions."""
+    """Requests offsets from leaders, one request per leader at a time.
+
+    With `committed`, open transactions are ignored.
+    """
 
     def __init__(self, network: Network, committed: bool) -> None:
         self._network, self._committed = network, committed

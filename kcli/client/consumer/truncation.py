@@ -66,7 +66,10 @@ def is_truncated(position: LogPosition, end: EpochEnd) -> bool:
 
 
 def first_lost_offset(position: LogPosition, end: EpochEnd) -> int | None:
-    """For a truncated log. None: the leader has none of the position's epoch, and an older one goes further."""
+    """For a truncated log.
+
+    Returns None if the leader has none of the position's epoch, and an older one goes further.
+    """
     return end.offset if end.offset < position.offset else None
 
 

@@ -63,7 +63,10 @@ class TopicListing(NamedTuple):
 
 
 class NewTopic(NamedTuple):
-    """A topic to create. None: the broker's default. assignment: the replicas of each partition, instead of numbers"""
+    """A topic to create.
+
+    A number that is None is the broker's default. `assignment` has the replicas of each partition, instead of numbers.
+    """
 
     name: str
     partitions: int | None = None
@@ -83,7 +86,7 @@ class CreatedTopic(NamedTuple):
 
 
 class Reassignment(NamedTuple):
-    """A reassignment in progress. replicas: all current ones, including those being added and removed"""
+    """A reassignment in progress. `replicas` has all current ones, including those being added and removed."""
 
     topic: str
     partition: int
@@ -93,7 +96,7 @@ class Reassignment(NamedTuple):
 
 
 class ConfigResource(NamedTuple):
-    """A resource with settings. kind: topic, broker, broker-logger, client-metrics or group"""
+    """A resource with settings. Its kind is topic, broker, broker-logger, client-metrics or group."""
 
     kind: str
     name: str
@@ -106,7 +109,10 @@ class Synonym(NamedTuple):
 
 
 class Setting(NamedTuple):
-    """A setting of a resource. value: None if it is sensitive. source: Kafka's name, such as DYNAMIC_TOPIC_CONFIG"""
+    """A setting of a resource, whose value is None if it is sensitive.
+
+    `source` has Kafka's name, such as DYNAMIC_TOPIC_CONFIG.
+    """
 
     name: str
     value: str | None
@@ -144,7 +150,7 @@ class TopicDescription(NamedTuple):
 
 
 class SettingManual(NamedTuple):
-    """What a setting means. choices: all its values, if they are few
+    """What a setting means. `choices` has all its values, if they are few.
 
     factors  the broker settings that it takes its default from, each with the factor from their unit to its own
     """
@@ -156,7 +162,7 @@ class SettingManual(NamedTuple):
 
 
 class SettingChange(NamedTuple):
-    """A change of a setting. operation: set, delete, append or subtract"""
+    """A change of a setting. The operation is set, delete, append or subtract."""
 
     name: str
     value: str | None
@@ -174,7 +180,7 @@ class QuorumReplica(NamedTuple):
 
 
 class QuorumNode(NamedTuple):
-    """The addresses of a controller. listeners: (listener name, host, port)"""
+    """The addresses of a controller: a name, a host and a port for each listener."""
 
     id: int
     listeners: tuple[tuple[str, str, int], ...]
@@ -190,7 +196,7 @@ class Quorum(NamedTuple):
 
 
 class FeatureLevel(NamedTuple):
-    """A feature at a level. release: the release name of a metadata.version, such as 4.4-IV2"""
+    """A feature at a level. `release` is the release name of a metadata.version, such as 4.4-IV2."""
 
     name: str
     level: int
@@ -207,7 +213,7 @@ class FirstVoter(NamedTuple):
 
 
 class DirectoryMeta(NamedTuple):
-    """The content of a log directory's meta.properties. None: the file does not contain this key"""
+    """The content of a log directory's meta.properties, with None for a key that the file does not contain."""
 
     cluster_id: str | None
     node_id: int | None
@@ -216,7 +222,7 @@ class DirectoryMeta(NamedTuple):
 
 
 class ScramCredential(NamedTuple):
-    """A user's SCRAM credential as brokers store it. mechanism: 1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512"""
+    """A user's SCRAM credential as brokers store it. The mechanism is 1 for SCRAM-SHA-256, and 2 for SCRAM-SHA-512."""
 
     user: str
     mechanism: int
@@ -227,7 +233,7 @@ class ScramCredential(NamedTuple):
 
 
 class LogDir(NamedTuple):
-    """The state of a log directory. kind: missing, file, empty (not formatted), formatted or broken
+    """The state of a log directory. Its kind is missing, file, empty (not formatted), formatted or broken.
 
     meta   for a formatted one: its meta.properties
     error  for a broken one: what is wrong with its meta.properties

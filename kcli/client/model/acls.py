@@ -61,14 +61,14 @@ class Acl(NamedTuple):
 
 
 class AclRemoval(NamedTuple):
-    """The ACLs to remove. entry: None for all entries of the pattern"""
+    """The ACLs to remove: one entry of a pattern, or all of them if `entry` is None."""
 
     pattern: ResourcePattern
     entry: AclEntry | None
 
 
 class AccessQuestion(NamedTuple):
-    """Whether a principal may perform an operation. host: the client's address, or EVERY for any"""
+    """Whether a principal may perform an operation. `host` is the client's address, or EVERY for any."""
 
     principal: str
     host: str
@@ -78,7 +78,7 @@ class AccessQuestion(NamedTuple):
 
 
 class AccessVerdict(NamedTuple):
-    """The answer to an AccessQuestion. allowed: None if it depends on `unknown`
+    """The answer to an AccessQuestion. `allowed` is None if it depends on `unknown`.
 
     by       the ACL that decides, if one does
     reason   what decides if no ACL does

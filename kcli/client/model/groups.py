@@ -13,7 +13,10 @@ FailedItem = TopicPartition | str | int  # a partition, group or broker for whic
 
 
 class GroupListing(NamedTuple):
-    """A group without its members. type, state: Kafka's names; "Unknown" if the broker is too old to report them"""
+    """A group without its members.
+
+    Type and state have Kafka's names, or "Unknown" if the broker is too old to report them.
+    """
 
     id: str
     type: str
@@ -22,7 +25,10 @@ class GroupListing(NamedTuple):
 
 
 class GroupMember(NamedTuple):
-    """A member. epoch, target: not for classic groups. upgraded: whether it uses KIP-848; None: unknown"""
+    """A member of a group.
+
+    Classic groups have no `epoch` and no `target`. `upgraded` says whether the member uses KIP-848, if that is known.
+    """
 
     id: str
     instance_id: str | None
@@ -35,7 +41,7 @@ class GroupMember(NamedTuple):
 
 
 class Group(NamedTuple):
-    """A group with its members. assignor: may be empty. epoch, target_epoch: not for classic groups"""
+    """A group with its members. The assignor may be empty. Classic groups have no `epoch` and no `target_epoch`."""
 
     id: str
     type: str
@@ -48,7 +54,7 @@ class Group(NamedTuple):
 
 
 class CommittedOffset(NamedTuple):
-    """The committed offset of a group for a partition. leader_epoch: -1 if unknown"""
+    """The committed offset of a group for a partition. The leader epoch is -1 if it is unknown."""
 
     offset: int
     leader_epoch: int = -1
@@ -67,7 +73,10 @@ class ShareStart(NamedTuple):
 
 
 class PartitionProgress(NamedTuple):
-    """A group's position in a partition. None: no committed offset, unknown end, no assigned member"""
+    """A group's position in a partition.
+
+    A field is None if there is no committed offset, the end is unknown, or no member is assigned.
+    """
 
     topic: str
     partition: int
@@ -84,7 +93,7 @@ class PartitionProgress(NamedTuple):
 
 
 class OffsetReset(NamedTuple):
-    """A planned change of a committed offset. current: None if there is none"""
+    """A planned change of a committed offset. `current` is None if there is none."""
 
     topic: str
     partition: int
@@ -181,7 +190,7 @@ class GroupLag(NamedTuple):
 
     @property
     def catch_up_s(self) -> float | None:
-        """Seconds until the lag is 0 at the current rates; None: never, or unknown."""
+        """Seconds until the lag is 0 at the current rates; None if that is never, or unknown."""
         if not self.is_complete or self.lag is None:
             return None
         if self.lag == 0:

@@ -12,7 +12,10 @@ Place = tuple[TopicPartition, int]  # an offset of a partition
 
 
 class LogPosition(NamedTuple):
-    """A position in a log. offset: -1 if there is no such position. timestamp_ms: -1 unless a record was searched"""
+    """A position in a log.
+
+    The offset is -1 if there is no such position, and the timestamp is -1 unless a record was searched.
+    """
 
     offset: int
     timestamp_ms: int = -1
@@ -20,7 +23,7 @@ class LogPosition(NamedTuple):
 
 
 class RecordDeletion(NamedTuple):
-    """A planned deletion of the records from `start` up to, but not including, `until`. end: the end of the log"""
+    """A planned deletion of the records from `start` up to, but not including, `until`. The log ends at `end`."""
 
     partition: TopicPartition
     start: int

@@ -14,7 +14,7 @@ IP_QUOTAS = frozenset({"connection_creation_rate"})
 
 
 class Scram(NamedTuple):
-    """A credential as a broker describes it. mechanism: SCRAM-SHA-256 or SCRAM-SHA-512"""
+    """A credential as a broker describes it. The mechanism is SCRAM-SHA-256 or SCRAM-SHA-512."""
 
     mechanism: str
     iterations: int

@@ -13,7 +13,7 @@ class ReplicaData(NamedTuple):
 
 
 class BatchSummary(NamedTuple):
-    """The fields of a batch that must be equal on all replicas. next_offset: the offset after the batch"""
+    """The fields of a batch that must be equal on all replicas. `next_offset` is the offset after the batch."""
 
     last_offset: int
     next_offset: int
@@ -21,7 +21,7 @@ class BatchSummary(NamedTuple):
 
 
 class ReplicaBatches(NamedTuple):
-    """The decoded batches of ReplicaData. replica: the broker's id"""
+    """The decoded batches of ReplicaData. `replica` is the broker's id."""
 
     replica: int
     high_watermark: int

@@ -12,7 +12,7 @@ DESCRIPTION_STATUSES = (NOT_REQUESTED, NOT_STORED, ERROR, AVAILABLE)
 
 
 class Subtopology(NamedTuple):
-    """A part of a topology. sources: topics that other applications write; the other topics are internal"""
+    """A part of a topology. Other applications write its `sources`; the other topics are internal."""
 
     id: str
     sources: tuple[str, ...]
@@ -56,7 +56,7 @@ class StreamsTasks(NamedTuple):
 
 
 class StreamsMember(NamedTuple):
-    """A thread of the application. classic: whether it uses the protocol from before KIP-1071"""
+    """A thread of the application. A `classic` one uses the protocol from before KIP-1071."""
 
     id: str
     process: str
@@ -113,7 +113,7 @@ class StreamsGroup(NamedTuple):
 
 
 class StreamsProgress(NamedTuple):
-    """A group's position in a partition. committed: None if there is none; then the lag counts all records"""
+    """A group's position in a partition. Without a committed offset, the lag counts all records."""
 
     topic: str
     partition: int

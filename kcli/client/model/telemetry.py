@@ -4,7 +4,10 @@ from typing import NamedTuple
 
 
 class ClientTelemetry(NamedTuple):
-    """A push from a client. metrics: OTLP, compressed with `codec`. last: whether the client was terminating"""
+    """A push from a client, with metrics in OTLP, compressed with `codec`.
+
+    It is the `last` if the client was terminating.
+    """
 
     timestamp_ms: int
     instance: str
@@ -17,7 +20,7 @@ class ClientTelemetry(NamedTuple):
 
 
 class ClientMetric(NamedTuple):
-    """A metric with its tags. value: None if there was nothing to measure"""
+    """A metric with its tags. The value is None if there was nothing to measure."""
 
     name: str
     tags: tuple[tuple[str, str], ...]

@@ -6,7 +6,7 @@ from kcli.client.model import TopicPartition
 
 
 class TransactionListing(NamedTuple):
-    """A transactional id. coordinator: the id of a broker. state: Kafka's name"""
+    """A transactional id, with the broker id of its coordinator, and Kafka's name for its state."""
 
     id: str
     coordinator: int
@@ -15,7 +15,7 @@ class TransactionListing(NamedTuple):
 
 
 class Transaction(NamedTuple):
-    """A transactional id with all details. start_ms: None if it has no open transaction"""
+    """A transactional id with all details. `start_ms` is None if it has no open transaction."""
 
     id: str
     coordinator: int
@@ -28,7 +28,10 @@ class Transaction(NamedTuple):
 
 
 class ActiveProducer(NamedTuple):
-    """A partition's state of a producer. start: the first offset of its open transaction. Other numbers: -1 if unset"""
+    """A partition's state of a producer.
+
+    `start` is the first offset of its open transaction. Other numbers are -1 if they are not set.
+    """
 
     producer_id: int
     epoch: int

@@ -63,7 +63,7 @@ def api_name(api: int) -> str:
 
 
 def common_version(api: int, low: int, high: int) -> int | None:
-    """The newest version that both sides support; None: there is none. The broker supports `low` to `high`."""
+    """The newest version that both sides support; None if there is none. The broker supports `low` to `high`."""
     oldest, newest = VERSIONS[api]
     version = min(newest, high)
     return version if version >= max(oldest, low) else None

@@ -486,7 +486,7 @@ def open_connection(
 def _request_versions(
     opened: socket.socket, deadline: Deadline, broker: str, client_id: str, version: int
 ) -> BrokerVersions | None:
-    """Request ApiVersions; None: the broker does not support this version of it. Raises OSError, Failure."""
+    """Request ApiVersions. Returns None if the broker does not support this version of it. Raises OSError, Failure."""
     send(opened, versions_request(client_id, version), deadline)
     (size,) = _size.unpack(receive(opened, 4, deadline))
     if not 10 <= size <= STAGING_BYTES:
@@ -501,7 +501,7 @@ def versions_request(client_id: str, version: int) -> bytes:
 
 
 def read_versions(frame: bytes, version: int, broker: str) -> BrokerVersions | None:
-    """The response to ApiVersions; None: the broker does not support this version of it. Raises Failure."""
+    """The response to ApiVersions; None if the broker does not support this version of it. Raises Failure."""
     error = int.from_bytes(frame[4:6], "big", signed=True)
     if error == ErrorCode.UNSUPPORTED_VERSION and version:
         return None  # the response has version 0

@@ -218,7 +218,7 @@ class ProducerSettings(NamedTuple):
 
 
 def _level(properties: TypedSettings, codec: int) -> int | None:
-    """The compression level for this codec; None: its default. Invalid levels of other codecs are errors, too."""
+    """The compression level for this codec; None if its default. Invalid levels of other codecs are errors, too."""
     levels = {
         setting_codec: properties.number(name, 0, low, high=high)
         for setting_codec, (name, low, high) in LEVELS.items()

@@ -72,7 +72,7 @@ class OldMessageFormat(Exception):
 
 
 def last_header(data: memoryview) -> Header | None:
-    """The header of the last complete batch of a response; None: there is none. Raises OldMessageFormat, Corrupt."""
+    """The header of the last complete batch of a response; None if there is none. Raises OldMessageFormat, Corrupt."""
     position, end, last_position = 0, len(data) - HEADER_SIZE, -1
     while position <= end:
         length, magic = _SIZE_AND_MAGIC(data, position)
@@ -90,7 +90,7 @@ def last_header(data: memoryview) -> Header | None:
 
 
 def first_timestamp(data: memoryview) -> int | None:
-    """The base timestamp of a batch, which may be incomplete; None: its header is incomplete."""
+    """The base timestamp of a batch, which may be incomplete; None if its header is incomplete."""
     return batch.header(data).base_timestamp if len(data) >= HEADER_SIZE else None
 
 
@@ -141,7 +141,7 @@ class FetchedBatch:
         return self.values_without_header(b"") or []
 
     def values_without_header(self, name: bytes) -> list[bytes | None] | None:
-        """As `values`; None: a record may have a header of this name."""
+        """As `values`, but returns None if a record may have a header of this name."""
         header = self.head
         if header.count != header.last_offset_delta + 1:  # compaction has removed records: their offsets are needed
             records, text = self.records(), name.decode()

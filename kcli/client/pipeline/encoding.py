@@ -51,7 +51,7 @@ class Batch(NamedTuple):
         return HEADER_SIZE + len(self.body)
 
     def pieces(self, producer: tuple[int, int, int] = NO_PRODUCER, attributes: int = 0) -> tuple[bytes, bytes]:
-        """Header and body. `producer`: id, epoch, and sequence number of the first record."""
+        """The header and the body. `producer` has the id, the epoch, and the sequence number of the first record."""
         body, codec, count, base_ms, max_ms = self[:5]
         covered = _COVERED(codec | attributes, count - 1, base_ms, max_ms, *producer, count)
         crc = crc32c(body, crc32c(covered))
@@ -171,7 +171,7 @@ def max_encoded_size(key: bytes | None, value: bytes | None, headers: Headers) -
 
 
 def value_overhead(largest: int, delta_ms: int) -> int:
-    """The maximum size of a record of only a value, without that value; `largest`: the size of the largest value."""
+    """The most bytes that a record of only a value needs besides that value, which has at most `largest` bytes."""
     # Attributes, no key, no headers. An offset delta below a million takes three bytes.
     return 3 + len(zigzag(delta_ms)) + 3 + len(NUMBERS[largest]) + len(NUMBERS[largest + 32])
 

@@ -79,7 +79,7 @@ class Meter:
         self.add(CLIENT, "rebalance", self._last["rebalance"] - since_ms)
 
     def close(self) -> None:
-        """Measure how long the client ran, and how long ago events were: in whole seconds, as Kafka does; -1: never."""
+        """Measure how long the client ran and how long ago events were, in whole seconds like Kafka; -1 is never."""
         now_ms = self.now_ms()
         self.set(CLIENT, "lived", now_ms - self._began)
         for event in TIMED_EVENTS:

@@ -159,7 +159,7 @@ class Network:
         return failure
 
     def connection_to(self, node: int) -> BrokerConnection | None:
-        """The connection to a node. None: it is being opened, or waits for its next attempt."""
+        """The connection to a node; None if it is being opened, or waits for its next attempt."""
         if self.now_ms() - self.polled_ms >= QUIET_MS:
             self._drop_closed()
         connection = self._connections.get(node)
@@ -240,7 +240,10 @@ class Network:
             self.poll(deadline - self.now_ms())
 
     def watch(self, file: int, *, hangup: bool = False) -> bool:
-        """Let `poll` report when a file is readable, or only when its other end closes. False: it is always ready."""
+        """Let `poll` report when a file is readable, or only when its other end closes.
+
+        Returns False if it is always ready.
+        """
         try:
             self._selector.register(file, 0 if hangup else selectors.EVENT_READ)
         except (PermissionError, ValueError):  # the selector does not accept regular files
@@ -321,7 +324,7 @@ class Network:
                 self._lose_connection(connection, message)
 
     def any_connection(self) -> BrokerConnection | None:
-        """A connection to any broker; None: there is none yet."""
+        """A connection to any broker; None if there is none yet."""
         if self.now_ms() - self.polled_ms >= QUIET_MS:
             self._drop_closed()
         connections = [connection for node, connection in self._connections.items() if node > COORDINATOR]

@@ -64,7 +64,7 @@ def pipe_portion(data: memoryview) -> memoryview:
 
 
 def _opened(name: str) -> int | None:
-    """The terminal opened again, non-blocking without effect on the shell. None: it belongs to another user."""
+    """The terminal opened again, non-blocking without effect on the shell; None if it belongs to another user."""
     try:
         return os.open(name, os.O_WRONLY | os.O_NONBLOCK | os.O_NOCTTY)
     except OSError:

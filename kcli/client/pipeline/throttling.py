@@ -29,7 +29,7 @@ class ThrottleTime:
         return f"A quota throttles this client: the broker at {broker} accepts requests again in {wait}"
 
     def summary(self, now_ms: float) -> str | None:
-        """The message at the end of a run; None: the client was hardly throttled."""
+        """The message at the end of a run; None if the client was hardly throttled."""
         throttled_ms = self._sum_ms - max(0.0, self._until_ms - now_ms)
         if throttled_ms < WORTH_TELLING_MS:
             return None

@@ -52,7 +52,7 @@ class Topology:
         self.topics: dict[str, TopicView] = {}
 
     def update(self, metadata: MetadataResponse, *, whole: bool) -> None:
-        """Add the contents of a Metadata response. `whole`: it has all topics, so others do not exist."""
+        """Add the contents of a Metadata response. A `whole` one has all topics, so others do not exist."""
         self.cluster_id = metadata.cluster_id
         self.racks = {broker.node_id: broker.rack for broker in metadata.brokers}
         self.nodes = {broker.node_id: (broker.host, broker.port) for broker in metadata.brokers}
@@ -60,7 +60,7 @@ class Topology:
         self.topics = views if whole else self.topics | views
 
     def leader(self, topic: str, partition: int) -> Leader | None:
-        """The leader of a partition; None: it is unknown or there is none."""
+        """The leader of a partition; None if it is unknown or there is none."""
         view = self.topics.get(topic)
         leader = view.leaders.get(partition) if view else None
         return leader if leader and leader.node in self.nodes else None

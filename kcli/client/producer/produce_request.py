@@ -23,7 +23,7 @@ _int32 = struct.Struct(">i").pack
 
 
 class ProduceResult(NamedTuple):
-    """The broker's result for the batch of one partition. `record_errors`: (index in the batch, message)."""
+    """The broker's result for the batch of one partition. Each record error is an index in the batch and a message."""
 
     error: int
     base_offset: int

@@ -31,7 +31,10 @@ BURST_BYTES = 1 << 16  # closed batches are sent when they have this size, or wh
 
 
 class Producer(Sender):
-    """`network` must be started. `offsets`: whether delivered batches are reported with their offsets."""
+    """Writes records through a `network` that must be started.
+
+    With `offsets`, delivered batches are reported with their offsets.
+    """
 
     def __init__(
         self,

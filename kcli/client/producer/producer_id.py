@@ -26,7 +26,7 @@ NO_TIMEOUT = 0x7FFFFFFF  # there are no transactions
 
 
 class ProducerIdSource:
-    """`producer` is the newest id; None: it is not known yet, and not requested before `next_ms`.
+    """Provides a producer's id. `producer` is the newest id. While it is None, it is not requested before `next_ms`.
 
     A transactional producer uses the subclass in txn/transactional_producer.py.
     """

@@ -254,7 +254,10 @@ class Sender:
         return sender if sender and sender.room and self._producer_ids.prepare(queue) else None
 
     def _new_sender(self, queue: PartitionQueue) -> PartitionSender | None:
-        """Create the sender for a partition's leader; None: there is no leader, or no connection to it yet."""
+        """Create the sender for a partition's leader.
+
+        Returns None if there is no leader, or no connection to it yet.
+        """
         network, producer_ids, settings = self._network, self._producer_ids, self._settings
         leader = network.topology.leader(queue.topic, queue.partition)
         if leader is None:

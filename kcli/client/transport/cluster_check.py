@@ -49,7 +49,7 @@ def check_broker(
     client_id: str,
     deadline: Deadline,
 ) -> None:
-    """Check a new connection. versions: those of the broker's APIs. Raises WrongBroker, Unreachable, Refused."""
+    """Check a new connection, given the versions of the broker's APIs. Raises WrongBroker, Unreachable, Refused."""
     if versions.get(API_VERSIONS, (0, 0))[1] < CHECKED_SINCE:
         return
     from kcli_protocol.messages.api_versions import ApiVersionsRequest  # most commands need only a bootstrap server

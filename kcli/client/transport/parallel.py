@@ -66,7 +66,7 @@ class _ResultQueue(Generic[Answer]):
         self._count.release()
 
     def get(self, timeout_s: float = math.inf) -> Answer | None:
-        """The next item; None: there is none in that time."""
+        """The next item; None if there is none in that time."""
         has_item = self._count.acquire(timeout=None if timeout_s == math.inf else max(timeout_s, 0))
         return self._items.popleft() if has_item else None
 
@@ -95,7 +95,7 @@ class _Race(Generic[Made]):
         _close(result)
 
     def next_result(self, timeout_s: float) -> Made | Unreachable | None:
-        """The next result; None: there is none in that time. Raises exceptions of attempts other than Unreachable."""
+        """The next result; None if there is none in that time. Raises exceptions of attempts other than Unreachable."""
         result = self._results.get(timeout_s)
         if isinstance(result, BaseException) and not isinstance(result, Unreachable):
             raise result
@@ -120,7 +120,7 @@ def run_all(calls: Mapping[Key, Callable[[], Answer]]) -> dict[Key, Answer]:
 
 
 def start_all(calls: Mapping[Key, Callable[[], Answer]]) -> "RunningCalls[Key, Answer] | None":
-    """Start calls in threads, while the caller does something else. None: no thread could be started."""
+    """Start calls in threads, while the caller does something else. Returns None if no thread could be started."""
     running, threads = RunningCalls(calls), 0
     while threads < min(len(calls), MAX_THREADS) and _start_thread(running.run_remaining):
         threads += 1
@@ -159,7 +159,7 @@ class RunningCalls(Generic[Key, Answer]):
 
 
 def _start_thread(run: Callable[[], None]) -> bool:
-    """Run a function in a thread; False: the system allows no more threads, or has no memory for one."""
+    """Run a function in a thread. Returns False if the system allows no more threads, or has no memory for one."""
     try:
         threading.Thread(target=run, daemon=True).start()
     except RuntimeError:

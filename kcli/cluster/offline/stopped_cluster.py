@@ -53,7 +53,7 @@ class TopicDefinition(NamedTuple):
 
 
 class LocalLog(NamedTuple):
-    """The longest replica of a partition. epochs: of its records, each with its first offset."""
+    """The longest replica of a partition, and the epochs of its records, each with its first offset."""
 
     start: int = 0
     end: int = 0

@@ -112,7 +112,10 @@ def first(pattern: ResourcePattern) -> str:
 
 
 def unmatched(host: str, normalized: str | None) -> str:
-    """The warning for a host that matches no client. normalized: as brokers write it; None if it is not an address"""
+    """The warning for a host that matches no client.
+
+    `normalized` is the host as brokers write it, or None if it is not an address.
+    """
     problem = f"No client matches the host {host}: brokers compare addresses"
     return f"{problem}, and write this one {normalized}." if normalized else f"{problem}, not names."
 
@@ -135,13 +138,13 @@ def literal_star(pattern: ResourcePattern) -> str:
 
 
 def outlook(action: str, entries: Entries) -> str:
-    """The result of a dry run. action: added or removed"""
+    """The result of a dry run, whose action is added or removed."""
     rows = "".join(f"{_pattern(pattern)}\n{_entries(rows)}\n" for pattern, rows in entries.items())
     return f"These would be {action}:\n{rows}Nothing was changed.\n" if rows else f"Nothing would be {action}.\n"
 
 
 def verdict(question: AccessQuestion, verdict: AccessVerdict, remedy: str) -> str:
-    """The answer to a question, with the reason. remedy: the command that adds the missing ACL"""
+    """The answer to a question, with the reason. `remedy` is the command that adds the missing ACL."""
     operation = f"{question.operation} {question.kind} {question.name}"
     operation += "" if question.host == EVERY else f" from {question.host}"
     deciding = f"{_pattern(verdict.by.pattern)} {_entry(verdict.by.entry)}" if verdict.by else ""

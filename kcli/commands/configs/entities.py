@@ -34,7 +34,7 @@ class SettingsEdit(NamedTuple):
 
 
 class SettingDifference(NamedTuple):
-    """A setting that differs between two entities; None: it is not set, or secret."""
+    """A setting that differs between two entities. A value is None if it is not set, or secret."""
 
     name: str
     left: str | None

@@ -48,7 +48,7 @@ _OUTSIDE_BRACKETS = r"(?=[^\]]*(?:\[|$))"
 
 
 class Password(NamedTuple):
-    """A password to set for a user. mechanism: one of SCRAM."""
+    """A password to set for a user, with one of the mechanisms in SCRAM."""
 
     mechanism: str
     iterations: int
@@ -287,7 +287,10 @@ def defaults(settings: Iterable[Setting], former: Mapping[str, str | None]) -> d
 
 
 def shorter_retention(edit: SettingsEdit, settings: Iterable[Setting]) -> RetentionLimits:
-    """The new limits of a topic's records that are lower than before. settings: those of RETENTION before the edit"""
+    """The new limits of a topic's records that are lower than before.
+
+    `settings` has those of RETENTION before the edit.
+    """
     before = {setting.name: setting.value for setting in settings}
     after = before | {name: edit.defaults.get(name) if value is None else value for name, value in edit.new.items()}
     return retention.shorter_limits(before, after)
@@ -300,7 +303,7 @@ def secret(settings: Iterable[Setting], names: Iterable[str]) -> list[str]:
 
 
 def source(kind: str, name: str) -> str | None:
-    """The source of settings that are set for this entity itself; None: loggers have no such levels."""
+    """The source of settings that are set for this entity itself; None for loggers, which have no such levels."""
     return "DYNAMIC_DEFAULT_BROKER_CONFIG" if kind == "brokers" and not name else OWN_SOURCES.get(kind)
 
 

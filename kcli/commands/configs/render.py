@@ -121,7 +121,7 @@ def history(former: Mapping[str, object], new: Mapping[str, object]) -> str:
 
 
 def losses(shorter: RetentionLimits, expired: int | None) -> tuple[str, ...]:
-    """The effects of a shorter retention. expired: how many records are deleted at once, if that is known"""
+    """The effects of a shorter retention. `expired` is how many records are deleted at once, if that is known."""
     lines = []
     if shorter.ms is not None:
         count = "" if expired is None else f": {expired} now"

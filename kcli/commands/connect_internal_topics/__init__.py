@@ -88,7 +88,7 @@ def _connection(path: str, settings: Mapping[str, str]) -> Connection:
 
 
 def _create_topic(admin: Admin, topic: NewTopic) -> bool:
-    """Create a topic; False: it exists already. Raises Failure."""
+    """Create a topic. Returns False if it exists already. Raises Failure."""
     try:
         (result,) = admin.create_topics([topic])
     except Unreachable as failure:

@@ -51,7 +51,7 @@ def _internal_topic(settings: Mapping[str, str], prefix: str) -> InternalTopic:
 
 
 def _count(settings: Mapping[str, str], name: str, default: int, bits: int) -> int | None:
-    """A number of partitions or replicas; None: the brokers' default. The brokers refuse other numbers below 1."""
+    """A number of partitions or replicas, or None for the brokers' default. They refuse other numbers below 1."""
     count = TypedSettings(settings).number(name, default, low=-(1 << bits), bits=bits)
     return None if count == BROKER_DEFAULT else count
 

@@ -109,7 +109,10 @@ class Printer:
     def _add(
         self, batch: FetchedBatch, text: bytes, next_offset: int, count: int, records: Sequence[Record] | None
     ) -> None:
-        """Add the text of `count` records. records: None means all records of the batch before `next_offset`"""
+        """Add the text of `count` records.
+
+        If `records` is None, they are all records of the batch before `next_offset`.
+        """
         self.count += count
         self.remaining -= count
         self._texts.append(text)

@@ -55,7 +55,7 @@ class SearchedRecords:
                 self._first_ms, self._last_ms = min(self._first_ms, time), max(self._last_ms, time)
 
     def summary(self, matches: int, coverage: Coverage, *, is_limited: bool) -> str:
-        """Sentences for the end of the run. is_limited: whether --max-messages ended it"""
+        """Sentences for the end of the run, which `is_limited` if --max-messages ended it."""
         partitions = count_of(len({*self._partitions, *coverage.partitions}), "partition")
         searched = f"Searched {count_of(self._count, 'record')} of {partitions}"
         if self._first_ms <= self._last_ms:

@@ -88,7 +88,7 @@ class EncodingParser:
 
 
 def _original_payload(part: str, printed: PrintedPart, headers: Headers) -> bytes | None:
-    """The bytes from which a line was printed, without their frame. None: the line does not have them."""
+    """The bytes from which a line was printed, without their frame; None if the line does not have them."""
     if printed.data is None or not printed.has_frame:
         return printed.data
     frame = framing.frame_of(printed.data, headers, part)

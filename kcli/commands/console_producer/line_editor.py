@@ -66,7 +66,7 @@ class Editor:
             termios.tcsetattr(STDIN, termios.TCSADRAIN, self._before)
 
     def say(self, text: str, otherwise: Callable[[str], None]) -> None:
-        """Print a line above the one that is being typed. otherwise: prints it if the editor is not active"""
+        """Print a line above the one that is being typed, or with `otherwise` if the editor is not active."""
         if self._output_above_prompt and self._thread.is_alive() and os.isatty(STDERR):
             self._output_above_prompt.write(f"{text}\n")
             self._output_above_prompt.flush()

@@ -51,7 +51,7 @@ class Comparison(NamedTuple):
 
 
 class Totals(NamedTuple):
-    """What a copy has written, in all its runs. `maybe_twice`: records that it may have written a second time."""
+    """What a copy has written, in all its runs. `maybe_twice` counts records that it may have written a second time."""
 
     records: int = 0
     bytes: int = 0
@@ -130,7 +130,7 @@ def max_batch_bytes(settings: Mapping[str, str | None]) -> int | None:
 
 
 def retention_ms(settings: Mapping[str, str | None]) -> int | None:
-    """After which time a topic deletes records by their own timestamps; None: never, or that is unknown."""
+    """After which time a topic deletes records by their own timestamps; None if that is never, or unknown."""
     deletes = "delete" in (settings.get("cleanup.policy") or "")
     milliseconds = int(settings.get("retention.ms") or -1)
     return milliseconds if deletes and milliseconds >= 0 and settings.get(TIMESTAMP_TYPE) != APPEND_TIME else None

@@ -79,7 +79,7 @@ class SourceSchemas:
 
 
 class SchemaCheck:
-    """Lets records pass unchanged, if their ids mean the same at the target. names: the target of each source"""
+    """Lets records pass unchanged, if their ids mean the same at the target. `names` has the target of each source."""
 
     def __init__(self, source: SourceSchemas, target: SchemaSource, names: Mapping[str, str]) -> None:
         self._source, self._target, self._names = source, target, names
@@ -176,7 +176,7 @@ class SchemaTransfer:
             raise SchemasDiffer(*render.schema_refused(subject, refusal.message)) from refusal
 
     def _for_target(self, schema: Schema, *, registers: bool) -> Schema | None:
-        """The schema with the target's versions in its references; None: the target lacks one of them."""
+        """The schema with the target's versions in its references; None if the target lacks one of them."""
         references = []
         for reference in schema.references:
             place = schema.target(reference)

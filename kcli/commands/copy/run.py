@@ -312,7 +312,7 @@ class CopyRun:
 
 
 def _advice_after(failure: Failure | None, *, is_restart: bool) -> str | None:
-    """How an incomplete copy goes on; None: the failure says that itself."""
+    """How an incomplete copy goes on; None if the failure says that itself."""
     if isinstance(failure, Replaced | UnknownTopic):
         return render.NEW_COPY
     if isinstance(failure, CopiesDiffer):

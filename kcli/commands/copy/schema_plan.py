@@ -70,7 +70,7 @@ class SchemaPlan:
 
     @property
     def registered_count(self) -> int | None:
-        """How many schemas of the target the copies name; None: their ids are not rewritten."""
+        """How many schemas of the target the copies name; None if their ids are not rewritten."""
         return len({row.id for row in self._transfer.registered.values()}) if self._transfer else None
 
     def register(self) -> None:

@@ -37,7 +37,10 @@ class Outgoing(NamedTuple):
 
 
 class Delivery:
-    """Methods raise Failure. identity: the cluster and the topics that the letters were prepared for"""
+    """Sends dead letters; its methods raise Failure.
+
+    `identity` has the cluster and the topics that the letters were prepared for.
+    """
 
     def __init__(
         self, connection: Connection, identity: ClusterIdentity, journal: ReplayJournal, notice: Callable[[str], None]

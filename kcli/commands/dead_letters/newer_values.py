@@ -39,7 +39,7 @@ class NewerValues:
         self._up_to_date.clear()
 
     def is_superseded(self, letter: Letter, record: Record) -> bool | None:
-        """Whether sending the record would replace a newer value or a deletion; None: the origin cannot be read."""
+        """Whether sending the record would replace a newer value or a deletion; None if the origin cannot be read."""
         if self._histories is None:
             self._histories = self._empty_histories()
         for key in self._partitions_of(letter):

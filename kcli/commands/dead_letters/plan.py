@@ -145,7 +145,7 @@ def size_of(record: Record) -> int:
 
 
 def fitting_codec(record: Record, max_bytes: int) -> int | None:
-    """The first of CODECS_TO_TRY with which a batch of this record has at most `max_bytes`; None: there is none."""
+    """The first of CODECS_TO_TRY with which a batch of this record has at most `max_bytes`; None if there is none."""
     if size_of(record) <= max_bytes:
         return NONE
     batch = OpenBatch(record.timestamp)

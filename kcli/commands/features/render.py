@@ -51,7 +51,7 @@ def recorded(former: Mapping[str, int], new: Mapping[str, int]) -> str:
 
 
 def outcome(what: str, levels: Mapping[str, int], answers: Mapping[str, Refused | None], *, dry_run: bool) -> str:
-    """A line for each feature. what: one of DONE"""
+    """A line for each feature. `what` is one of DONE."""
     lines = []
     for name, level in levels.items():
         to = "" if what == "disable" else f" to {level}"

@@ -16,7 +16,7 @@ def connection(cluster: HostsCluster, without: Collection[int] = ()) -> Connecti
 
 
 def query_unknown_brokers(cluster: HostsCluster, leaving: Collection[int] = ()) -> tuple[UnknownBroker, ...]:
-    """Brokers that are not in the description; none if no broker answers. leaving: brokers that are being removed"""
+    """The brokers that are neither in the description nor `leaving`; none if no broker answers."""
     brokers = [node for node in cluster.nodes if node.port is not None]
     try:
         with cluster_health.connect(brokers) as admin:

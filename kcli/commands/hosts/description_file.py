@@ -40,7 +40,7 @@ def file_option(function: Function) -> Function:
 
 
 def hosts_argument(function: Function) -> Function:
-    """Add HOST...; the function gets the names as `names`. None: all hosts."""
+    """Add the argument HOST...; the function gets the names as `names`, where None means all hosts."""
     return click.argument("names", metavar="[HOST...]", nargs=-1)(function)
 
 

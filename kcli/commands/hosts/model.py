@@ -109,7 +109,7 @@ class DataDirectory(NamedTuple):
 
 
 class NodeProcess(NamedTuple):
-    """The process of a node. start_digest: see `kcli.commands.hosts.plan.host_files.start_digest`"""
+    """The process of a node. `kcli.commands.hosts.plan.host_files.start_digest` explains its digest."""
 
     pid: int
     uptime_ms: int

@@ -154,7 +154,7 @@ def planned_data(changes: Mapping[str, HostChange], votes: VoterChanges) -> obje
 
 
 class HostNodeRow(NamedTuple):
-    """A node in the status table. None: there is no such value, or it is unknown.
+    """A node in the status table. A field is None if there is no such value, or it is unknown.
 
     host_state        None: the host does not answer
     failure           why it does not answer

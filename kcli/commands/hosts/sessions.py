@@ -32,7 +32,7 @@ class Sessions:
         return self._by_host[host.name]
 
     def each(self, hosts: Sequence[Host], work: Callable[[Host], Any], activity: str) -> dict[str, Any]:
-        """What `work` returns for each host, by name; a Failure where it fails. activity: for the progress line"""
+        """What `work` returns for each host, by name; a Failure where it fails. The progress line shows `activity`."""
         by_name = {host.name: host for host in hosts}
         return parallel.on_each_host([*by_name], lambda name: work(by_name[name]), activity)
 

@@ -83,7 +83,10 @@ def upgrade(
 
 
 def _old_version(cluster: HostsCluster, changes: PlannedChanges, described: str | None) -> str | None:
-    """The version that the hosts had, as --to accepts it. None: the same as now. described: from the old description"""
+    """The version that the hosts had, as --to accepts it; None if it is the same as now.
+
+    `described` comes from the old description.
+    """
     if cluster.server == KAFKA:
         return described if described != cluster.program else None
     return next(

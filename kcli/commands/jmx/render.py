@@ -7,7 +7,7 @@ Beans = Sequence[Mapping[str, object]]  # the attributes of each, and its name
 
 
 def attributes(beans: Beans, selected: Sequence[str] | None) -> dict[str, object]:
-    """The values by `object:attribute`, sorted. wanted: only these attributes"""
+    """The values by `object:attribute`, sorted. `wanted` limits them to these attributes."""
     values = {
         f"{bean['name']}:{name}": value
         for bean in beans

@@ -23,14 +23,14 @@ VALID = "Is this a valid controller configuration file?"
 
 
 class Lag(NamedTuple):
-    """The lag of the slowest voter. time_ms: -1 if unknown"""
+    """The lag of the slowest voter. `time_ms` is -1 if it is unknown."""
 
     records: int
     time_ms: int
 
 
 class NewController(NamedTuple):
-    """A controller as its server.properties describes it. endpoints: listener name, host and port of each"""
+    """A controller as its server.properties describes it. Each endpoint is a listener name, a host and a port."""
 
     id: int
     metadata_directory: str

@@ -80,7 +80,7 @@ def replication_data(quorum: Quorum, leader: QuorumReplica) -> object:
 def added(
     node: int, directory_id: str, listeners: Iterable[tuple[str, str, int]], *, dry_run: bool
 ) -> tuple[str, object]:
-    """The result of add-controller, as text and data. listeners: name, host and port of each"""
+    """The result of add-controller, as text and data. Each listener is a name, a host and a port."""
     places = endpoints(listeners)
     action = "DRY RUN of adding" if dry_run else "Added"
     text = f"{action} controller {node} with directory id {directory_id} and endpoints: {', '.join(places)}\n"

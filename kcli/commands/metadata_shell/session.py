@@ -8,7 +8,7 @@ from kcli.server_files.metadata_node import MetadataDirectory
 
 
 class Answer(NamedTuple):
-    """The output of a command. errors: those of its lines that report errors"""
+    """The output of a command. `errors` has those of its lines that report errors."""
 
     lines: Sequence[str] = ()
     errors: Sequence[str] = ()

@@ -82,7 +82,7 @@ _JUSTIFIED = {"tree": "Show the contents  of  metadata  nodes  in  a tree\n     
 
 
 class InvalidCommand(Exception):
-    """What Kafka's shell prints for a line that it cannot run. is_help: whether the line requested help"""
+    """What Kafka's shell prints for a line that it cannot run. `is_help` says whether the line requested help."""
 
     def __init__(self, message: str, *, is_help: bool = False) -> None:
         super().__init__(message)

@@ -17,7 +17,11 @@ UNCERTAIN = "too few intervals to say"
 
 
 class ComparedMeasure(NamedTuple):
-    """One measure of both runs. ratio: second to first; noise: of both runs together, as a fraction"""
+    """One measure of both runs.
+
+    ratio  that of the second run to the first
+    noise  that of both runs together, as a fraction
+    """
 
     what: str
     first: float | None

@@ -102,7 +102,7 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
 def _check_fit(
     plan: ReassignmentPlan, cluster: Cluster, replicas: Mapping[TopicPartition, Replicas], moves: Iterable[Reassignment]
 ) -> None:
-    """Raises Failure: the plan is for another cluster, or the cluster has changed since."""
+    """Check that the plan is for this cluster, and that the cluster has not changed since. Raises Failure."""
     checks.check_cluster(plan, cluster.id)
     without_moves = {(move.topic, move.partition): replicas_if_cancelled(move) for move in moves}
     changed = checks.changed_partitions(plan, {**replicas, **without_moves})

@@ -78,7 +78,7 @@ def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Repo
 
 
 def list_reassignments(admin: Admin, *, controllers: bool) -> Report:
-    """controllers: whether `admin` is connected to controllers"""
+    """List the running reassignments. `controllers` says whether `admin` is connected to controllers."""
     moves = admin.list_partition_reassignments()
     print_text(render.listed(moves))
     if not moves and not controllers:

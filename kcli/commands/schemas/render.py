@@ -37,7 +37,7 @@ class SubjectRow(NamedTuple):
 
 
 class Side(NamedTuple):
-    """One of two schemas that are compared. version: None: it is a file"""
+    """One of two schemas that are compared. A file has no version."""
 
     name: str
     version: int | None
@@ -118,7 +118,10 @@ def _reference_lines(schema: Schema) -> list[str]:
 
 
 def version(shown: SchemaVersion, versions: Sequence[int], compatibility: str | None, *, with_heading: bool) -> Report:
-    """Only the schema is on standard output, so that it can be saved. versions: those that are not deleted"""
+    """Show a version, with only its schema on standard output, so that it can be saved.
+
+    `versions` has those that are not deleted.
+    """
     data = {"subject": shown.subject, "version": shown.version, "id": shown.id, "guid": shown.guid}
     facts = {"deleted": shown.version not in versions, "versions": list(versions), "compatibility": compatibility}
     state = "" if shown.version in versions else " (deleted)"

@@ -68,7 +68,7 @@ def state(group: Group, *, verbose: bool) -> str:
 
 
 def group_data(group: Group, starts: Starts | None) -> dict[str, object]:
-    """For --output json. starts: None if offsets are not shown"""
+    """A group for --output json. `starts` is None if offsets are not shown."""
     data = consumer_groups.group_data(group, None)
     if starts is not None:
         data["offsets"] = [
@@ -85,7 +85,7 @@ def group_data(group: Group, starts: Starts | None) -> dict[str, object]:
 
 
 def undeletable(name: str, state: str | None) -> str:
-    """Why a group cannot be deleted. state: None if there is no such share group"""
+    """Why a group cannot be deleted. `state` is None if there is no such share group."""
     if state is None:
         return f"{exception_class(ErrorCode.GROUP_ID_NOT_FOUND)}: Group '{name}' is not a share group."
     if state == DEAD:

@@ -91,7 +91,7 @@ def parse(node: exp.Expr, column_of: ColumnOf, evaluate: Evaluate) -> Condition:
 
 
 def window_in(condition: Condition, partition: int) -> Window | None:
-    """The smallest window that has all records of a partition which the condition selects; None: it selects none."""
+    """The smallest window that has all records of a partition which the condition selects; None if it selects none."""
     if isinstance(condition, Window):
         is_empty = any(interval.first > interval.last for interval in condition)
         return None if is_empty or not condition.partition.first <= partition <= condition.partition.last else condition

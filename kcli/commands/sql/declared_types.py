@@ -31,7 +31,7 @@ class Decimal(NamedTuple):
 
 @dataclass(eq=False)
 class Fields:
-    """A record or message. is_on_demand: its fields are columns only if a statement names them"""
+    """A record or message. If it `is_on_demand`, its fields are columns only if a statement names them."""
 
     by_name: dict[str, "Declared"] = field(default_factory=dict)
     is_on_demand: bool = False

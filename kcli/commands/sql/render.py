@@ -48,7 +48,7 @@ def table_page(columns: Sequence[Column], rows: Rows, *, with_heading: bool, wid
 
 
 def _widest_cell(names: Sequence[str], cells: Sequence[Sequence[str]], width: int) -> int | None:
-    """The most characters that a line of a cell may have, so that the table fits; None: too few to read."""
+    """The most characters that a line of a cell may have, so that the table fits; None if too few to read."""
     longest = [max(map(len, column)) for column in zip(*cells, strict=True)]
     for limit in range(max(width, MIN_WRAPPED_WIDTH), MIN_WRAPPED_WIDTH - 1, -1):
         widths = [max(len(name) + GAP, min(length, limit)) for name, length in zip(names, longest, strict=True)]

@@ -133,7 +133,7 @@ class TopicReading:
                 raise
 
     def _count_rows(self) -> int | None:
-        """The size of the result with the records so far; None: it fails, perhaps for a field of later records."""
+        """The size of the result with the records so far; None if it fails, perhaps for a field of later records."""
         try:
             return len(self._database.sql(self._statement))
         except duckdb.Error:

@@ -114,7 +114,7 @@ def plan(plans: Mapping[str, Sequence[OffsetReset]]) -> str:
 
 
 def undeletable(name: str, state: str | None) -> str:
-    """Why a group cannot be deleted. state: None if there is no such streams group"""
+    """Why a group cannot be deleted. `state` is None if there is no such streams group."""
     if state is None:
         return f"java.lang.IllegalArgumentException: Group '{name}' does not exist or is not a streams group."
     if state == DEAD:
@@ -156,7 +156,7 @@ def deleted(done: Sequence[str], failed: Mapping[str, str], topics: Mapping[str,
 
 
 def group_data(group: StreamsGroup, rows: Sequence[StreamsProgress] | None) -> dict[str, object]:
-    """For --output json. rows: None if offsets are not shown"""
+    """A group for --output json. `rows` is None if offsets are not shown."""
     node = group.coordinator
     document: dict[str, object] = {
         "group": group.id,

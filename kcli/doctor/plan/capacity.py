@@ -99,7 +99,7 @@ def _full_disk(snapshot: Snapshot, directories: Mapping[LogDirectoryKey, LogDire
 
 
 def _time_until_full(snapshot: Snapshot, disk: LogDirectory, earlier: DiskSpace) -> int | None:
-    """The time in ms until a disk is full; None: the measurements are too close, or the disk does not fill."""
+    """The time in ms until a disk is full; None if the measurements are too close, or the disk does not fill."""
     passed_ms, growth = snapshot.seen_ms - earlier.seen_ms, earlier.usable_bytes - disk.usable_bytes
     return disk.usable_bytes * passed_ms // growth if passed_ms >= FORECAST_MS and growth > 0 else None
 

@@ -113,7 +113,7 @@ def _oldest_unread_ms(group: GroupProgress) -> int | None:
 
 
 def _same_group(group: GroupProgress, snapshot: Snapshot, earlier: Snapshot | None) -> GroupProgress | None:
-    """The group in an earlier snapshot; None: it is not there, or that snapshot is too recent."""
+    """The group in an earlier snapshot; None if it is not there, or that snapshot is too recent."""
     if earlier is None or earlier.groups is None or snapshot.seen_ms - earlier.seen_ms < MIN_INTERVAL_MS:
         return None
     return next((other for other in earlier.groups if other.group == group.group), None)
@@ -237,6 +237,6 @@ def _cleanup_policy(snapshot: Snapshot, topic: str) -> str | None:
 
 
 def _limit(snapshot: Snapshot, topic: str, setting: str) -> int | None:
-    """A limit of a topic; None: there is none, or it is unknown."""
+    """A limit of a topic; None if there is none, or it is unknown."""
     value = int(snapshot.topic_settings.get(topic, {}).get(setting) or -1)
     return None if value < 0 else value

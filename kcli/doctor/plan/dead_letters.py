@@ -75,6 +75,6 @@ def _create_topic(topic: str) -> tuple[str, ...]:
 
 
 def _broker_values(snapshot: Snapshot, name: str) -> set[str]:
-    """The values that brokers have for a setting; empty: it is not known."""
+    """The values that brokers have for a setting; empty if it is not known."""
     settings = (by_name[name] for by_name in snapshot.broker_settings.values() if name in by_name)
     return {setting.value for setting in settings if setting.value is not None}

@@ -35,7 +35,7 @@ def incomplete_list_errors(errors: Mapping[FailedItem, Refused], what: str = "gr
 
 
 def filter_by_type(groups: Iterable[GroupListing], type_: str | None, protocol: str | None) -> tuple[GroupListing, ...]:
-    """The groups of a type, in any case, and of a protocol, exactly as it is written. None: all."""
+    """The groups of a type, in any case, and of a protocol, exactly as it is written. None matches all."""
     return tuple(
         group
         for group in groups
@@ -93,7 +93,7 @@ def parse_scopes(texts: Iterable[str]) -> tuple[Scope, ...]:
 
 
 def partitions_in(scopes: Iterable[Scope], topics: Iterable[Topic]) -> tuple[TopicPartition, ...]:
-    """All partitions in these scopes, each once. `topics`: the existing ones, for scopes with whole topics."""
+    """All partitions in these scopes, each once. Scopes with whole topics need the existing `topics`."""
     all_partitions = {topic.name: tuple(partition.id for partition in topic.partitions) for topic in topics}
     rows = [(topic, index) for topic, indexes in scopes for index in indexes or all_partitions.get(topic, ())]
     return tuple(dict.fromkeys(rows))

@@ -180,7 +180,7 @@ def unknown_lags(lags: Iterable[GroupLag], max_lag: int | None, max_seconds: flo
 def _rates(
     group: str, before: OffsetSnapshot | None, after: OffsetSnapshot, *, has_members: bool
 ) -> tuple[float | None, float | None, bool]:
-    """Records per second that are written and read, over the partitions in both snapshots; None: unknown.
+    """Records per second that are written and read, over the partitions in both snapshots; None if unknown.
 
     And whether less is read than written, by more than members may have read and not committed yet.
     """

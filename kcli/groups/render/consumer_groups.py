@@ -176,7 +176,7 @@ def deleted_offsets(
     unknown: Mapping[str, Refused],
     group_error: Refused | None,
 ) -> str:
-    """The result of deleting offsets. `unknown`: topics that do not exist, so that their partitions are unknown."""
+    """The result of deleting offsets. The `unknown` topics do not exist, so their partitions are unknown."""
     first_error = group_error or next((error for error in answers.values() if error is not None), None)
     if first_error is None:
         result = f"Request succeeded for deleting offsets from group {group}."

@@ -40,7 +40,10 @@ class CoordinatorRecord(NamedTuple):
 
 
 def read_coordinator_record(log: str, key: bytes, value: bytes | None) -> CoordinatorRecord | None:
-    """Decode a record of one of these logs; None: Kafka 4.4.0 does not know its type. Raises Failure: it is invalid."""
+    """Decode a record of one of these logs.
+
+    Returns None if Kafka 4.4.0 does not know its type. Raises Failure if it is invalid.
+    """
     number = _number(key, "key")
     schema = schemas(log).get(number)
     if schema is None:

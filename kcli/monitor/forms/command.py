@@ -86,7 +86,7 @@ def option(name: str, value: str) -> Words:
 
 
 def text(fields: Fields, name: str, missing: str | None = None) -> str:
-    """A typed text without blanks around it. missing: the message if it is empty; None: it may be"""
+    """A typed text without blanks around it. `missing` is the message if it is empty, or None if it may be."""
     value = fields.get(name, "").strip()
     if not value and missing:
         raise Usage(missing)

@@ -84,7 +84,7 @@ class Merge(Generic[Item]):
         return [part for part in ranges if part.length > 0]
 
     def reached_ms(self) -> int | None:
-        """The time up to which all partitions are searched; None: that is unknown, or everything is."""
+        """The time up to which all partitions are searched; None if that is unknown, or all is searched."""
         times = [
             partition.matches[0].time_ms if partition.matches else partition.reached_ms
             for partition in self._partitions.values()
@@ -107,7 +107,7 @@ class Merge(Generic[Item]):
         return min(candidates, key=lambda partition: self._rank(partition.matches[0].time_ms), default=None)
 
     def _blocking(self, time_ms: int | None) -> list[_Partition[Item]]:
-        """The partitions whose unread records may come before this time; None: all that have unread records."""
+        """The partitions whose unread records may come before this time; for None, all that have unread records."""
         return [
             partition
             for partition in self._partitions.values()

@@ -54,7 +54,7 @@ class RecordRows:
 
 
 def _letter(record: Record) -> Row | None:
-    """Where a dead letter comes from, and the headers that describe its failure; None: no header names an origin."""
+    """Where a dead letter comes from, and the headers that describe its failure; None if no header names an origin."""
     cause = HeaderReader().cause(record.headers)
     if cause.origin is None:
         return None

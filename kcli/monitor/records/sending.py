@@ -28,7 +28,10 @@ def latest_schema(source: SchemaSource, subject: str) -> SchemaVersion | None:
 
 
 def example(source: SchemaSource, version: SchemaVersion) -> str | None:
-    """JSON with the fields of a schema; None: kcli cannot use the schema, which the check of a record explains."""
+    """JSON with the fields of a schema.
+
+    Returns None if kcli cannot use the schema, which the check of a record explains.
+    """
     try:
         codec = schema_encoder(source, f"{version.subject}@{version.version}").codec
     except Failure:

@@ -113,7 +113,7 @@ def _busy_brokers(copy: Copy) -> set[int]:
 
 
 def copy_seconds(copies: Iterable[Copy], throttle: int, moves_per_broker: int = MOVES_PER_BROKER) -> int | None:
-    """How long the busiest link needs for these copies, in this order. None: they can never end."""
+    """How long the busiest link needs for these copies, in this order; None if they can never end."""
     copies_by_link = defaultdict[Link, list[Copy]](list)
     for copy in copies:
         if copy.is_endless(throttle):

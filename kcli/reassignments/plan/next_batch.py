@@ -220,7 +220,7 @@ def _urgency(target: TargetReplicas, state: RunState, cluster: ClusterState) -> 
 
 
 def bytes_to_copy(target: TargetReplicas, replicas: Replicas, sizes: Mapping[TopicPartition, int]) -> int:
-    """replicas: those that the partition has now"""
+    """The bytes that a partition with these replicas has to copy to reach its target."""
     return sizes.get(target.key, 0) * len({*target.replicas} - {*replicas})
 
 

@@ -175,7 +175,7 @@ class LineParser(Protocol):
     def plain(self) -> bool: ...
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
-        """Parse one line; `number` counts from 1. None: it has no record. Raises Failure."""
+        """Parse one line; `number` counts from 1. Returns None if it has no record. Raises Failure."""
         ...
 
 

@@ -104,7 +104,7 @@ class RegistryClient:
         return self._read(lambda fields: int(fields["id"]), "POST", path, schema.to_json(), normalize=normalize)
 
     def lookup(self, subject: str, schema: Schema, *, normalize: bool = False) -> SchemaVersion | None:
-        """The version of the subject that has this schema; None: there is none."""
+        """The version of the subject that has this schema; None if there is none."""
         path = f"/subjects/{_segment(subject)}"
         try:
             return self._read(_schema_version, "POST", path, schema.to_json(), normalize=normalize)
@@ -114,7 +114,7 @@ class RegistryClient:
             raise
 
     def incompatibilities(self, subject: str, schema: Schema, version: int | str | None = None) -> list[str]:
-        """Why the schema could not be registered; empty: it could.
+        """Why the schema could not be registered; empty if it could.
 
         version  compare it only with this one; None: with those that the subject's compatibility level requires
         """

@@ -40,7 +40,7 @@ class RunJournal:
             os.close(handle)
 
     def load(self) -> Document | None:
-        """What the last run has saved; None: there was none. Raises Failure."""
+        """What the last run has saved; None if there was none. Raises Failure."""
         if not os.path.lexists(self.path):
             return None
         try:

@@ -55,7 +55,7 @@ def prefix_frame(data: bytes) -> Frame | None:
 
 
 def schema_id_of(data: bytes | None, headers: Headers, part: str = VALUE) -> int | str | None:
-    """The id or the GUID of the schema that a key or value names; None: it names none."""
+    """The id or the GUID of the schema that a key or value names; None if it names none."""
     frame = None if data is None else frame_of(data, headers, part)
     return frame.schema_id if frame else None
 

@@ -184,7 +184,7 @@ def _item_converter(field: FieldDescriptor, style: _Style) -> Convert:
 
 
 def _map_value(field: FieldDescriptor) -> FieldDescriptor | None:
-    """The field of the values of a map; None: the field is no map."""
+    """The field of the values of a map; None if the field is no map."""
     entry = field.message_type
     return entry.fields_by_name["value"] if entry is not None and entry.GetOptions().map_entry else None
 
@@ -208,7 +208,7 @@ def _unopened(packed: Any) -> JsonValue:
 
 
 def _packed_type(packed: Any, type_url: str) -> Descriptor | None:
-    """The type of the message in an `Any`; None: the schema does not have it."""
+    """The type of the message in an `Any`; None if the schema does not have it."""
     try:
         descriptor: Descriptor = packed.DESCRIPTOR.file.pool.FindMessageTypeByName(type_url.rpartition("/")[2])
     except KeyError:

@@ -118,7 +118,10 @@ class Record(NamedTuple):
 
 
 class RecordsRejected(Rejected):
-    """Individual records are refused. record_errors: (index in the batch, message), for Produce from version 8 on"""
+    """Individual records are refused.
+
+    `record_errors` has the index in the batch and a message for each, for Produce from version 8 on.
+    """
 
     def __init__(self, code: ErrorCode, message: str, record_errors: tuple[tuple[int, str], ...]) -> None:
         super().__init__(code, message)

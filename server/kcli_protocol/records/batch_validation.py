@@ -82,7 +82,7 @@ class Rule(Enum):
     )
 
     def violation(self, **facts: object) -> Rejected:
-        """The exception for a violation. facts: for the message"""
+        """The exception for a violation, whose message is made from `facts`."""
         code, text = self.value
         return Rejected(code, text.format(**facts))
 

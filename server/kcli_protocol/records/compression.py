@@ -33,7 +33,7 @@ _FIRST_ROOM, _KEPT_ROOM = 1 << 18, 16 << 20
 
 
 class CorruptData(Rejected):
-    """The data cannot be decompressed. why: the library's message"""
+    """The data cannot be decompressed. `why` is the library's message."""
 
     def __init__(self, why: str) -> None:
         super().__init__(ErrorCode.CORRUPT_MESSAGE, f"The record batch is corrupt: {why}.")
@@ -80,7 +80,7 @@ def decompress(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) ->
 
 
 def compress(codec: int, data: Buffer, level: int | None = None) -> bytes:
-    """Compress. level: None or -1 is Kafka's default. Raises Rejected(UNSUPPORTED_COMPRESSION_TYPE)."""
+    """Compress data. The level None or -1 is Kafka's default. Raises Rejected(UNSUPPORTED_COMPRESSION_TYPE)."""
     if codec == NONE:
         return bytes(data)
     import cramjam

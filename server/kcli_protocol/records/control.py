@@ -156,7 +156,7 @@ def encode(control: Control) -> tuple[bytes, bytes]:
 
 
 def decode(key: bytes | None, value: bytes | None) -> Control | None:
-    """Decode a record of a control batch. None: its type is unknown.
+    """Decode a record of a control batch. Returns None if its type is unknown.
 
     Raises Rejected(CORRUPT_MESSAGE).
     """

@@ -36,7 +36,7 @@ class FastRecord(Protocol):
 
 
 def records(data: bytes, head: Header) -> Iterator[FastRecord]:
-    """The records of a batch. data: the bytes after its header, uncompressed. Raises Rejected."""
+    """The records of a batch, from the uncompressed bytes after its header. Raises Rejected."""
     return chain.from_iterable(record_lists(data, head))
 
 
@@ -55,7 +55,10 @@ def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastR
 
 
 def records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
-    """The `count` records of an uncompressed batch with its header. None: too many for one list, or not decodable."""
+    """The `count` records of an uncompressed batch with its header.
+
+    Returns None if they are too many for one list, or cannot be decoded.
+    """
     if count > LIST_SIZE or len(data) > LIST_BYTES:
         return None
     batch, errors = _library()
@@ -107,5 +110,5 @@ def _library() -> tuple[Any, tuple[type[Exception], ...]]:
 
 
 def timestamp_of(record: FastRecord) -> int:
-    """The timestamp of a record; -1: it has none."""
+    """The timestamp of a record; -1 if it has none."""
     return NO_TIMESTAMP if record.timestamp is None else record.timestamp

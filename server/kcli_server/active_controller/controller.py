@@ -86,7 +86,7 @@ class ActiveController:
         return self._quorum.core.history.kraft_version
 
     def upgrade_refusal(self, version: int) -> str | None:
-        """Why this controller cannot raise kraft.version to `version`, in Kafka's words; None: it can."""
+        """Why this controller cannot raise kraft.version to `version`, in Kafka's words; None if it can."""
         return self._quorum.core.upgrade_refusal(version)
 
     def upgrade(self, version: int) -> None:

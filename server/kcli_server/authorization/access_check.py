@@ -58,7 +58,10 @@ class AccessCheck:
         return self.authorizer.allows(self.principal, self.host, operation, resource, name)
 
     def authorize(self, operation: Operation, resource: Resource, name: str, count: int = 1) -> bool:
-        """Logged. count: how often the request names the resource."""
+        """Whether the client has this right.
+
+        The result is logged; `count` is how often the request names the resource.
+        """
         result = self.authorizer.authorize(self.principal, self.host, operation, resource, name)
         if not self.silent and (not result.allowed or audit.isEnabledFor(logging.DEBUG)):
             self._log(result, operation, resource, name, count)

@@ -52,7 +52,7 @@ def remove_refused_rows(access: AccessCheck, request: Any, field: str, check: Ro
 
 
 def append_rows(array: str, rows: Iterable[Any], *, first: bool = False) -> Callable[[Any], Any]:
-    """A function that adds rows to an array of a response. first: before the rows of the handler."""
+    """A function that adds rows to an array of a response; with `first`, before the rows of the handler."""
 
     def complete(response: Any) -> Any:
         handled = getattr(response, array) or ()

@@ -29,7 +29,7 @@ FINAL_EPOCH = -1  # of a fetch: without a session
 
 
 def topic_name_of(access: AccessCheck, row: Any) -> str | None:
-    """The name of a row's topic, which may have an id instead. None: the id is unknown, which the handler reports."""
+    """The name of a row's topic, which may have an id instead; None if the id is unknown, which the handler reports."""
     if isinstance(row, str):
         return row
     name: str | None = next(filter(None, (getattr(row, field, None) for field in NAME_FIELDS)), None)

@@ -56,7 +56,7 @@ class LoopTurns:
             await self.next_turn()
 
     async def gather(self, coroutines: Iterable[Coroutine[Any, Any, T]], rows: int = ROWS_PER_TURN // 50) -> list[T]:
-        """As asyncio.gather, but only some coroutines start in each turn. rows: what one of them processes"""
+        """As asyncio.gather, but only some coroutines start in each turn. `rows` is how many one of them processes."""
         results, tasks = list[T](), deque[asyncio.Task[T]]()
         async with asyncio.TaskGroup() as group:
             for coroutine in coroutines:

@@ -28,7 +28,7 @@ ROW_BYTES = 1_000  # the memory for a push besides its metrics
 
 @dataclass(frozen=True, slots=True)
 class TelemetryPush:
-    """One push of a client. number: counts pushes, from 0 when the node starts."""
+    """One push of a client. Pushes are numbered from 0 when the node starts."""
 
     number: int
     timestamp_ms: int

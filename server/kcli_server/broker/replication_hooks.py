@@ -26,7 +26,7 @@ class HandleFetchResponses(Protocol):
         catching_up: Collection[Key],
         on_response: Callable[[], None],
     ) -> RepeatedRequest | None:
-        """The object that handles the leader's answers to `request` and to its repetitions; None: the fetcher does.
+        """The object that handles the leader's answers to `request` and its repetitions; None if the fetcher does.
 
         partitions   those that are in sync and not throttled
         catching_up  partitions that are not in sync; while there are any, the fetcher makes the requests itself

@@ -62,7 +62,7 @@ class LoginOutcome(Enum):
 
 
 class RequestMetrics:
-    """Metrics by handler name, or FETCH_FOLLOWER and FETCH_CONSUMER. log_ins: by mechanism and listener"""
+    """Metrics by handler name, or FETCH_FOLLOWER and FETCH_CONSUMER. `log_ins` are by mechanism and listener."""
 
     def __init__(self) -> None:
         self.log_ins: Counter[tuple[str, LoginOutcome]] = Counter()

@@ -37,7 +37,7 @@ class ConsumerFetch:
 
     @staticmethod
     def of(broker: Broker, version: int, request: FetchRequest) -> "ConsumerFetch | None":
-        """Answers repetitions of this request, which has one partition; None: only the normal way can."""
+        """The object that answers repetitions of this request for one partition; None if only the normal way can."""
         topic = request.topics[0]
         requested = topic.partitions[0]
         if (

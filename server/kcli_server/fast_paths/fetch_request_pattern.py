@@ -23,7 +23,7 @@ T = TypeVar("T")
 
 
 class FetchRequestPattern(Generic[T]):
-    """The last request of a connection. answers: the object that answers its repetitions, if any."""
+    """The last request of a connection, and the object that `answers` its repetitions, if any."""
 
     __slots__ = ("_known", "_size", "_unpack", "answers")
 

@@ -75,7 +75,7 @@ class FetchResponseReader:
         self._names = _NAMES(0, session_id, 2, topic_id.bytes, 2, index, 0)
 
     def read(self, frame: memoryview) -> tuple[int, int, memoryview] | None:
-        """(high watermark, log start offset, records); None: the response holds something else."""
+        """The high watermark, the log start offset and the records; None if the response holds something else."""
         if len(frame) <= _ANSWER.size + len(_END):
             return None
         names, high_watermark, _, log_start, rest = _ANSWER.unpack_from(frame)

@@ -63,7 +63,7 @@ class FollowerFetch:
 
     @staticmethod
     def of(broker: Broker, version: int, request: FetchRequest) -> "FollowerFetch | None":
-        """Answers repetitions of this request, which has one partition; None: only the normal way can."""
+        """The object that answers repetitions of this request for one partition; None if only the normal way can."""
         session = broker.fetch_sessions.find(request.session_id)
         follows = request.replica_state.replica_id >= 0 and session is not None and session.is_follower
         if session is None or not follows or request.min_bytes > 1:

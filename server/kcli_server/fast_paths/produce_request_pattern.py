@@ -32,7 +32,7 @@ Run = list[tuple[int, int, int]]  # of requests: (correlation id, where the reco
 
 @dataclass(slots=True)
 class KnownRequest(Generic[T]):
-    """Requests that differ only in their records. answers: the object that answers them, if any."""
+    """Requests that differ only in their records, and the object that `answers` them, if any."""
 
     api: bytes  # key and version, as they are sent
     tail: int  # bytes after the records

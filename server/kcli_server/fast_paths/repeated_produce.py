@@ -54,7 +54,7 @@ class RepeatedProduce:
 
     @staticmethod
     def of(broker: Broker, version: int, request: ProduceRequest) -> "RepeatedProduce | None":
-        """Answers repetitions of this request, which has one partition; None: only the normal way can."""
+        """The object that answers repetitions of this request for one partition; None if only the normal way can."""
         if version < FIRST_VERSION or request.acks not in (ALL, 1) or request.transactional_id is not None:
             return None
         topic = request.topic_data[0]
@@ -78,7 +78,10 @@ class RepeatedProduce:
         return self._partition.leader is None
 
     def stage(self, received: memoryview, run: Run) -> "ProducedRun | None":
-        """Stage the batches of a run, up to the first one that needs the normal way; None: that is the very first."""
+        """Stage the batches of a run, up to the first one that needs the normal way.
+
+        Returns None if that is the very first.
+        """
         partition, began_ms = self._partition, self._clock.now_ms()
         bases = partition.stage_run(place, received, run, all_replicas=self._all)
         return ProducedRun(self, run, bases, partition.log.leo, partition.leader_epoch, began_ms) if bases else None
@@ -113,7 +116,7 @@ class RepeatedProduce:
         return self._done(produced, committed) + self._failed(produced, code, committed)
 
     def _done(self, produced: "ProducedRun", count: int | None = None) -> Bytes:
-        """The responses to the first `count` requests; default: all."""
+        """The responses to the first `count` requests, or else to all."""
         start = self._partition.log.log_start_offset
         self._took(produced, len(produced.base_offsets) if count is None else count)
         return [self._answer.done(produced.run, produced.base_offsets[:count], start)]

@@ -94,7 +94,7 @@ def _end(partition: Partition, request: ListOffsetsRequest) -> int:
 
 
 def _special_position(partition: Partition, timestamp: int, end: int) -> Result | None:
-    """The result for a special position. None: a record has to be searched.
+    """The result for a special position; None if a record has to be searched.
 
     Raises Rejected(OFFSET_NOT_AVAILABLE): a former leader may have committed more records.
     """

@@ -28,7 +28,7 @@ class BatchRequirements(NamedTuple):
 
 
 class ExaminedBatch(NamedTuple):
-    """A batch that meets the requirements; `data`: the recompressed batch, None if it was not recompressed."""
+    """A batch that meets the requirements. `data` is the recompressed batch, or None if it was not recompressed."""
 
     demands: BatchRequirements
     data: bytes | None

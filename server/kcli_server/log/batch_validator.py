@@ -97,7 +97,10 @@ class BatchValidator:
         return self._codec is not None and self._codec != head.codec and not head.is_control
 
     def _record_limit(self, head: Header) -> int | None:
-        """The largest record of this batch; None: any. As in Apache Kafka, only compressed batches have a limit."""
+        """The size of the largest record that this batch may have, if there is a limit.
+
+        As in Apache Kafka, only compressed batches have one.
+        """
         return self._max_record_bytes if head.codec else None
 
     def _needs_full_inspection(self, head: Header) -> bool:

@@ -10,7 +10,7 @@ NO_EPOCH = -1
 
 
 def read(disk: Disk, folder: str) -> int:
-    """The broker epoch of the last run if that stopped cleanly; -1: it did not, or the file does not say."""
+    """The broker epoch of the last run if that stopped cleanly; -1 if it did not, or the file does not say."""
     path = f"{folder}/{checkpoint_formats.CLEAN_SHUTDOWN}"
     return checkpoint_formats.parse_clean_shutdown(disk.read(path)) if disk.exists(path) else NO_EPOCH
 

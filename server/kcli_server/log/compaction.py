@@ -189,7 +189,7 @@ class _Compactor:
     def _filtered(
         self, head: Header, data: memoryview, marks: bytes, txns: CleanedTransactionMetadata
     ) -> Buffer | None:
-        """What remains of a batch; None: nothing."""
+        """What remains of a batch, if anything."""
         if head.base_offset >= self._end:
             return data
         now_ms = self._work.now_ms

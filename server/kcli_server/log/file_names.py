@@ -26,7 +26,7 @@ def stem(offset: int) -> str:
 
 
 def split(name: str) -> tuple[int, str] | None:
-    """Split a segment file's name: 00000000000000000042.log -> (42, ".log"). None: another kind of file.
+    """Split a segment file's name: 00000000000000000042.log -> (42, ".log"). Returns None for other files.
 
     The suffix holds everything behind the digits: ".index.deleted", ".log.swap". A metadata snapshot's name, with its
     epoch behind a dash, is another kind of file.
@@ -59,7 +59,7 @@ def partition_of(path: str) -> tuple[str, int]:
 
 
 def parse_folder(name: str) -> Folder | None:
-    """Split a folder's name; None: it is no partition's folder."""
+    """Split a folder's name. Returns None if it is no partition's folder."""
     mark = ""
     if name.endswith(FOLDER_MARKS):
         mark = next(suffix for suffix in FOLDER_MARKS if name.endswith(suffix))

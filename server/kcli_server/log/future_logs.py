@@ -33,7 +33,7 @@ class FutureLogs:
         self._futures: dict[PartitionName, PartitionLog] = {}
 
     def get(self, topic: str, partition: int) -> PartitionLog | None:
-        """The copy in progress of a partition's log; None: there is none, or its directory is offline."""
+        """The copy in progress of a partition's log; None if there is none, or its directory is offline."""
         log = self._futures.get((topic, partition))
         return None if log is None or log.failed else log
 

@@ -74,7 +74,7 @@ class LatestRecords:
         self.marks = self._table.only_numbered(self.marks)
 
     def marks_of_earlier(self, lists: Iterable[tuple[Keys, bytes]]) -> bytes:
-        """The marks of records before all that were added, after `update_marks`. lists: as for `add`."""
+        """The marks of records before all that were added, after `update_marks`. Each list is as for `add`."""
         updated, marks = bytearray(), bytearray()
         keys: list[bytes | None] = []
         for count, (more_keys, more_marks) in enumerate(lists, 1):

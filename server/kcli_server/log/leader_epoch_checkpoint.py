@@ -34,7 +34,10 @@ class LeaderEpochCheckpoint:
         return [self._path + file_names.NEW]
 
     def publish(self, synced: int, debt: UnsyncedFiles) -> bool:
-        """Rename the file that an offset up to `synced` requires. False: the recovery point waits for one more sync."""
+        """Rename the file that an offset up to `synced` requires.
+
+        Returns False if the recovery point has to wait for one more sync.
+        """
         if self._unpublished is None:
             return True
         offset, entries = self._unpublished

@@ -81,7 +81,7 @@ class LogDir:
     # -- identity
 
     def claim(self) -> bool:
-        """Lock the directory and read meta.properties; False: it is not formatted, and remains unchanged.
+        """Lock the directory and read meta.properties. Returns False if it is not formatted, and remains unchanged.
 
         It goes offline if it cannot be read. Raises UnusableDirectory: another process uses it.
         """
@@ -196,7 +196,7 @@ class LogDir:
         lazily: bool = False,
         log_start: int = 0,
     ) -> PartitionLog:
-        """Open a log that is not loaded, or create it; `lazily`: with its first record. Raises OSError, Rejected."""
+        """Open a log that is not loaded, or create it; if `lazily`, with its first record. Raises OSError, Rejected."""
         self.sync_names()  # a log of this name may just have been deleted
         if key in self._checkpointed:
             self.checkpoint()  # the new log must not get the offsets of an earlier one of this name
@@ -339,7 +339,10 @@ class LogDir:
             self._checkpointed = set(self._stored_logs())
 
     def checkpoint_job(self) -> SyncJob | None:
-        """The same as a job for any thread; until then the old files are valid. None: no change. Raises OSError."""
+        """The same as a job for any thread; until then the old files are valid.
+
+        Returns None if nothing has changed. Raises OSError.
+        """
         state = self._state()
         if not self._loaded or state == self._written_state:
             return None

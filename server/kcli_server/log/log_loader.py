@@ -38,7 +38,7 @@ SEGMENTS_A_TURN = 100  # whose files are looked up in one step
 
 
 class LogCheckpoint(NamedTuple):
-    """What is known of a log before it is loaded. clean: the last stop was clean, so nothing needs recovery."""
+    """What is known of a log before it is loaded. If the last stop was `clean`, nothing needs recovery."""
 
     recovery_point: int = 0
     log_start: int = 0
@@ -176,7 +176,7 @@ class _Loader:
     # -- after a clean stop
 
     def read_end(self) -> bool:
-        """Read the end of the last segment; False: it is damaged."""
+        """Read the end of the last segment. Returns False if it is damaged."""
         try:
             self.leo = self.segments[-1].next_offset()
         except Rejected as damage:

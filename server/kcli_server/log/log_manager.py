@@ -51,7 +51,10 @@ class LogSize(NamedTuple):
 
 
 class DirDescription(NamedTuple):
-    """One directory of DescribeLogDirs. `error`: why it is offline; then its numbers are -1 and its logs unknown."""
+    """One directory of DescribeLogDirs.
+
+    If it is offline, `error` says why, its numbers are -1, and its logs are unknown.
+    """
 
     path: str
     directory_id: DirectoryId | None
@@ -148,7 +151,7 @@ class LogManager:
         return any(self._files.disk.exists(f"{directory.path}/{FILE.upper()}") for directory in self.dirs)
 
     def any_partition(self) -> str | None:
-        """The folder of any partition in these directories; None: there is none. Their logs need not be loaded."""
+        """The folder of any partition in these directories; None if there is none. Their logs need not be loaded."""
         return next(
             filter(None, (directory.any_partition() for directory in self.dirs if directory.offline is None)), None
         )
@@ -190,7 +193,7 @@ class LogManager:
         return epochs.pop() if len(epochs) == 1 else -1
 
     def get(self, topic: str, partition: int) -> PartitionLog | None:
-        """The log of a partition, `failed` if its directory is offline; None: there is none."""
+        """The log of a partition, `failed` if its directory is offline; None if there is none."""
         return self._logs.get((topic, partition))
 
     def __iter__(self) -> Iterator[PartitionLog]:

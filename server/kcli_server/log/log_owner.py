@@ -43,7 +43,10 @@ class LogOwner(Protocol[L]):
 
 @dataclass(frozen=True, slots=True)
 class LogContext(Generic[K]):
-    """What the logs of a directory share. jitter: draws from [0, stop), for segment.jitter.ms."""
+    """What the logs of a directory share.
+
+    `jitter` draws a number from 0 to below its argument, for segment.jitter.ms.
+    """
 
     files: OpenFiles
     owner: "LogOwner[K]"

@@ -28,7 +28,7 @@ _DELTA_AT = 23
 
 
 class LogSlice(NamedTuple, Generic[Data]):
-    """Whole batches. `position`: where they begin in the file of the segment with base offset `segment`."""
+    """Whole batches, which begin at `position` in the file of the segment with the base offset `segment`."""
 
     data: Data
     next_offset: int  # behind the last batch; the requested offset if there is no data

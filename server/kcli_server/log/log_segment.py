@@ -51,7 +51,10 @@ class SegmentLimits(NamedTuple):
 
 
 class Indexes(NamedTuple):
-    """Of one segment. since_index: the bytes behind the last entry; the others as in `LogSegment`."""
+    """The indexes of one segment.
+
+    `since_index` counts the bytes behind the last entry; the other fields are as in `LogSegment`.
+    """
 
     offsets: OffsetIndex
     times: TimeIndex
@@ -333,7 +336,10 @@ class LogSegment:
         self._since_index += size
 
     def note_if_fits(self, size: int, last_offset: int, max_timestamp: int, room: SegmentLimits) -> bool:
-        """Record a batch, as `note_batch` does, if it surely fits into this segment; False: the caller must check."""
+        """Record a batch, as `note_batch` does, if it surely fits into this segment.
+
+        Returns False if the caller must check that.
+        """
         offsets, times, first, largest = self._offsets, self._times, self._first_timestamp, self._max_timestamp
         position, relative, since = self.size, last_offset - self.base, self._since_index
         if offsets is None or times is None or first is None or largest is None or first < 0 or position == 0:
@@ -383,7 +389,7 @@ class LogSegment:
     # -- searching
 
     def locate(self, offset: int) -> tuple[int, Header] | None:
-        """Find the first batch that ends at `offset` or behind it. None: all end before.
+        """Find the first batch that ends at `offset` or behind it. Returns None if all end before.
 
         Raises Rejected(CORRUPT_MESSAGE), OSError.
         """
@@ -398,7 +404,7 @@ class LogSegment:
         return next((entry for entry in walk if entry[1].last_offset >= offset), None)
 
     def _headers(self, last: int, start: int) -> Iterator[tuple[int, Header]] | None:
-        """Read headers from an entry of the offset index on; None: the entry points to no batch."""
+        """Read headers from an entry of the offset index on. Returns None if the entry points to no batch."""
         if (last, start) == NO_ENTRY:
             return batch_scan.headers(self.file(), 0, self.written)
         if not 0 < start < self.written:
@@ -433,7 +439,7 @@ class LogSegment:
         return self.offsets.positions[-1] if self.offsets.positions else 0
 
     def _last_entry(self) -> OffsetIndex | None:
-        """The end of the index file, with one entry or none. None: the whole file must be read."""
+        """The end of the index file, with one entry or none; None if the whole file must be read."""
         path, entry_bytes = self._path(file_names.INDEX), offset_index.ENTRY_BYTES
         try:
             size = self._files.disk.size(path)

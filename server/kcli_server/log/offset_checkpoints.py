@@ -67,7 +67,7 @@ class OffsetCheckpoints:
             self._last_written[name] = data
 
     def write_later(self, files: Mapping[str, bytes], on_done: Callable[[OSError | None], None]) -> SyncJob | None:
-        """The job that does the same; then `on_done` is called. None: nothing changed, or a job is running.
+        """The job that does the same, and then calls `on_done`; None if nothing changed, or a job is running.
 
         Raises OSError.
         """

@@ -217,7 +217,7 @@ class PartitionLog(AppendableLog):
             self._fail(error)
 
     def write_closing_state(self) -> bool:
-        """Write what the next start needs after a clean stop, without a sync; False: nothing had changed."""
+        """Write what the next start needs after a clean stop, without a sync. Returns False if nothing had changed."""
         self.write()
         self._finish_pending_work()
         if not self._changed and not self.unsynced:

@@ -11,7 +11,7 @@ log = logging.getLogger(__name__)
 
 
 def read(disk: Disk, folder: str) -> UUID | None:
-    """The id of the topic that a folder belongs to; None: there is none."""
+    """The id of the topic that a folder belongs to; None if there is none."""
     path = f"{folder}/{file_names.PARTITION_METADATA}"
     try:
         return checkpoint_formats.parse_partition_metadata(disk.read(path))

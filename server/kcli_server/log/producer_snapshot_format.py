@@ -17,7 +17,10 @@ _CRC_FROM = 6
 
 
 class SnapshotEntry(NamedTuple):
-    """One producer. -1: no batch (last_sequence, last_offset), no coordinator epoch, no open transaction."""
+    """One producer.
+
+    A field is -1 if it has no batch (last_sequence, last_offset), no coordinator epoch, or no open transaction.
+    """
 
     producer_id: int
     epoch: int

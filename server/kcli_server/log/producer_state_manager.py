@@ -313,7 +313,9 @@ def _lacks_batches(producer: ProducerStateEntry, since_ms: int) -> bool:
 
 
 def read_marker(data: Buffer, at: int, head: Header) -> Marker | None:
-    """Read the marker in a control batch at data[at:]; None: another kind of control record, or no record at all.
+    """Read the marker in a control batch at data[at:].
+
+    Returns None for another kind of control record, or if there is none at all.
 
     Raises Rejected(CORRUPT_MESSAGE).
     """

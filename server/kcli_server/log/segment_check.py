@@ -25,7 +25,7 @@ TURN_BYTES, TURN_BATCHES = 4 << 20, 500
 
 @dataclass(frozen=True, slots=True)
 class SegmentLocation:
-    """Where a segment is stored. size: the part of its file that counts."""
+    """Where a segment is stored. Only the first `size` bytes of its file count."""
 
     folder: str
     base: int

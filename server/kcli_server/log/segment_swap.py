@@ -21,7 +21,7 @@ from kcli_server.ports import ThreadJob
 
 
 class SwappableLog(Protocol):
-    """What a replacement needs of a log. swap: the one in progress."""
+    """What a replacement needs of a log, whose `swap` is the one in progress."""
 
     path: str
     files: OpenFiles

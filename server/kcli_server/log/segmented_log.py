@@ -239,7 +239,10 @@ class SegmentedLog:
         self.recovery_point = self.leo
 
     def sync_job(self) -> SyncJob | None:
-        """The sync of what was written, for any thread; its `finish` moves the recovery point. None: nothing to do."""
+        """The sync of what was written, for any thread; None if there is nothing to do.
+
+        Its `finish` moves the recovery point.
+        """
         return None if self.failed else self.unsynced.job(self._disk, self._on_synced)
 
     def _on_synced(self, offset: int, error: OSError | None) -> None:

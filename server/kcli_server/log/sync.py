@@ -64,7 +64,7 @@ class UnsyncedFiles:
         self.add(path)
 
     def recovered(self, paths: Iterable[str], end_offset: int | None) -> None:
-        """Add what a recovery wrote or trusted; end_offset: behind the segments that are closed, if any."""
+        """Add what a recovery wrote or trusted. `end_offset` is behind the segments that are closed, if any."""
         self._first_name_at_risk = True  # the log may have started anew
         if end_offset is None:
             self._other_files += paths

@@ -50,7 +50,7 @@ class TruncatableLog(SegmentedLog):
         self._run_truncation(truncation.truncate_in_steps(self, removed), in_background=in_background)
 
     def truncate_fully_and_start_at(self, offset: int, timestamp_ms: int = 0, *, in_background: bool = False) -> None:
-        """Drop everything; the log is empty and begins at `offset`. in_background: as above."""
+        """Drop everything, so that the log is empty and begins at `offset`. `in_background` is as above."""
         self.write()
         self._begin_truncation()
         with self.fence_on_error():

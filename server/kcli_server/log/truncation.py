@@ -21,7 +21,7 @@ from kcli_server.ports import ThreadJob
 
 
 class FilesToSync(NamedTuple):
-    """What must be durable before the next step; nothing: only let other work run."""
+    """What must be durable before the next step. If it is empty, the step only lets other work run."""
 
     paths: list[str]
     folders: list[str]

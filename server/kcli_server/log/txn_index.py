@@ -18,7 +18,10 @@ _last_offset = attrgetter("last_offset")
 
 
 class AbortedTxn(NamedTuple):
-    """Both ends are inclusive: the first record's offset and the marker's. `lso`: the LSO once this one had ended."""
+    """An aborted transaction, from its first record's offset to its marker's, inclusive.
+
+    `lso` is the LSO once it had ended.
+    """
 
     producer_id: int
     first_offset: int

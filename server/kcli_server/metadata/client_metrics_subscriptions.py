@@ -40,7 +40,7 @@ class MetricsClient(NamedTuple):
 
 
 class ClientMetricsSubscription(NamedTuple):
-    """What one client has to push. number: the id of this subscription, which the client sends with its metrics."""
+    """What one client has to push. `number` is the id of this subscription, which the client sends with its metrics."""
 
     number: int
     metrics: tuple[str, ...]
@@ -48,7 +48,7 @@ class ClientMetricsSubscription(NamedTuple):
 
 
 class _ConfiguredSubscription(NamedTuple):
-    """A subscription as the user has set it. match: property names, with patterns for their values."""
+    """A subscription as the user has set it. `match` has names of properties, with patterns for their values."""
 
     metrics: tuple[str, ...]
     interval_ms: int
@@ -118,7 +118,7 @@ class ClientMetricsSubscriptions:
         codec: int,
         terminates: bool,
     ) -> None:
-        """Check a request with metrics. number: of the subscription. terminates: the client sends no more metrics.
+        """Check a request with metrics for the subscription `number`. A client that `terminates` sends no more.
 
         Raises Rejected: INVALID_REQUEST (it has no id, or had terminated), THROTTLING_QUOTA_EXCEEDED (too early),
         UNKNOWN_SUBSCRIPTION_ID, UNSUPPORTED_COMPRESSION_TYPE.

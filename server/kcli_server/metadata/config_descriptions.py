@@ -53,7 +53,7 @@ class DescribedConfig(NamedTuple):
 
 
 def describe_topic(image: Image, broker: BrokerSettings, name: str) -> list[DescribedConfig]:
-    """All settings of a topic. broker: for the defaults."""
+    """All settings of a topic, with the defaults from `broker`."""
     return with_overrides(describe_topic_defaults(broker), image.config(ResourceType.TOPIC, name))
 
 
@@ -157,7 +157,7 @@ def _synonyms(settings: BrokerSettings, names: Sequence[str], *, sensitive: bool
 
 
 def describe_group(image: Image, broker: BrokerSettings, name: str) -> list[DescribedConfig]:
-    """All settings of a group. broker: for the defaults."""
+    """All settings of a group, with the defaults from `broker`."""
     return _describe_table(GROUP, image.config(ResourceType.GROUP, name), Source.DYNAMIC_GROUP, broker)
 
 
@@ -174,7 +174,7 @@ def describe_logger(name: str, level: str) -> DescribedConfig:
 def _describe_table(
     table: Table, values: Mapping[str, str], source: Source, broker: BrokerSettings | None
 ) -> list[DescribedConfig]:
-    """All settings of a table. values: those that are set, in `source`."""
+    """All settings of a table, of which `values` are set in `source`."""
     configs = []
     for setting in table.values():
         if setting.internal and setting.name not in values:

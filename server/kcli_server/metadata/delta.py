@@ -88,7 +88,7 @@ class Delta:
         _REPLAY[type(record)](self, record)
 
     def image(self, offset: int, epoch: int, timestamp_ms: int) -> Image:
-        """The image after all records. offset, epoch, timestamp_ms: of the last one."""
+        """The image after all records, the last of which has this offset, epoch and timestamp."""
         topics = self._topics
         for topic_id, partitions in self._partitions.items():
             name = self._topic_names.now[topic_id]

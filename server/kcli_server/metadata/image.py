@@ -96,7 +96,7 @@ class PartitionRow(NamedTuple):
 
 
 class Resource(NamedTuple):
-    """What a setting belongs to. type: a `ResourceType`; the name is empty for the defaults of all brokers."""
+    """What a setting belongs to. `type` is a `ResourceType`; the name is empty for the defaults of all brokers."""
 
     type: int
     name: str

@@ -94,7 +94,7 @@ class MetadataLoader:
 
 
 def build_image(records: Iterable[Record], offset: int, epoch: int, timestamp_ms: int) -> Generator[None, None, Image]:
-    """Replay records on an empty image. offset, epoch, timestamp_ms: of the last record."""
+    """Replay records on an empty image. The last of them has this offset, epoch and timestamp."""
     delta = Delta(Image())
     for number, record in enumerate(records, 1):
         delta.replay(record)

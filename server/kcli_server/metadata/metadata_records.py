@@ -86,7 +86,7 @@ class PartitionRecord:
 
 @dataclass(frozen=True, slots=True)
 class ConfigRecord:
-    """Set one key of one resource; value None deletes it. resource_type: see `model.settings.ResourceType`."""
+    """Sets one key of one resource; the value None deletes it. `resource_type` is a `model.settings.ResourceType`."""
 
     resource_type: int = 0
     resource_name: str = ""

@@ -62,7 +62,7 @@ class Metric:
 
 
 def gauge(bean: str, help_: str, value: Value | None, attribute: str = VALUE) -> Metric:
-    """A metric with one value. None: the value is unknown, so there is no row."""
+    """A metric with one value, or without a row if the value is None, which means unknown."""
     return Metric(bean, help_, () if value is None else [(NO_TAGS, value)], attribute)
 
 

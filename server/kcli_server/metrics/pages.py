@@ -90,7 +90,7 @@ class Pages:
         return HttpResponse(200, JSON, exposition.beans(self.metrics(), patterns))
 
     def metrics(self) -> Iterator[Metric | None]:
-        """All metrics. None: clients should be served before the next one is read."""
+        """All metrics. A None among them means that clients should be served before the next one is read."""
         broker, now_ms, delays_ms = self.broker, self.broker.clock.now_ms(), self.punctuality.recent_ms
         config = broker.config
         yield from process.of_server(broker, self.state())

@@ -10,7 +10,7 @@ class Rates:
         self._samples: dict[str, deque[tuple[int, float]]] = {}
 
     def per_second(self, name: str, value: float, now_ms: int) -> float | None:
-        """The increase of a counter per second, over the last minute at most. None: this is its first value."""
+        """The increase of a counter per second, over the last minute at most; None for its first value."""
         samples = self._samples.setdefault(name, deque(maxlen=MAX_SAMPLES))
         while len(samples) > 1 and now_ms - samples[1][0] >= WINDOW_MS:
             samples.popleft()

@@ -22,7 +22,7 @@ def overrides(text: str) -> dict[str, int]:
 
 
 def address(host: str) -> str | None:
-    """An address in the form that connections have. None: it is a host name, which is not resolved here."""
+    """An address in the form that connections have; None if it is a host name, which is not resolved here."""
     try:
         return str(ip_address("127.0.0.1" if host == "localhost" else host))
     except ValueError:

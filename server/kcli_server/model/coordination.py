@@ -53,7 +53,7 @@ class Timer:
 
 @dataclass(frozen=True, slots=True)
 class Cancel:
-    """Cancel the timer of this key. if_recorded: only if the records of the decision can be appended"""
+    """Cancel the timer of this key; with `if_recorded`, only if the records of the decision can be appended."""
 
     key: Hashable
     if_recorded: bool = False

@@ -47,7 +47,7 @@ class RecordTypes:
         self._by_key = {record_type.key: record_type for record_type in types}
 
     def entry(self, key: Any, value: Any | None, version: int | None = None) -> Entry:
-        """Encode a record, or a tombstone if the value is None. version: of the value, if not the usual one"""
+        """Encode a record, or a tombstone if the value is None. `version` is the value's, if not the usual one."""
         record_type = self._by_key[type(key)]
         out = bytearray(_NUMBER.pack(record_type.number))
         _key(record_type)[0](key, out)
@@ -59,7 +59,7 @@ class RecordTypes:
         return Entry(bytes(out), bytes(body))
 
     def read(self, entry: Entry) -> tuple[Any, Any | None] | None:
-        """Decode a record to its key and value; the value of a tombstone is None. None: the type is unknown.
+        """Decode a record to its key and value; the value of a tombstone is None. Returns None for an unknown type.
 
         Raises Malformed: the record is too short or invalid, or has an unknown version.
         """

@@ -8,7 +8,7 @@ ARRAY_MAX = (1 << 31) - 9  # the length of Java's longest array
 
 @dataclass(frozen=True, slots=True)
 class LogSettings:
-    """Kafka's topic settings in snake case. -1: no limit"""
+    """Kafka's topic settings in snake case. A limit of -1 means that there is none."""
 
     cleanup_policy: frozenset[str] = frozenset({"delete"})
     compression_type: str = "producer"

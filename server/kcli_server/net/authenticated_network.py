@@ -76,7 +76,7 @@ class AuthenticatedNetwork:
 
 
 def _next(conversation: Conversation, challenge: bytes) -> bytes | None:
-    """The next message to send; None: the log-in is complete."""
+    """The next message to send; None if the log-in is complete."""
     try:
         return conversation.send(challenge) if challenge else next(conversation)
     except StopIteration:

@@ -225,7 +225,7 @@ class Connection(asyncio.BufferedProtocol):
     # serving
 
     def _serve_received(self, served: ServedFrames | None = None) -> None:
-        """Serve what was received. served: the first frames of it, if they are served already"""
+        """Serve what was received, except its first frames if those are `served` already."""
         deadline = self._loop.time() + TURN_SECONDS
         while self._serve_frames(deadline, served):
             served = None
@@ -288,7 +288,7 @@ class Connection(asyncio.BufferedProtocol):
         )
 
     def _serve_next(self, start: int, end: int) -> ServedFrames | None:
-        """Serve the frame at `start`, or several repeated requests. None: it is incomplete, or has to wait.
+        """Serve the frame at `start`, or several repeated requests. Returns None if it is incomplete, or has to wait.
 
         Raises Disconnect.
         """

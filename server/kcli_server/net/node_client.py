@@ -323,7 +323,7 @@ class NodeConnection(asyncio.BufferedProtocol):
     # receiving
 
     def _receive_one(self) -> bool:
-        """Process one complete response. False: there is none yet, and the buffer has room for the rest."""
+        """Process one complete response. Returns False if there is none yet, and the buffer has room for the rest."""
         have = self._end - self._start
         size = SIZE.unpack_from(self._view, self._start)[0] if have >= SIZE.size else 0
         if not 0 <= size <= self._limits.max_response_bytes:

@@ -28,7 +28,7 @@ log = logging.getLogger(__name__)
 
 
 class PartitionedNetwork:
-    """The Network port, around another one. read: returns the text of the file"""
+    """The Network port, around another one. `read` returns the text of the file."""
 
     def __init__(self, network: Network, read: Callable[[], str]) -> None:
         self._network, self._read = network, read

@@ -67,7 +67,7 @@ def open_quorum(
     node: QuorumListener,
     peers: Callable[[Network, str, int, int, OnEvent], RaftPeers] = RaftPeers,
 ) -> OpenedQuorum:
-    """Open the log, and create everything around it. peers: creates the connections to other nodes.
+    """Open the log, and create everything around it. `peers` creates the connections to other nodes.
 
     Raises Rejected, OSError: the log cannot be opened; DamagedSnapshot, ValueError: another file cannot be read.
     """

@@ -47,7 +47,10 @@ FIRST = SnapshotId(0, 0)
 
 
 class Snapshot(NamedTuple):
-    """The content of a file. `controls`: those between header and footer, with the voters and the kraft.version."""
+    """The content of a file.
+
+    `controls` are the records between header and footer with the voters and the kraft.version.
+    """
 
     last_timestamp_ms: int
     records: tuple[Record, ...]

@@ -141,7 +141,10 @@ class ClientQuotaMeter:
         return min(self._record(REQUEST_PERCENTAGE, seconds * 100, now_ms), self._meters.windows.size_ms)
 
     def record_mutations(self, partitions: int, now_ms: int, *, strict: bool) -> int:
-        """Partitions that are to be created or deleted. strict: if the client has to wait, they are refused."""
+        """Count partitions that are to be created or deleted.
+
+        If `strict`, they are refused when the client has to wait.
+        """
         limit = self._limits.get(CONTROLLER_MUTATION_RATE)
         if limit is None:
             return 0

@@ -18,7 +18,10 @@ MAX_OBSERVERS = 10_000
 
 @dataclass(slots=True)
 class _Progress:
-    """One replica. `offset` -1: it has not fetched in this epoch. `key`: as the replica itself reports it."""
+    """How far one replica is.
+
+    `offset` is -1 until it has fetched in this epoch. `key` is as the replica itself reports it.
+    """
 
     key: ReplicaKey
     offset: int = -1
@@ -127,7 +130,7 @@ class LeaderState:
         return offset if offset > self.start_offset else -1
 
     def resign_at_ms(self, voters: VoterSet) -> int | None:
-        """When to resign because no majority has fetched; None: this node alone is a majority."""
+        """When to resign because no majority has fetched; None if this node alone is a majority."""
         needed = voters.majority - (self.me in voters)
         if needed <= 0:
             return None

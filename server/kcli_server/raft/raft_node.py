@@ -175,7 +175,7 @@ class RaftNode:
         return QuorumDescription(replica.me.id, replica.epoch, replica.log.high_watermark, voters, observers)
 
     def upgrade_refusal(self, version: int) -> str | None:
-        """Why kraft.version cannot be raised to `version` now, in Kafka's words; None: step with Upgrade."""
+        """Why kraft.version cannot be raised to `version` now, in Kafka's words; None if a step with Upgrade can."""
         return self._changes.upgrade_refusal(version)
 
     def step(self, event: Event, now_ms: int) -> tuple[Effect, ...]:

@@ -191,7 +191,7 @@ class ReplicaState:
         )
 
     def learn(self, epoch: RaftEpoch, leader_id: NodeId | None, leader: RaftPeer | None) -> bool:
-        """Process what another node reports about the quorum. True: it speaks of this node's epoch."""
+        """Process what another node reports about the quorum. Returns True if it speaks of this node's epoch."""
         if leader_id == self.me.id and epoch > self.epoch:
             self.has_twin = self.history.kraft_version == 0  # this node never led it: another one has its id
         if epoch > self.epoch:

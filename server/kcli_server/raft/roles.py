@@ -18,7 +18,7 @@ class Ballot:
 
 @dataclass(slots=True)
 class Unattached:
-    """No leader is known. `deadline_ms`: when to stand for election; None for nodes that do not vote."""
+    """No leader is known. A voter stands for election at `deadline_ms`, which is None for other nodes."""
 
     deadline_ms: int | None
 
@@ -33,7 +33,7 @@ class Prospective:
 
 @dataclass(slots=True)
 class Candidate:
-    """Stands for election. `lost`: a majority refused; it waits until the deadline."""
+    """Stands for election. If it has `lost`, because a majority refused, it waits until the deadline."""
 
     deadline_ms: int
     ballot: Ballot = field(default_factory=Ballot)
@@ -42,7 +42,7 @@ class Candidate:
 
 @dataclass(slots=True)
 class Follower:
-    """Fetches from a leader. `fetched`: at least once in this role, so the leader is known to be alive."""
+    """Fetches from a leader. Once it has `fetched` in this role, the leader is known to be alive."""
 
     leader_id: NodeId
     leader: RaftPeer | None

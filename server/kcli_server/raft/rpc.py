@@ -201,7 +201,7 @@ class SupportResponse:
 
 
 class ReplicaProgress(NamedTuple):
-    """How far a replica is, for DescribeQuorum. Times are monotonic, as `now_ms`; None: never."""
+    """How far a replica is, for DescribeQuorum. Times are monotonic, as `now_ms`, or None for never."""
 
     id: NodeId
     directory_id: DirectoryId

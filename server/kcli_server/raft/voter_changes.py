@@ -28,7 +28,11 @@ from kcli_server.raft.voters import ReplicaKey, Voter, VoterSet
 
 @dataclass(slots=True)
 class _PendingChange:
-    """The change in progress. `offset`: of its record, once written. `supported`: by the new voter's answer."""
+    """The change in progress.
+
+    offset     that of its record, once it is written
+    supported  whether the new voter's answer says so
+    """
 
     token: Token
     deadline_ms: int
@@ -142,7 +146,7 @@ class VoterChanges:
         return key.id == replica.me.id or replica.role.leader_state.has_twin(key, replica.voters, replica.now_ms)
 
     def upgrade_refusal(self, version: int) -> str | None:
-        """Why this leader cannot raise kraft.version to `version`; None: it can."""
+        """Why this leader cannot raise kraft.version to `version`; None if it can."""
         replica = self._replica
         current_version = replica.history.kraft_version
         if self._leading.refusal(replica.epoch) is not ErrorCode.NONE:

@@ -79,7 +79,7 @@ class FetchSessionHandler:
         return SessionRequest(self._id, self._epoch, _topics(self.partitions, changed), _forgotten_topics(forgotten))
 
     def on_response(self, response: FetchResponse) -> bool:
-        """Process a response; False: it has no partitions, because the leader did not know the session."""
+        """Process a response. Returns False if it has no partitions, because the leader did not know the session."""
         if response.error_code != ErrorCode.NONE:
             self.reset()
             return False

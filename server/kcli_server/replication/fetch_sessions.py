@@ -197,7 +197,7 @@ class FetchPlan:
     def changed_partitions(
         self, rows: Sequence[PartitionData | None]
     ) -> Sequence[tuple[SessionPartition, PartitionData]]:
-        """Of the results, parallel to `partitions`, those that the client must get; None: unchanged.
+        """Of the results, parallel to `partitions`, those that the client must get; None stands for unchanged.
 
         Partitions that returned records move behind the others, so that each gets its turn when responses are full.
         """
@@ -272,7 +272,10 @@ class FetchSessions:
         return self._sessions.get(id_)
 
     def continue_session(self, session: FetchSession, epoch: int, broker_epoch: int, now_ms: int) -> bool:
-        """Count a follower's request that changes no partitions; False: nothing was done, `plan` must process it."""
+        """Count a follower's request that changes no partitions.
+
+        Returns False if nothing was done; then `plan` must process it.
+        """
         is_known = self._sessions.get(session.id) is session
         if not is_known or session.epoch != epoch or session.must_read_all(broker_epoch, now_ms):
             return False

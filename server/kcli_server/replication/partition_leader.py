@@ -155,7 +155,9 @@ class PartitionLeader:
         return self._advance_hw()
 
     def kept_up(self, replica: NodeId, offset: int, now_ms: int, broker_epoch: int, *, eligible: bool = True) -> bool:
-        """A follower fetches again from `offset`, the end of the log; False: call `fetched`, which does the whole work.
+        """Note that a follower fetches again from `offset`, the end of the log.
+
+        Returns False if `fetched` has to be called, which does the whole work.
 
         Short, because a follower does this for thousands of idle partitions at a time, in sync or about to be.
         """

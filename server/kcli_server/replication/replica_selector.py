@@ -15,7 +15,7 @@ from kcli_server.model.settings.broker_replication import LEADER_SELECTOR, RACK_
 
 
 class Readable(NamedTuple):
-    """A follower that has the requested offset. behind_ms: the time since it had all records of the leader."""
+    """A follower that has the requested offset. `behind_ms` is the time since it had all records of the leader."""
 
     node: NodeId
     leo: int

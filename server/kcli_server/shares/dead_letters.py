@@ -31,7 +31,7 @@ class DeadLetterTopic(NamedTuple):
     can_create: bool
 
     def refusal(self, group_id: str) -> str | None:
-        """Why no letters can be written, in Apache Kafka's words; None: they can."""
+        """Why no letters can be written, in Apache Kafka's words; None if they can."""
         if not self.name:
             return f"Configured DLQ topic name in share group: {group_id} is empty."
         if self.name.startswith("__"):
@@ -62,7 +62,7 @@ class Source(NamedTuple):
 def letters_of(
     source: Source, dead: DeadRecords, offsets: range, originals: Mapping[int, Record], now_ms: int
 ) -> list[Record]:
-    """A letter for each of these offsets. originals: the records to copy, by offset."""
+    """A letter for each of these offsets. `originals` has the records to copy, by offset."""
     before = (
         ("__dlq.errors.topic", source.topic.encode()),
         ("__dlq.errors.partition", b"%d" % source.partition),

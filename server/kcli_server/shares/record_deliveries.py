@@ -75,7 +75,7 @@ class AcquiredRecords(NamedTuple):
 
 
 class DeadRecords(NamedTuple):
-    """Records that get dead letters. rejected: by a member; else they were delivered too often."""
+    """Records that get dead letters, because a member has `rejected` them, or they were delivered too often."""
 
     first_offset: int
     last_offset: int
@@ -317,7 +317,7 @@ class RecordDeliveries:
     def acknowledge(
         self, member_id: str, acknowledgements: Iterable[Acknowledgement], limits: ShareGroupLimits, now_ms: int
     ) -> StateChange | None:
-        """Apply all acknowledgements of a request, or none. None: there is nothing to write.
+        """Apply all acknowledgements of a request, or none. Returns None if there is nothing to write.
 
         Acknowledgements of records that have been deleted from the log are ignored. Apache Kafka also accepts late
         acknowledgements of records that other members have acknowledged since, if those before them are in a final
@@ -383,7 +383,7 @@ class RecordDeliveries:
             index = self._batch_index(batch.first_offset) + 1
 
     def release_member(self, member_id: str, limits: ShareGroupLimits) -> StateChange | None:
-        """Release the records of a member that has left. None: it had none."""
+        """Release the records of a member that has left. Returns None if it had none."""
         change = StateChange()
         for batch in self._batches:
             if batch.is_acquired and batch.member_id == member_id:
@@ -457,7 +457,7 @@ class RecordDeliveries:
         return change
 
     def next_lock_expiry(self) -> int | None:
-        """When the time of the first member ends; None: no records are acquired."""
+        """When the time of the first member ends; None if no records are acquired."""
         return min((batch.lock_expiry_ms for batch in self._batches if batch.is_acquired), default=None)
 
     def _release_batch(self, batch: InFlightBatch, change: StateChange, limits: ShareGroupLimits) -> None:
@@ -477,7 +477,10 @@ class RecordDeliveries:
         ]
 
     def archive(self, dead_records: Iterable[DeadRecords]) -> StateChange | None:
-        """The dead letters of these records are written, or cannot be written. None: the records were deleted."""
+        """Note that the dead letters of these records are written, or cannot be written.
+
+        Returns None if the records were deleted.
+        """
         batches = []
         for first, last, delivery_count, _ in dead_records:
             if last >= self.start_offset:
@@ -568,7 +571,7 @@ class RecordDeliveries:
 
 
 class _Acquisition(NamedTuple):
-    """What is the same for all batches that a request acquires. last: the last offset that it may get."""
+    """What is the same for all batches that a request acquires. `last` is the last offset that it may get."""
 
     member_id: str
     fetched: Sequence[Range]

@@ -98,7 +98,7 @@ class ShareSessionCache:
         return session
 
     def close_session(self, group_id: str, member_id: str) -> ShareSession | None:
-        """Remove and return a session; None: there is none."""
+        """Remove and return a session. Returns None if there is none."""
         session = self._sessions.pop((group_id, member_id), None)
         if session is not None:
             self._member_counts[group_id] -= 1

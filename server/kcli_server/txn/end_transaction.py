@@ -43,7 +43,7 @@ NO_PRODUCER = Producer(-1, -1)  # the response to clients of transactions v1
 
 @dataclass(frozen=True, slots=True)
 class TransactionEnd:
-    """What a producer requests. version: the client's transaction.version."""
+    """What a producer requests. `version` is the client's transaction.version."""
 
     transactional_id: str
     producer: Producer

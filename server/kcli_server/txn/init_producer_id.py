@@ -24,7 +24,7 @@ from kcli_server.txn.transaction_state_manager import TransactionStateManager
 
 @dataclass(frozen=True, slots=True)
 class ProducerInit:
-    """What a producer requests. current: the id and epoch that it has; None: it has none."""
+    """What a producer requests. `current` is the id and the epoch that it has, if any."""
 
     transactional_id: str
     timeout_ms: int

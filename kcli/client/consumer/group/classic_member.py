@@ -122,7 +122,10 @@ class ClassicMember:
     def mark_read(
         self, offsets: Mapping[TopicPartition, int], being_read: frozenset[TopicPartition] = frozenset()
     ) -> None:
-        """All records before these offsets have been read. `being_read`: partitions whose position will change soon."""
+        """Note that all records before these offsets have been read.
+
+        The positions of the partitions that are `being_read` will change soon.
+        """
         self._read |= {key: offset for key, offset in offsets.items() if key in self.assigned}
         self._being_read = being_read
 
@@ -162,7 +165,7 @@ class ClassicMember:
         return self.on_time(now_ms)
 
     def _last_commit(self, now_ms: float) -> list[Effect] | None:
-        """What to do before partitions are given up; None: everything is done, or there is no time left."""
+        """What to do before partitions are given up; None if everything is done, or there is no time left."""
         revoked = self.losing
         if now_ms >= self._commit_deadline_ms:
             return None

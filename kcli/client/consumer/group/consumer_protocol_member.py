@@ -60,7 +60,7 @@ class ConsumerProtocolMember(ClassicMember):
         interval_ms: int,
         target: frozenset[TopicPartition] | None,
     ) -> list[Effect]:
-        """Handle the response to a heartbeat. `target`: the new assignment; None: unchanged."""
+        """Handle the response to a heartbeat. `target` is the new assignment, or None if that is unchanged."""
         self._heartbeat_pending = False
         if error in RETRIABLE:
             self._next_heartbeat_ms = now_ms + self._settings.backoff_ms

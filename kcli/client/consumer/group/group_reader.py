@@ -43,7 +43,10 @@ NOWHERE = -1  # the fetcher does not have the partition
 
 
 class GroupListener:
-    """Is informed about a member's partitions and commits. `busy`: partitions of which a record is being processed."""
+    """Is informed about a member's partitions and commits.
+
+    A partition is `busy` while one of its records is being processed.
+    """
 
     busy: Collection[TopicPartition] = ()
 

@@ -67,7 +67,7 @@ def offset_fetch_request(settings: GroupSettings, keys: Iterable[TopicPartition]
 
 
 def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[TopicPartition, int]]:
-    """The error, and the committed offsets; -1: none.
+    """The error, and the committed offsets, with -1 for a partition that has none.
 
     Partitions have separate errors. UNSTABLE, which only needs a retry, is returned if there is no other one.
     """

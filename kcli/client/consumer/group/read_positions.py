@@ -55,7 +55,7 @@ class ReadPositions:
                 self._firsts[key] = offset
 
     def position(self, key: TopicPartition, fetched: int) -> int:
-        """The offset up to which a partition is read; `fetched`: the fetcher's position, negative if unknown."""
+        """The offset up to which a partition is read. `fetched` is the fetcher's position, negative if unknown."""
         return self._firsts.get(key, fetched)
 
     def stop_partition(self, key: TopicPartition, fetched: int) -> None:

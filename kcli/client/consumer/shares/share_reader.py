@@ -148,7 +148,7 @@ class ShareReader:
             self._run(member.on_time(network.now_ms()))
 
     def _wait_for_responses(self, deadline_ms: float) -> bool:
-        """Wait for responses; False: the time is over."""
+        """Wait for responses. Returns False if the time is over."""
         now_ms = self._network.now_ms()
         if now_ms >= deadline_ms:
             return False

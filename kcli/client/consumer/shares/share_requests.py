@@ -21,7 +21,7 @@ RENEWAL_VERSION = 2  # the version of ShareFetch and ShareAcknowledge that suppo
 
 
 def read_assignment(response: ShareGroupHeartbeatResponse) -> frozenset[TopicIdPartition] | None:
-    """The partitions assigned to a member; None: unchanged."""
+    """The partitions assigned to a member; None if they are unchanged."""
     if response.assignment is None:
         return None
     rows = response.assignment.topic_partitions

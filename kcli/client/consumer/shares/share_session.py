@@ -89,7 +89,7 @@ class ShareSession:
         return self._begun(ShareAcknowledge(self.epoch, acknowledgements, renewal=has_renewals))
 
     def final_request(self) -> ShareAcknowledge | None:
-        """Send the remaining acknowledgements, and end the session; None: nothing can be sent now."""
+        """Send the remaining acknowledgements, and end the session. Returns None if nothing can be sent now."""
         if self.request_pending or self.closed:
             return None
         if self.epoch == NEW:

@@ -50,7 +50,7 @@ class PeriodicTransactions:
             self.producer.flush()
 
     def abort(self) -> str | None:
-        """Abort the open transaction, and return a message about it; None: no transaction is open."""
+        """Abort the open transaction, and return a message about it, or None if no transaction is open."""
         if self._transactional is None or self._began is None:
             return None
         try:

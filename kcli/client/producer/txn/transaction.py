@@ -58,7 +58,7 @@ class Phase(Enum):
 
 
 class ProducerEpoch(NamedTuple):
-    """The identity of a producer; -1: it has none yet."""
+    """The identity of a producer, which is -1 while it has none."""
 
     id: int = -1
     epoch: int = -1
@@ -88,7 +88,11 @@ Request = FindCoordinator | InitProducerId | AddPartitions | EndTransaction
 
 
 class Transaction:
-    """Times are in ms. `failure`: why the open transaction can only be aborted, or why the producer is unusable."""
+    """The state of a transactional producer.
+
+    Times are in milliseconds. `failure` says why the open transaction can only be aborted, or why the producer is
+    unusable.
+    """
 
     def __init__(self, settings: ProducerSettings) -> None:
         assert settings.transactional_id, "without one there are no transactions"

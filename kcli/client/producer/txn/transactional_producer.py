@@ -172,7 +172,7 @@ class TransactionRequests(ProducerIdSource):
 
 
 def _producer_of(response: InitProducerIdResponse | EndTxnResponse) -> ProducerEpoch:
-    """The new identity of the producer; -1: unchanged."""
+    """The new identity of the producer; -1 if it is unchanged."""
     return ProducerEpoch(response.producer_id, response.producer_epoch)
 
 

@@ -30,7 +30,7 @@ CONFLICTS = {
 
 
 def conflicts(names: Mapping[Conflict, Sequence[str]], dir_option: str) -> tuple[str, ...]:
-    """Two lines for each kind of conflict. names: of the topics and partitions that have it."""
+    """Two lines for each kind of conflict, with the names of the topics and partitions that have it."""
     texts = []
     for conflict, (reason, advice) in CONFLICTS.items():
         if names.get(conflict):

@@ -32,7 +32,10 @@ MAX_SUBJECTS = 5  # of one schema: that of a string may be the key of every topi
 def schema_copier(
     cluster: LocalCluster, source: Connection, notice: Callable[[str], None], *, is_required: bool
 ) -> "SchemaCopier | None":
-    """None: no schemas are copied. is_required: --schemas was given. Raises Setup: then the source needs a registry."""
+    """The copier of schemas, or None if none are copied.
+
+    If it `is_required` by --schemas, a source without a registry raises Setup.
+    """
     try:
         registry = discovery.schema_source(source)
     except Setup as failure:
@@ -74,7 +77,7 @@ class SchemaCopier:
 
     @property
     def count(self) -> int | None:
-        """How many schemas the clone has; None: there are none, and nobody has asked for them."""
+        """How many schemas the clone has; None if there are none, and nobody has asked for them."""
         return self._folder.count if self._is_required or self._folder.schemas else None
 
     def save(self) -> None:

@@ -79,7 +79,7 @@ def find_program(programs: Collection[str], version: str) -> str | None:
 
 
 def current_program(cluster: HostsCluster, state: HostState) -> str | None:
-    """The program that a host has run so far, as `--to` accepts it; None: none, or another kind of server."""
+    """The program that a host has run so far, as `--to` accepts it; None for none, or another kind of server."""
     if cluster.server == KAFKA:
         nodes = state.files.get(cluster.path(host_files.NODES)) or ""
         match = re.search(r'"(/[^"]+)/bin/kafka-server-start\.sh"', nodes)

@@ -19,7 +19,7 @@ MIN_CLOCKS = 3  # of two clocks that differ, either may be wrong
 
 
 def parse_host_state(response: Mapping[str, Any], sent_ms: int, received_ms: int) -> HostState:
-    """Read the agent's response to `describe`. sent_ms, received_ms: by the clock of this machine"""
+    """Read the agent's response to `describe`. The two times are by the clock of this machine."""
     fields = dict(response)
     now = fields.pop("now_ms")
     ahead = min(now - sent_ms, 0) if now < sent_ms else max(now - received_ms, 0)
@@ -139,7 +139,9 @@ def ports(host: Host) -> list[int]:
 
 
 def occupied_ports(refused: Sequence[tuple[int, bool]], *, has_servers: bool) -> list[str]:
-    """The problems with ports at which a host could not listen. refused: port, and whether permission was denied
+    """The problems with ports at which a host could not listen.
+
+    `refused` has each port, and whether permission was denied.
 
     has_servers  whether nodes run on the host: they may use the ports
     """

@@ -95,7 +95,7 @@ def _host_node(
     settings: Mapping[str, str],
     suffix: str,
 ) -> HostNode:
-    """A node of a host. suffix: of its paths; empty for the first node of the host"""
+    """A node of a host. `suffix` ends its paths, and is empty for the first node of the host."""
     own_directories = tuple(f"{path}{suffix}" for path in directories)
     own_settings = _properties(all_nodes, node, own_directories, settings)
     if cluster.dynamic:
@@ -173,7 +173,10 @@ def _check(nodes_of: Mapping[str, Sequence[LocalNode]]) -> None:
 
 
 def _settings(place: str, settings: Mapping[str, Any]) -> dict[str, str]:
-    """Values as texts for server.properties. Raises Failure: a setting is reserved. place: in the description"""
+    """The values at one `place` of the description, as texts for server.properties.
+
+    Raises Failure if a setting is reserved.
+    """
     for name in settings:
         if name in node_settings.RESERVED:
             raise Failure(f"{place}: kcli hosts sets {name} itself, for each node.")

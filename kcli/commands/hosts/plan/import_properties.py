@@ -40,7 +40,7 @@ APACHE_KAFKA = (
 
 
 class File(NamedTuple):
-    """A server.properties. host: the host of the node, if the user has given it"""
+    """A server.properties, and the host of its node if the user has given it."""
 
     path: str
     host: str | None
@@ -282,7 +282,7 @@ def _changed_places(nodes: Sequence[_Node], document: Mapping[str, Any], *, has_
 
 
 def format_description(document: Mapping[str, Any], flow: Callable[[Any], str]) -> str:
-    """The description as YAML, for editing. flow: writes a value on one line"""
+    """The description as YAML, for editing. `flow` writes a value on one line."""
     lines = ["# A Kafka cluster, from the settings of its nodes. kcli hosts check; kcli hosts up"]
     lines += [f"{name}: {flow(value)}" for name, value in document.items() if name != "hosts"]
     lines += ["hosts:", *(f"  {description.yaml_name(name)}: {flow(host)}" for name, host in document["hosts"].items())]

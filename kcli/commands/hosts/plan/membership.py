@@ -10,7 +10,10 @@ Document = dict[str, Any]
 
 
 def add_hosts(document: Document, names: Sequence[str], fields: Mapping[str, str], *, controller: bool) -> Document:
-    """The description with more hosts, each with as many brokers as the last one in it. fields: rack, ssh"""
+    """The description with more hosts, each with as many brokers as the last one in it.
+
+    `fields` may have their rack and ssh.
+    """
     hosts = dict(document["hosts"])
     last_id = _last_id(document)
     count = len(_ids([*hosts.values()][-1]))

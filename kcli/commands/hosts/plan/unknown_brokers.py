@@ -10,7 +10,7 @@ from kcli.commands.hosts.model import HostsCluster, UnknownBroker
 def find_unknown_brokers(
     cluster: HostsCluster, alive: Sequence[Broker], topics: Sequence[Topic], leaving: Collection[int]
 ) -> tuple[UnknownBroker, ...]:
-    """Brokers that are alive, or have replicas. leaving: brokers that are being removed, and do not count"""
+    """The unknown brokers that are alive, or have replicas. Those that are `leaving` do not count."""
     known = {*leaving, *(node.id for node in cluster.nodes)}
     addresses = {broker.id: f"{broker.host}:{broker.port}" for broker in alive}
     replicas = Counter(broker for topic in topics for partition in topic.partitions for broker in partition.replicas)

@@ -63,7 +63,7 @@ class Program(NamedTuple):
 
 
 class Archive(NamedTuple):
-    """An archive of Apache Kafka. name: the folder in it"""
+    """An archive of Apache Kafka, and the name of the folder in it."""
 
     name: str
     path: str

@@ -418,7 +418,10 @@ class CoordinatorShard(Generic[C]):
             logger.info("%s: %s", self.partition, refused)
 
     def _add_migrated(self, records: Sequence[Record], persist: bool) -> None:
-        """Replay records from another partition; `persist`: append them, too. Raises Rejected: that is not possible."""
+        """Replay records from another partition, and with `persist` append them, too.
+
+        Raises Rejected if that is not possible.
+        """
         base_offset = -len(records)  # older than all records of this log
         if persist:
             base_offset = self._append(build.build(records, codec=self._settings.codec), self.partition.append)

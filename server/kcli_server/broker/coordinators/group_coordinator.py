@@ -154,7 +154,7 @@ def streams_group_settings(
 
 
 def _words(group_config: Mapping[str, str], name: str) -> tuple[str, ...] | None:
-    """A list of words in the configuration of a group; None: it does not set this."""
+    """A list of words in the configuration of a group; None if it does not set this."""
     value = parse(GROUP[name], group_config[name]) if name in group_config else None
     assert value is None or isinstance(value, tuple)
     return value

@@ -52,7 +52,7 @@ class RegexMatcher:
     async def matching_names(
         self, regex: str, names: Sequence[str], is_needed: Callable[[], bool] = lambda: True
     ) -> list[str]:
-        """The names that an expression matches. is_needed: whether the result is still needed.
+        """The names that an expression matches. `is_needed` says whether the result is still needed.
 
         Raises Rejected(INVALID_REGULAR_EXPRESSION).
         """

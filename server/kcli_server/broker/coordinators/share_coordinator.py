@@ -147,7 +147,7 @@ class ShareCoordinator:
         result: Any,
         make_row: Callable[[int, Any], Any] | None = None,
     ) -> list[Any]:
-        """Run one decision for each shard; return the results by topic. make_row: makes a row of the response."""
+        """Run one decision for each shard, and return the results by topic. `make_row` makes a row of the response."""
         if not request.group_id:
             return []
         shards: dict[int, list[tuple[SharePartitionKey, Any]]] = {}

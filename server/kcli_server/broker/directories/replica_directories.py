@@ -57,7 +57,10 @@ class ReplicaDirectories:
     def report_if_changed(
         self, topic_id: UUID, index: int, registration: Registration, partition: Partition | None
     ) -> None:
-        """Report a replica's directory to the controller unless it knows. partition: None if it could not be opened."""
+        """Report a replica's directory to the controller unless it knows.
+
+        `partition` is None if it could not be opened.
+        """
         if partition is not None and self._is_known(registration, partition):
             return
         if not registration.directories or self._image().metadata_version < DIRECTORIES_SINCE:

@@ -22,7 +22,7 @@ class ReadReplicaSelector:
         self._select = SELECTORS[selector] if isinstance(selector, str) else None
 
     def select(self, partition: Partition, rack: str, offset: int) -> NodeId | None:
-        """The replica from which a consumer in this rack should read `offset`; None: this one."""
+        """The replica from which a consumer in this rack should read `offset`, or None for this one."""
         if partition.leader is None or self._select is None:
             return None
         readable = partition.leader.readable_followers(offset, self._clock.now_ms())

@@ -11,7 +11,10 @@ from typing import Protocol
 
 
 class FetchWaiter(Protocol):
-    """A waiting fetch, as a partition sees it. follows: it is a replica's, and waits for appends, not for commits."""
+    """A waiting fetch, as a partition sees it.
+
+    One that `follows` is a replica's, and waits for appends, not for commits.
+    """
 
     @property
     def follows(self) -> bool: ...

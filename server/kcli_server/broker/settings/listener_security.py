@@ -83,11 +83,11 @@ class ListenerSecurity:
             logger.warning("%s This node will not start without that once metadata.version is 4.4.", problem)
 
     def access(self, listener: str) -> ListenerAccess | None:
-        """How clients authenticate at a listener; None: they are all anonymous."""
+        """How clients authenticate at a listener; None if they are all anonymous."""
         return self._access.get(listener)
 
     def context(self, listener: str) -> Callable[[], ssl.SSLContext] | None:
-        """Returns the TLS context for the listener's next connection; None: it has no TLS."""
+        """Returns the TLS context for the listener's next connection. Returns None if it has no TLS."""
         return partial(self._contexts.__getitem__, listener) if listener in self._contexts else None
 
     def reload_stores(self, settings: BrokerSettings) -> None:

@@ -57,7 +57,7 @@ UNAVAILABLE = dict.fromkeys(
 
 
 class PendingWrite(NamedTuple):
-    """A change that is not stored yet. done: gets None or the error, if a request waits for it."""
+    """A change that is not stored yet. If a request waits for it, `done` gets None or the error."""
 
     change: StateChange
     done: "asyncio.Future[Rejected | None] | None"

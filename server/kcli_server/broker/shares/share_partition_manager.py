@@ -78,7 +78,10 @@ class SharePartitionManager:
             self._share_partitions.pop(key, None)
 
     def role_changed(self, partition: Partition, *, removed: bool = False) -> None:
-        """The partition leads in another epoch, or not at all. removed: this node has no replica any more."""
+        """Note that the partition leads in another epoch, or not at all.
+
+        If it is `removed`, this node has no replica any more.
+        """
         for share_partition in list(self._share_partitions.get((partition.topic_id, partition.index), {}).values()):
             if removed or not share_partition.leads or partition.log.failed:
                 share_partition.close(Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER))

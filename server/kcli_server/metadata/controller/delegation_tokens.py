@@ -20,7 +20,7 @@ MAX_REMOVED = 10_000  # in one decision
 
 
 class TokenLifetimes(NamedTuple):
-    """The settings of delegation tokens. secret: delegation.token.secret.key; None: tokens are disabled."""
+    """The settings of delegation tokens. `secret` is delegation.token.secret.key; without it, tokens are disabled."""
 
     secret: str | None
     max_lifetime_ms: int
@@ -75,7 +75,10 @@ def create_token(
 def renew_token(
     image: Image, lifetimes: TokenLifetimes, principal: str, hmac: bytes, period_ms: int, now_ms: int
 ) -> ControllerResult[int]:
-    """Returns the new expiry time. period_ms: 0 or less: the longest allowed one. Raises Rejected."""
+    """Renew a token, and return its new expiry time.
+
+    A period of 0 or less asks for the longest allowed one. Raises Rejected.
+    """
     record = _require_token(image, lifetimes, principal, hmac)
     _check_not_expired(record, now_ms)
     period_ms = min(lifetimes.expiry_ms, period_ms) if period_ms > 0 else lifetimes.expiry_ms
@@ -85,7 +88,9 @@ def renew_token(
 def expire_token(
     image: Image, lifetimes: TokenLifetimes, principal: str, hmac: bytes, period_ms: int, now_ms: int
 ) -> ControllerResult[int]:
-    """Returns the new expiry time. period_ms: below 0: the token is removed at once, even if it had expired.
+    """Set and return a token's new expiry time.
+
+    With a period below 0, the token is removed at once, even if it had expired.
 
     Raises Rejected.
     """

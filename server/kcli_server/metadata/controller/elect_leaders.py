@@ -162,7 +162,7 @@ def _elect_batch(
 
 
 def _election_record(image: Image, row: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
-    """The record of an election among the current replicas. None: it changes nothing."""
+    """The record of an election among the current replicas; None if it changes nothing."""
     topic, index, partition = row
     rules = replace(rules, can_lead=leadership_check(image, partition))
     return change_partition(topic.topic_id, index, partition, partition.isr, rules)

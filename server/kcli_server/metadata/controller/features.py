@@ -120,7 +120,7 @@ def _check_update(
 def raised_kraft_version(
     request: UpdateFeaturesRequest, response: UpdateFeaturesResponse, quorum: QuorumVersions
 ) -> int | None:
-    """The level to which the quorum must be raised after a successful request; None: it is unchanged."""
+    """The level to which the quorum must be raised after a successful request; None if it is unchanged."""
     if response.error_code or request.validate_only:
         return None
     levels = (update.max_version_level for update in request.feature_updates if update.feature == KRAFT_VERSION)

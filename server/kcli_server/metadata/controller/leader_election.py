@@ -106,7 +106,7 @@ def change_partition(
     rules: ElectionRules,
     target: TargetReplicas | None = None,
 ) -> PartitionChangeRecord | None:
-    """The record that gives a partition this ISR, with the leader and ELR that follow from it. None: nothing changes.
+    """The record that gives a partition this ISR, with the leader and ELR that follow from it; None if nothing changes.
 
     target  the new replicas; default: the current ones. A reassignment is completed if the ISR allows that
     """
@@ -188,7 +188,10 @@ def _elect(
 
 
 def _last_resort(partition: Partition, rules: ElectionRules) -> NodeId | None:
-    """The replica that may lead if none is sure to have every committed record. None: compare the logs first."""
+    """The replica that may lead if none is sure to have every committed record.
+
+    Returns None if the logs have to be compared first.
+    """
     if rules.longest_log_replica is not None:
         return rules.longest_log_replica
     if rules.compare_logs and rules.election is not Election.UNCLEAN and len(partition.replicas) > 1:
@@ -206,7 +209,7 @@ def _isr_change(partition: Partition, result: _ElectionResult, rules: ElectionRu
 def _last_known_leader_change(
     partition: Partition, result: _ElectionResult, rules: ElectionRules
 ) -> tuple[NodeId, ...] | None:
-    """The last known leader is stored while a partition has no leader. None: unchanged."""
+    """The new value of the last known leader, which is stored while a partition has no leader; None if unchanged."""
     if result.leader != NO_LEADER:
         return _if_changed((), partition.last_known_elr)
     if not rules.elr_enabled or partition.leader == NO_LEADER:

@@ -195,7 +195,10 @@ class _ResponseConfigs:
         self._cache: dict[frozenset[tuple[str, str]], tuple[CreatableTopicConfigs, ...]] = {}  # by overrides
 
     def of_topic(self, records: Iterable[Record]) -> tuple[CreatableTopicConfigs, ...]:
-        """All settings of a new topic. records: contain its overrides, whose values are returned as they were given."""
+        """All settings of a new topic.
+
+        `records` contain its overrides, whose values are returned as they were given.
+        """
         overrides = frozenset(
             (record.name, record.value)
             for record in records
@@ -257,7 +260,7 @@ def deletion_key(image: Image, row: DeleteTopicState | str) -> Hashable:
 
 
 def _existing_topic_id(image: Image, row: DeleteTopicState) -> TopicId | None:
-    """The id of the named topic; None: it does not exist."""
+    """The id of the named topic; None if it does not exist."""
     if row.name is not None:
         topic = image.topics.get(row.name)
         return None if topic is None else topic.topic_id

@@ -80,14 +80,17 @@ def is_last_leader_live(image: Image, partition: Partition) -> bool:
 
 
 def is_comparison_due(image: Image, partition: Partition, waited_ms: int | None, timeout_ms: int) -> bool:
-    """Whether to compare the logs now. waited_ms: since the last known leader came back; None: it has not."""
+    """Whether to compare the logs now.
+
+    `waited_ms` is the time since the last known leader came back, or None if it has not.
+    """
     if len(live_replicas(image, partition)) == len(partition.replicas):
         return True
     return waited_ms is not None and waited_ms >= timeout_ms
 
 
 def choose_leader(partition: Partition, replies: ReplicaLogEnds, *, late: bool) -> NodeId | None:
-    """The replica to elect. None: wait longer. late: do not wait for missing responses."""
+    """The replica to elect, or None to wait longer. If it is `late`, missing responses are not waited for."""
     last_known_leader = partition.last_known_elr[0] if partition.last_known_elr else None
     if last_known_leader in replies.unsupported:
         return last_known_leader

@@ -60,7 +60,7 @@ Value = bool | int | float | str | tuple[str, ...] | None
 
 class Validator(Protocol):
     def refusal(self, name: str, value: Value) -> str | None:
-        """The reason why a value is invalid, as Kafka's message; None: it is valid."""
+        """The reason why a value is invalid, as Kafka's message; None if it is valid."""
         ...
 
 

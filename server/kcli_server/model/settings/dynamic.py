@@ -37,7 +37,7 @@ def base_name(name: str) -> str:
 
 
 def refusal(values: Mapping[str, str], *, one_broker: bool) -> str | None:
-    """The reason why these values cannot be set dynamically; None: they can.
+    """The reason why these values cannot be set dynamically; None if they can.
 
     one_broker  whether they are for one broker, or for all
     """

@@ -41,7 +41,7 @@ class GzipLevel:
 
 
 class OneOf:
-    """One of these words. any_case: upper and lower case do not matter"""
+    """One of these words. With `any_case`, upper and lower case do not matter."""
 
     __slots__ = ("any_case", "words")
 
@@ -213,7 +213,7 @@ class Voters:
 
 
 def host_and_port(text: str) -> tuple[str, int] | None:
-    """Parse `host:port` or `[IPv6 address]:port`; None: it is neither."""
+    """Parse `host:port` or `[IPv6 address]:port`. Returns None if it is neither."""
     match = _ADDRESS.fullmatch(text)
     return None if match is None or int(match[2]) > 65535 else (match[1].strip("[]"), int(match[2]))
 

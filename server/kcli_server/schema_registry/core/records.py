@@ -77,7 +77,7 @@ def of_highest_ids(ids_by_context: Mapping[str, int]) -> Entry:
 
 
 def own_spelling(key: Fields) -> bytes | None:
-    """A key as this registry writes it; None: it writes no tombstones of that type. Raises Malformed."""
+    """A key as this registry writes it; None if it writes no tombstones of that type. Raises Malformed."""
     key_type, scope = key.text("keytype"), key.text("subject") or ""
     if key_type == SCHEMA:
         return _version_key(VersionKey(scope, key.required_number("version")))

@@ -18,14 +18,17 @@ class Rewrite(NamedTuple):
 
 
 class Validate(NamedTuple):
-    """Whether a schema may be registered; one that is stored already need not pass. is_strict: validateNewSchemas"""
+    """Whether a schema may be registered; one that is stored already need not pass.
+
+    `is_strict` is validateNewSchemas.
+    """
 
     source: Source
     is_strict: bool
 
 
 class Compare(NamedTuple):
-    """Whether `reader` can read what was written with `writer`. lenient: JSON Schema's compatibilityPolicy"""
+    """Whether `reader` can read what was written with `writer`. `lenient` is JSON Schema's compatibilityPolicy."""
 
     reader: Source
     writer: Source

@@ -239,7 +239,7 @@ def _remainder(constraint: Constraint, keyword: str) -> Constraint | None:
 
 
 def _unlisted(constraint: Constraint, parts: str) -> Constraint | None:
-    """What a part that is not listed must be; None: the content model is open."""
+    """What a part that is not listed must be; None if the content model is open."""
     return _remainder(constraint, f"additional{parts}") or _remainder(constraint, f"unevaluated{parts}")
 
 

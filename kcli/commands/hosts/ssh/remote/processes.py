@@ -42,7 +42,7 @@ def servers(home: str) -> dict[str, dict[str, Any]]:
 
 
 def keeper(home: str) -> int | None:
-    """The pid of the keeper; None: it does not run."""
+    """The pid of the keeper; None if it does not run."""
     arguments = {os.path.join(home, name).encode() for name in ("keeper.py", "nodes.json")}
     return next((pid for pid, words in _command_lines() if arguments.issubset(words)), None)
 

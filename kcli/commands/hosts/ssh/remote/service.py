@@ -72,7 +72,10 @@ def serve(request: Request) -> Answer:
 
 
 def retire(request: Request) -> Answer:
-    """Stop the nodes of this host for good; they do not start with the machine, either. forget: files to remove"""
+    """Stop the nodes of this host for good; they do not start with the machine, either.
+
+    The files in `forget` are removed.
+    """
     home, unit = request["home"], request["unit"]
     with locked(home):
         _stop(home, unit)
@@ -88,7 +91,7 @@ def retire(request: Request) -> Answer:
 
 
 def failure(request: Request) -> Answer:
-    """Why a node that this agent has started has ended since; None: none has."""
+    """Why a node that this agent has started has ended since; None if none has."""
     for home, node, log_end in _started:
         if any(line.startswith(FAILED) for line in _log_lines(_log(node), log_end)):
             return {"reason": _reason(home, node, log_end)}
