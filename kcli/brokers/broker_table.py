@@ -1,19 +1,23 @@
 """The brokers of a cluster as a table, and as data for --output json."""
 
+from collections.abc import Mapping, Sequence
+
 from kcli.client.model import Cluster
 from kcli.text.tables import ACTIVE, table_text
 
 HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
+# The cordoned log directories of the brokers that report them; * stands for all.
+Cordons = Mapping[int, Sequence[str]]
 
 
-def table(cluster: Cluster, controller: int | None) -> str:
+def table(cluster: Cluster, controller: int | None, cordons: Cordons) -> str:
     """controller: the active one, which may not be a broker; None: there is none, or it is unknown"""
     rows = [
         (
             f"{broker.id}{ACTIVE if broker.id == controller else ''}",
             f"[{broker.host}]:{broker.port}" if ":" in broker.host else f"{broker.host}:{broker.port}",
             broker.rack or "-",
-            "down" if broker.fenced else "up",
+            "down" if broker.fenced else f"up{_cordon_note(cordons.get(broker.id, ()))}",
         )
         for broker in cluster.brokers
     ]
@@ -22,12 +26,19 @@ def table(cluster: Cluster, controller: int | None) -> str:
     return f"{table_text(HEADINGS, rows)}\n{active}; cluster {cluster.id or '-'}\n"
 
 
-def data(cluster: Cluster, controller: int | None) -> object:
+def _cordon_note(paths: Sequence[str]) -> str:
+    if not paths:
+        return ""
+    return " (cordoned)" if "*" in paths else f" (cordoned: {', '.join(paths)})"
+
+
+def data(cluster: Cluster, controller: int | None, cordons: Cordons) -> object:
     return {
         "clusterId": cluster.id,
         "activeController": controller,
         "brokers": [
             {"id": broker.id, "host": broker.host, "port": broker.port, "rack": broker.rack, "fenced": broker.fenced}
+            | ({"cordonedLogDirs": [*cordons[broker.id]]} if cordons.get(broker.id) else {})
             for broker in cluster.brokers
         ],
     }

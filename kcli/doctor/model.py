@@ -89,6 +89,16 @@ class DeadLetterSetup(NamedTuple):
     is_legal_name: bool = True
 
 
+class TopicUse(NamedTuple):
+    """Signs that a topic is in use. `has_readers`: a group has offsets for it, or has it assigned."""
+
+    name: str
+    was_written: bool
+    has_records: bool
+    has_recent_records: bool
+    has_readers: bool
+
+
 class ResourceUse(NamedTuple):
     """How many of something a process uses, and how many it may use."""
 
@@ -167,6 +177,7 @@ class Snapshot(NamedTuple):
     reassignments_known    whether `topics` include the reassignments of their partitions
     topic_settings         the effective settings of each topic
     broker_settings        the settings of each broker, by name
+    rates                  the bytes per second that are written to each partition, if they could be measured
     hanging_transactions   open transactions that no coordinator will end
     blocking_transactions  open transactions that hold up readers of committed records
     quotas                 of users and clients
@@ -194,6 +205,8 @@ class Snapshot(NamedTuple):
     topic_settings: Mapping[str, Mapping[str, str | None]] = {}
     broker_settings: Mapping[int, Mapping[str, Setting]] = {}
     directories: Mapping[int, tuple[LogDirectory, ...]] = {}
+    rates: Mapping[TopicPartition, int] = {}
+    topic_use: tuple[TopicUse, ...] = ()
     groups: tuple[GroupProgress, ...] | None = None
     hanging_transactions: tuple[HangingTransaction, ...] = ()
     blocking_transactions: tuple[BlockingTransaction, ...] = ()
@@ -238,6 +251,8 @@ class Finding(NamedTuple):
     advice    what to do, with facts in the same way
     commands  kcli commands, word by word and without the cluster's address, that fix the problem or show more
     fixable   whether the commands fix the problem without losing data or copying much: then --fix runs them
+
+    A finding that `is_tentative` would be a false alarm too often, so it is shown only if the user names its check.
     """
 
     check: str
@@ -247,3 +262,4 @@ class Finding(NamedTuple):
     advice: str | None = None
     commands: tuple[tuple[str, ...], ...] = ()
     fixable: bool = False
+    is_tentative: bool = False

@@ -15,11 +15,14 @@ from kcli.client.transport import parallel
 from kcli.doctor import processes
 from kcli.doctor.group_progress import group_progress
 from kcli.doctor.model import ClockReading, DeadLetterSetup, Snapshot
-from kcli.doctor.plan import dead_letters
+from kcli.doctor.plan import dead_letters, full_retention
 from kcli.doctor.plan.partitions import REPLICATION_OF_INTERNAL_TOPICS
 from kcli.doctor.plan.settings import BROKER_SETTINGS, TOPIC_SETTINGS
+from kcli.doctor.plan.unused_topics import UNUSED_MS
+from kcli.doctor.topic_use import topic_use
 from kcli.errors import Failure, Refused
 from kcli.reassignments.plan import throttles
+from kcli.reassignments.rates import write_rates
 from kcli.topics.plan import transactions
 from kcli.topics.plan.selection import MIN_ISR, combine_descriptions
 from kcli_protocol.errors import ErrorCode
@@ -47,7 +50,7 @@ def no_update(snapshot: Snapshot) -> Snapshot:
 
 def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     topics = admin.describe_topics()
-    names = (MIN_ISR, *TOPIC_SETTINGS, *throttles.TOPIC_SETTINGS)
+    names = (MIN_ISR, *TOPIC_SETTINGS, *full_retention.TOPIC_SETTINGS, *throttles.TOPIC_SETTINGS)
     resources = [ConfigResource("topic", topic.name) for topic in topics]
     answers = admin.describe_configs(resources, names) if topics else {}
     settings = _successful({resource.name: answer for resource, answer in answers.items()}, failed)
@@ -81,6 +84,19 @@ def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     directories = _successful(answers, failed)
     failed |= _unanswered(snapshot)
     return lambda snapshot: snapshot._replace(directories=directories)
+
+
+def rates(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    reachable = snapshot.reachable
+    leaders = {key: row.leader for key, row in snapshot.partitions if row.leader in reachable}
+    rates = write_rates(admin, leaders) if leaders else {}
+    return lambda snapshot: snapshot._replace(rates=rates)
+
+
+def use_of_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+    topics = [description.topic for description in snapshot.topics or ()]
+    use = topic_use(admin, topics, snapshot.now_ms - UNUSED_MS, failed)
+    return lambda snapshot: snapshot._replace(topic_use=use)
 
 
 def settings(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:

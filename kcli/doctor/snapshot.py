@@ -33,13 +33,17 @@ QUERIES = {
     plan.QUOTAS: queries.quotas,
     plan.DEAD_LETTERS: queries.dead_letter_topics,
     plan.DIRECTORIES: queries.directories,
+    plan.RATES: queries.rates,
+    plan.TOPIC_USE: queries.use_of_topics,
     plan.SETTINGS: queries.settings,
     plan.QUORUM: queries.quorum,
     plan.CLOCKS: queries.broker_clocks,
     plan.MACHINE: queries.machine,
 }
 # Parts that need answers from particular brokers; any broker can answer for the others.
-BROKER_PARTS = frozenset({plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.SETTINGS, plan.CLOCKS})
+BROKER_PARTS = frozenset(
+    {plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.SETTINGS, plan.CLOCKS, plan.RATES, plan.TOPIC_USE}
+)
 
 
 class _Answer(NamedTuple):

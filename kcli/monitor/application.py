@@ -72,6 +72,7 @@ def read_endpoints(endpoints: Endpoints, released: ReleasedRoutes) -> Mapping[st
     queries = endpoints.queries
     return {
         "findings": endpoints.findings,
+        "balance": endpoints.balance,
         "topics": endpoints.topics,
         "topic-names": endpoints.topic_names,
         "groups": endpoints.groups,

@@ -18,7 +18,7 @@ DISK_SPACE_INTERVAL_MS = 600_000  # between two measurements that are kept
 
 
 def run_checks(snapshot: Snapshot) -> DoctorResult:
-    return DoctorResult(snapshot.now_ms, plan.run_checks(snapshot, plan.CHECKS), render.unknown(snapshot))
+    return DoctorResult(snapshot.now_ms, plan.run_checks(snapshot, plan.DEFAULT_CHECKS), render.unknown(snapshot))
 
 
 class SnapshotMemory:

@@ -6,8 +6,10 @@ from collections.abc import Sequence
 from starlette.datastructures import QueryParams
 from starlette.responses import PlainTextResponse, Response
 
+from kcli.doctor.model import Snapshot
 from kcli.monitor import exporter, health_summary, json_output
 from kcli.monitor.audit_log import AuditLog
+from kcli.monitor.balance_rows import balance_rows
 from kcli.monitor.cluster_queries import ClusterQueries, NotFound
 from kcli.monitor.command_requests import CommandRequests
 from kcli.monitor.forms.command import Fields
@@ -34,6 +36,7 @@ class Endpoints:
         self.queries = ClusterQueries(poll_loop, cluster)
         self.commands = CommandRequests(poll_loop, cluster, self.queries, audit_log)
         self._topic_rows: tuple[ClusterState, list[Row]] | None = None
+        self._balance_rows: tuple[Snapshot, list[Row]] | None = None
 
     @property
     def _cluster(self) -> MonitoredCluster:
@@ -71,6 +74,16 @@ class Endpoints:
         return {
             "findings": [json_output.page_finding(finding, cluster_options) for finding in findings],
             "doctor": self.command_line("doctor"),
+        }
+
+    def balance(self, query: QueryParams) -> Row:
+        """The loads of the brokers when the checks last ran; no rows before that."""
+        snapshot = self.poll_loop.doctor_loop.snapshot
+        if snapshot and (self._balance_rows is None or self._balance_rows[0] is not snapshot):
+            self._balance_rows = snapshot, balance_rows(snapshot) if snapshot.topics is not None else []
+        return {
+            "rows": self._balance_rows[1] if self._balance_rows else [],
+            "line": self.command_line("reassign", "balance"),
         }
 
     def topics(self, query: QueryParams) -> Row:

@@ -44,4 +44,4 @@ class MonitoredCluster(NamedTuple):
 
     def take_snapshot(self, earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS) -> Snapshot:
         """The snapshot that kcli doctor's checks need."""
-        return take_snapshot(self.client, self.connection, plan.parts_needed(plan.CHECKS), earlier)
+        return take_snapshot(self.client, self.connection, plan.parts_needed(plan.DEFAULT_CHECKS), earlier)

@@ -1,10 +1,10 @@
 """Where the replicas of a cluster are, how large and how busy they are, and how full the disks."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import Broker, Partition, TopicPartition
 from kcli.reassignments import queries
 from kcli.reassignments.model import Disk, ReplicaLayout
 from kcli.reassignments.plan.partition_status import LogDirs
@@ -30,17 +30,24 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     partitions = {(topic.name, partition.id): partition for topic in topics for partition in topic.partitions}
     leaders = {key: partition.leader for key, partition in partitions.items()}
     answering = {key: leader for key, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
-    layout = ReplicaLayout(
-        {broker.id: broker for broker in cluster.brokers},
-        {key: partition.replicas for key, partition in partitions.items()},
-        _sizes(log_dirs, leaders),
-        {key: partition.isr for key, partition in partitions.items()},
-        {} if window_ms is None else write_rates(admin, answering, window_ms),
-        _disks(log_dirs),
-        cordoned_brokers(log_dirs),
-    )
+    rates = {} if window_ms is None else write_rates(admin, answering, window_ms)
+    layout = build_layout(cluster.brokers, partitions, log_dirs)._replace(rates=rates)
     leaderless = frozenset(key for key, leader in leaders.items() if leader is None)
     return ClusterLayout(cluster.id, layout, leaderless, log_dirs)
+
+
+def build_layout(
+    live_brokers: Iterable[Broker], partitions: Mapping[TopicPartition, Partition], log_dirs: LogDirs
+) -> ReplicaLayout:
+    """The layout that these answers of a cluster describe, without write rates."""
+    return ReplicaLayout(
+        {broker.id: broker for broker in live_brokers},
+        {key: partition.replicas for key, partition in partitions.items()},
+        _sizes(log_dirs, {key: partition.leader for key, partition in partitions.items()}),
+        {key: partition.isr for key, partition in partitions.items()},
+        disks=_disks(log_dirs),
+        cordoned=cordoned_brokers(log_dirs),
+    )
 
 
 def cordoned_brokers(log_dirs: LogDirs) -> frozenset[int]:

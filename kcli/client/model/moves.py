@@ -6,6 +6,8 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 
 ANY = "any"
+# The broker setting that lists the log directories which accept no new replicas; * stands for all (KIP-1066).
+CORDONED_LOG_DIRS = "cordoned.log.dirs"
 ReplicaKey = tuple[str, int, int]
 
 

@@ -3,6 +3,7 @@
 import math
 import time
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import click
 
@@ -27,6 +28,13 @@ CANNOT_STOP = 2
 POLL_S = 1.0
 
 
+class StopRequest(NamedTuple):
+    ids: Sequence[int]
+    racks: Sequence[str]
+    wait: bool
+    timeout_s: int | None
+
+
 @click.command("can-stop", cls=options.Tool, examples=EXAMPLES)
 @click.argument("ids", metavar="[ID]...", type=options.INT, nargs=-1)
 @click.option("--rack", "racks", metavar="RACK", multiple=True, help="All brokers of this rack; can be repeated.")
@@ -36,25 +44,24 @@ POLL_S = 1.0
 )
 @options.connection(opened=False)
 @options.output
-def can_stop(
-    connection: Connection, ids: Sequence[int], racks: Sequence[str], wait: bool, timeout_s: int | None
-) -> Report:
+@options.gathered(request=StopRequest)
+def can_stop(connection: Connection, request: StopRequest) -> Report:
     """Say whether brokers or controllers can be stopped together, and if not, why. Changes nothing.
 
     They can if no partition would be offline or refuse writes with acks=all, and the quorum keeps its majority. The
     exit code is 0 for yes, 2 for no, and 1 if the cluster does not tell.
     """
-    if not ids and not racks:
+    if not request.ids and not request.racks:
         raise Usage("Name the brokers by their ids, or with --rack.")
-    if timeout_s and not wait:
+    if request.timeout_s and not request.wait:
         raise Usage("--timeout goes with --wait")
-    deadline = time.monotonic() + (timeout_s or math.inf)
+    deadline = time.monotonic() + (request.timeout_s or math.inf)
     printed_summary = None
     while True:
         snapshot = take_snapshot(options.admin_factory(), connection, (plan.BROKERS, plan.TOPICS, plan.QUORUM))
-        outage = _predict(snapshot, ids, racks)
-        if outage.is_harmless or not wait or not outage.can_recover or time.monotonic() >= deadline:
-            return _report(outage, snapshot, racks, has_waited=wait)
+        outage = _predict(snapshot, request.ids, request.racks)
+        if outage.is_harmless or not request.wait or not outage.can_recover or time.monotonic() >= deadline:
+            return _report(outage, snapshot, request.racks, has_waited=request.wait)
         if (summary := outage_text.summary(outage)) != printed_summary:
             print_safely(f"Waiting, because {summary}.", err=True)
             printed_summary = summary

@@ -6,6 +6,7 @@ Kafka has no such tool. One snapshot of the cluster has all that the checks in `
 
 import time
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import click
 
@@ -26,11 +27,21 @@ EXAMPLES = """
     kcli doctor
     kcli doctor leaders disks
     kcli doctor --skip racks --skip skew
+    kcli doctor capacity unused
     kcli doctor --interval 30
     kcli doctor --fix
     kcli doctor --output json || alert
 """
 PROBLEMS_FOUND = 2  # the exit code
+
+
+class DoctorRequest(NamedTuple):
+    checks: Sequence[str]
+    skip: Sequence[str]
+    listing: bool
+    interval: int | None
+    fix: bool
+    yes: bool
 
 
 def check_options(given: Given) -> None:
@@ -65,34 +76,28 @@ def complete_check(ctx: click.Context, param: click.Parameter, incomplete: str) 
 @click.option("--yes", is_flag=True, help="With --fix: do not ask.")
 @options.connection(opened=False)
 @options.output
-def command(
-    connection: Connection,
-    checks: Sequence[str],
-    skip: Sequence[str],
-    listing: bool,
-    interval: int | None,
-    fix: bool,
-    yes: bool,
-) -> Report:
+@options.gathered(request=DoctorRequest)
+def command(connection: Connection, request: DoctorRequest) -> Report:
     """Find problems in a cluster, and show the commands that fix them; the most serious problem first.
 
-    Runs all checks unless you name some. Changes nothing without --fix.
+    Runs all checks but 'unused', unless you name some. Changes nothing without --fix.
     """
-    _check_names((*checks, *skip))
-    chosen = [name for name in plan.CHECKS if (name in checks or not checks) and name not in skip]
-    if listing:
+    _check_names((*request.checks, *request.skip))
+    requested = request.checks or (plan.CHECKS if request.listing else plan.DEFAULT_CHECKS)
+    chosen = [name for name in plan.CHECKS if name in requested and name not in request.skip]
+    if request.listing:
         about = {name: plan.CHECKS[name].about for name in chosen}
         return Report(
             render.listing(about, terminal_columns()), [{"check": name, "about": text} for name, text in about.items()]
         )
-    if fix and not yes:
+    if request.fix and not request.yes:
         fixes.require_terminal()
-    snapshot = _take_snapshot(connection, chosen, interval)
+    snapshot = _take_snapshot(connection, chosen, request.interval)
     cluster_options = render.working_options(suggestions.cluster_options(), snapshot)
-    findings = plan.run_checks(snapshot, chosen)
-    if fix and fixes.run_fixes(findings, cluster_options, yes=yes):
+    findings = plan.run_checks(snapshot, chosen, request.checks)
+    if request.fix and fixes.run_fixes(findings, cluster_options, yes=request.yes):
         snapshot = _take_snapshot(connection, chosen, None)
-        findings = plan.run_checks(snapshot, chosen)
+        findings = plan.run_checks(snapshot, chosen, request.checks)
     affected_checks = plan.checks_affected(snapshot, chosen)
     has_problems = any(finding.severity != NOTE for finding in findings)
     return Report(

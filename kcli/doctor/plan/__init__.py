@@ -14,21 +14,25 @@ from kcli.doctor.plan import (
     consumer_groups,
     controllers,
     dead_letters,
+    full_retention,
     partitions,
     quotas,
     reachability,
     settings,
+    skew,
     unfinished_work,
+    unused_topics,
 )
 
 # The parts of a snapshot.
 BROKERS, CERTIFICATES, QUORUM, CLOCKS = "brokers", "certificates", "quorum", "clocks"
 TOPICS, SETTINGS, DIRECTORIES = "topics", "broker settings", "log directories"
 GROUPS, TRANSACTIONS, QUOTAS, MACHINE = "groups", "transactions", "quotas", "machine"
-DEAD_LETTERS = "dead-letter topics"
+DEAD_LETTERS, RATES, TOPIC_USE = "dead-letter topics", "write rates", "use of topics"
 # Parts that may be reported as unknown. A broker that does not answer is not an unknown part but a finding.
 OPTIONAL_PARTS = (
     TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,
+    RATES, TOPIC_USE,
 )  # fmt: skip
 
 
@@ -82,10 +86,24 @@ CHECKS = {
         partitions.internal,
     ),
     "leaders": Check("Partitions that are not led by their preferred replica.", (TOPICS, SETTINGS), balance.leaders),
-    "skew": Check("Brokers with more than their share of replicas or leaders.", (TOPICS,), balance.skew),
+    "capacity": Check(
+        "Disks that are too small for the retention of topics.", (TOPICS, DIRECTORIES, RATES), full_retention.capacity
+    ),
+    "skew": Check(
+        "Brokers with more than their share of bytes, traffic, replicas or leaders.",
+        (TOPICS, DIRECTORIES, RATES),
+        skew.skew,
+    ),
+    "cordons": Check("Brokers and disks that get no new replicas.", (DIRECTORIES,), balance.cordons),
     "racks": Check("Partitions with all replicas in one rack.", (TOPICS,), balance.racks),
     "settings": Check("Dangerous settings.", (TOPICS, SETTINGS, DIRECTORIES), settings.settings),
+    "unused": Check(
+        "Topics that nobody has written or read for 30 days. Runs only if it is named.",
+        (TOPICS, DIRECTORIES, TOPIC_USE),
+        unused_topics.unused,
+    ),
 }
+DEFAULT_CHECKS = tuple(name for name in CHECKS if name != "unused")
 CONNECTION_CHECKS = ("names", "listeners", "login")
 
 
@@ -94,13 +112,15 @@ def parts_needed(checks: Collection[str]) -> frozenset[str]:
     return frozenset(part for name in checks for part in CHECKS[name].needs)
 
 
-def run_checks(snapshot: Snapshot, checks: Collection[str]) -> tuple[Finding, ...]:
+def run_checks(snapshot: Snapshot, checks: Collection[str], named: Collection[str] = ()) -> tuple[Finding, ...]:
     """The findings of these checks: the most serious first, and causes before their effects.
 
     If no broker answers, the checks of the connection run too: they say why.
+    Only `named` checks give tentative findings.
     """
     checks = checks if snapshot.cluster else (*checks, *CONNECTION_CHECKS)
     findings = [finding for name in CHECKS if name in checks for finding in CHECKS[name].find(snapshot)]
+    findings = [finding for finding in findings if not finding.is_tentative or finding.check in named]
     return tuple(sorted(findings, key=lambda finding: SEVERITIES.index(finding.severity)))
 
 

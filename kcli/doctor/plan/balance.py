@@ -1,19 +1,16 @@
 """Checks of how leaders and replicas are spread over brokers and racks."""
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
+from kcli.client.model.moves import CORDONED_LOG_DIRS
 from kcli.doctor.model import NOTE, WARNING, Fact, Finding, Snapshot
 from kcli.doctor.plan.naming import partition_names
-from kcli.reassignments.model import ReplicaLayout
-from kcli.reassignments.plan.replica_placement import BrokerLoads
+from kcli.reassignments.layout import cordoned_brokers
 
-MAX_IMBALANCE = (
-    0.10  # share of a broker's leaderships: above it the controller acts (leader.imbalance.per.broker.percentage)
-)
+# Of a broker's leaderships: above this share the controller acts (leader.imbalance.per.broker.percentage).
+MAX_IMBALANCE = 0.10
 AUTO_REBALANCE = "auto.leader.rebalance.enable"
-MAX_SKEW = 1.25  # how much more than the average a broker may have
-MAX_EXTRA = 5  # replicas or leaders: with few partitions, ratios mean little
 
 
 def leaders(snapshot: Snapshot) -> Iterator[Finding]:
@@ -48,28 +45,22 @@ def leaders(snapshot: Snapshot) -> Iterator[Finding]:
     yield Finding("leaders", severity, message, facts, advice, (command,), fixable=True)
 
 
-def skew(snapshot: Snapshot) -> Iterator[Finding]:
-    """Brokers with too many replicas or preferred leaders; the current leaders are for `leaders`."""
-    if len(snapshot.alive) < 2:
-        return
-    live_brokers = {broker.id: broker for broker in snapshot.brokers if not broker.fenced}
-    loads = BrokerLoads(ReplicaLayout(live_brokers, {key: row.replicas for key, row in snapshot.partitions}))
-    if overloaded := _overloaded(loads.replicas):
-        message = "More than a fair share of replicas is on {brokers broker}: {most}, while other brokers have {least}."
-        yield Finding(
-            "skew", NOTE, message, overloaded, "To see what a better balance would copy:", (("reassign", "balance"),)
-        )
-    elif overloaded := _overloaded(loads.leaders):  # balancing the replicas also balances the leaders
-        message = "More than a fair share of leaders is on {brokers broker}: {most}, while other brokers have {least}."
-        command = ("reassign", "balance", "--leaders-only", "--yes")
-        yield Finding("skew", NOTE, message, overloaded, None, (command,), fixable=True)
-
-
-def _overloaded(counts: Mapping[int, int]) -> dict[str, Fact]:
-    """The brokers that have more than their share, as facts; empty if the load is balanced."""
-    average = sum(counts.values()) / len(counts)
-    brokers = sorted(broker for broker, count in counts.items() if count > max(MAX_SKEW * average, average + MAX_EXTRA))
-    return {"brokers": brokers, "most": max(counts.values()), "least": min(counts.values())} if brokers else {}
+def cordons(snapshot: Snapshot) -> Iterator[Finding]:
+    """Cordons are meant to be temporary, and are easily forgotten."""
+    closed_brokers = cordoned_brokers(snapshot.directories)
+    for broker, directories in sorted(snapshot.directories.items()):
+        if cordoned := [directory for directory in directories if directory.is_cordoned]:
+            facts: dict[str, Fact] = {
+                "broker": broker,
+                "directories": [directory.path for directory in cordoned],
+                "count": sum(len(directory.replicas) for directory in cordoned),
+            }
+            message = "Cordoned on broker {broker}: {directories}, with {count replica}."
+            if broker in closed_brokers:
+                message = "Broker {broker} is cordoned, so it gets no new replicas; it has {count}."
+            entity = ("--entity-type", "brokers", "--entity-name", str(broker))
+            command = ("configs", "--alter", *entity, "--delete-config", CORDONED_LOG_DIRS)
+            yield Finding("cordons", NOTE, message, facts, "When the maintenance is over:", (command,))
 
 
 def racks(snapshot: Snapshot) -> Iterator[Finding]:
@@ -95,5 +86,5 @@ def racks(snapshot: Snapshot) -> Iterator[Finding]:
     if in_one_rack:
         message = "All replicas are in one rack, and would fail with it: {partitions}."
         facts: dict[str, Fact] = {"partitions": partition_names(in_one_rack)}
-        advice = "To see an assignment that is spread over racks:"
-        yield Finding("racks", WARNING, message, facts, advice, (("reassign", "--generate"),))
+        advice = "To see a plan that spreads them over the racks:"
+        yield Finding("racks", WARNING, message, facts, advice, (("reassign", "balance"),))

@@ -1,5 +1,6 @@
-// All brokers, and the settings that differ between them.
+// All brokers, how evenly they are loaded, and the settings that differ between them.
 import { addressOf } from "../shared/address.js";
+import { BALANCE_COLUMNS } from "../shared/balance.js";
 import { BROKER_COLUMNS } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { countOf } from "../shared/format.js";
@@ -16,15 +17,17 @@ const DIFFERENCE_COLUMNS = [
 
 export function brokers(root) {
   const table = new Table("All brokers", BROKER_COLUMNS, { pageSize: 50 });
+  const balance = new Table("Balance", BALANCE_COLUMNS, { id: "balance", pageSize: 50 });
   const differences = new Table("Settings that differ between brokers", DIFFERENCE_COLUMNS, { id: "differences" });
-  root.append(heading("Brokers"), table.root, differences.root);
+  root.append(heading("Brokers"), table.root, balance.root, differences.root);
   let rows = [];
   let versions = {};
   const showBrokers = () => table.show(rows.map((row) => ({ ...row, version: versions[row.id] })));
 
-  function update(state) {
+  async function update(state) {
     rows = state.brokers;
     showBrokers();
+    await balance.load("balance");
   }
   async function load() {
     const response = await differences.load("alike");

@@ -1,0 +1,24 @@
+"""Which log directories of brokers are cordoned, so that they get no new replicas (KIP-1066)."""
+
+from collections.abc import Iterable
+
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource
+from kcli.client.model.moves import CORDONED_LOG_DIRS
+from kcli.errors import Refused
+
+
+def cordoned_log_dirs(admin: Admin, brokers: Iterable[int]) -> dict[int, tuple[str, ...]]:
+    """The paths, or *, for each broker that answers and shows its settings to this user."""
+    answers = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in brokers], [CORDONED_LOG_DIRS])
+    return {
+        int(resource.name): tuple(
+            path.strip()
+            for setting in settings
+            if setting.name == CORDONED_LOG_DIRS
+            for path in (setting.value or "").split(",")
+            if path.strip()
+        )
+        for resource, settings in answers.items()
+        if not isinstance(settings, Refused)
+    }

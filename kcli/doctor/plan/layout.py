@@ -1,0 +1,15 @@
+"""A snapshot as the planners of `kcli reassign` see a cluster."""
+
+from kcli.doctor.model import Snapshot
+from kcli.reassignments.layout import build_layout
+from kcli.reassignments.model import ReplicaLayout
+
+
+def replica_layout(snapshot: Snapshot) -> ReplicaLayout:
+    live_brokers = [broker for broker in snapshot.brokers if not broker.fenced]
+    return build_layout(live_brokers, dict(snapshot.partitions), snapshot.directories)._replace(rates=snapshot.rates)
+
+
+def are_sizes_known(snapshot: Snapshot) -> bool:
+    """Whether every live broker has reported its log directories."""
+    return snapshot.alive <= snapshot.directories.keys()

@@ -1,0 +1,92 @@
+"""The check of how evenly brokers are loaded, by the measures of `kcli reassign balance`.
+
+The planner aims at a few percent. This check has wider margins, so that it reports only what is worth a reassignment.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache
+
+from kcli.doctor.model import NOTE, ByteSize, Fact, Finding, Snapshot
+from kcli.doctor.plan.layout import are_sizes_known, replica_layout
+from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.plan import balancing
+from kcli.reassignments.plan.balancing.skew import Overload, Skew, measure_skew
+
+# How much more than its share a broker may have.
+MAX_RATIO = 1.25
+# Between the highest and the lowest count, over the mean; with few partitions, ratios mean little.
+MAX_COUNT_SPREAD, MAX_COUNT_DIFFERENCE = 0.3, 10
+# For each load: an excess that is not worth a reassignment, in bytes or bytes per second, and the message.
+LOADS = {
+    "disk": (50_000_000, "Broker {broker} stores {load}; its fair share is {share}."),
+    "traffic": (500_000, "Broker {broker} takes in {load}/s; its fair share is {share}/s."),
+    "leader traffic": (500_000, "Broker {broker} leads partitions that take in {load}/s; its fair share is {share}/s."),
+}
+# Up to this size the planner is asked whether it can help. Above it that takes long, and it nearly always can.
+MAX_PLANNED_PARTITIONS = 500
+BALANCE_ADVICE, BALANCE = "To see what a better balance would copy:", ("reassign", "balance")
+BALANCE_LEADERS = ("reassign", "balance", "--leaders-only", "--yes")
+
+
+def skew(snapshot: Snapshot) -> Iterator[Finding]:
+    """The most important imbalance of replicas or preferred leaders; the current leaders are for `leaders`."""
+    layout = replica_layout(snapshot)
+    is_moving = any(topic.moves for topic in snapshot.topics or ())
+    if len(layout.brokers.keys() - layout.cordoned) < 2 or not layout.partitions or is_moving:
+        return
+    finding = next(_imbalances(layout), None)
+    if finding:
+        yield finding if are_sizes_known(snapshot) else finding._replace(advice=None, commands=(), fixable=False)
+
+
+def _imbalances(layout: ReplicaLayout) -> Iterator[Finding]:
+    measured = measure_skew(layout)
+
+    @cache
+    def balanced(*, leaders_only: bool) -> Skew:
+        return measure_skew(layout.after(balancing.balance(layout, leaders_only=leaders_only)))
+
+    def can_improve(measure: Callable[[Skew], float], *, leaders_only: bool = False) -> bool:
+        is_large = len(layout.partitions) > MAX_PLANNED_PARTITIONS
+        return is_large or measure(balanced(leaders_only=leaders_only)) < measure(measured)
+
+    for overload in filter(_is_serious, measured.overloads):
+        if can_improve(_peak_of(overload.load)):
+            facts: dict[str, Fact] = {
+                "broker": overload.broker,
+                "brokers": [overload.broker],
+                "load": ByteSize(overload.ratio * overload.share),
+                "share": ByteSize(overload.share),
+            }
+            yield Finding("skew", NOTE, LOADS[overload.load][1], facts, BALANCE_ADVICE, (BALANCE,))
+    replica_lists = layout.partitions.values()
+    facts = _uneven_counts(layout, measured.replicas.count_spread, (broker for row in replica_lists for broker in row))
+    if facts and can_improve(lambda skew: skew.replicas.count_spread):
+        message = "More than a fair share of replicas is on {brokers broker}: {most}, while other brokers have {least}."
+        yield Finding("skew", NOTE, message, facts, BALANCE_ADVICE, (BALANCE,))
+    facts = _uneven_counts(layout, measured.leaders.count_spread, (row[0] for row in replica_lists if row))
+    if facts and can_improve(lambda skew: skew.leaders.count_spread, leaders_only=True):
+        message = "More than a fair share of leaders is on {brokers broker}: {most}, while other brokers have {least}."
+        yield Finding("skew", NOTE, message, facts, None, (BALANCE_LEADERS,), fixable=True)
+
+
+def _is_serious(overload: Overload) -> bool:
+    """No plan relieves a broker whose load is a single partition."""
+    excess = (overload.ratio - 1) * overload.share
+    is_divisible = overload.amount * MAX_RATIO < overload.ratio * overload.share
+    return overload.ratio > MAX_RATIO and excess > LOADS[overload.load][0] and is_divisible
+
+
+def _peak_of(load: str) -> Callable[[Skew], float]:
+    return lambda skew: max((overload.ratio for overload in skew.overloads if overload.load == load), default=1.0)
+
+
+def _uneven_counts(layout: ReplicaLayout, spread: float, holders: Iterable[int]) -> dict[str, Fact]:
+    """The brokers that hold more than the mean, as facts; empty if the counts are even enough."""
+    held = Counter(holders)
+    counts = {broker: held[broker] for broker in sorted(layout.brokers.keys() - layout.cordoned)}
+    most, least, mean = max(counts.values()), min(counts.values()), sum(counts.values()) / len(counts)
+    if spread <= MAX_COUNT_SPREAD or most - least <= MAX_COUNT_DIFFERENCE:
+        return {}
+    return {"brokers": [broker for broker, count in counts.items() if count > mean], "most": most, "least": least}

@@ -1,0 +1,27 @@
+// A bar for each broker for disk, traffic and leaders: the measures of `kcli reassign balance`.
+import { el } from "./dom.js";
+import { UNKNOWN, formatBytes, formatCount } from "./format.js";
+import { badge, link } from "./widgets.js";
+
+// A full bar is the highest value of all brokers.
+const barColumn = (title, field, format, about) => ({
+  title,
+  field,
+  about,
+  cell: (row) =>
+    row[field] === null
+      ? UNKNOWN
+      : el(
+          "div",
+          { class: "disk" },
+          el("meter", { min: 0, max: 1, value: row.bars[field], "aria-label": `${title} of broker ${row.id}` }),
+          ` ${format(row[field])}`,
+        ),
+});
+
+export const BALANCE_COLUMNS = [
+  { title: "Broker", field: "id", cell: (row) => [link("broker", row.id), row.cordoned && [" ", badge("warning", "cordoned")]] },
+  barColumn("Disk", "diskBytes", formatBytes, "The size of its replicas; the bar is relative to the capacity of its disks"),
+  barColumn("Traffic", "bytesInPerSecond", (rate) => `${formatBytes(rate)}/s`, "What is written to its replicas, over the last hour"),
+  barColumn("Leaders", "leaders", formatCount, "The partitions whose preferred leader it is"),
+];

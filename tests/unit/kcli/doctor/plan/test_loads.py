@@ -1,0 +1,120 @@
+"""The checks that weigh partitions by their sizes and write rates: skew and capacity."""
+
+from collections.abc import Mapping, Sequence
+
+import pytest
+
+from kcli.client.model import Broker, Cluster, Partition, Topic, TopicDescription
+from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.doctor import plan
+from kcli.doctor.model import Snapshot
+from kcli.doctor.render import format_message
+from kcli.monitor.balance_rows import balance_rows
+
+MB, GB, TB = 10**6, 10**9, 10**12
+WEEK = {"cleanup.policy": "delete", "retention.ms": "604800000", "retention.bytes": "-1"}
+
+
+def cluster(
+    partitions: Sequence[tuple[tuple[int, ...], int, int]], racks: str = "---", settings: Mapping[str, str] = WEEK
+) -> Snapshot:
+    """One topic, with the replicas, size and write rate of each partition. Each broker has a disk of 1 TB."""
+    brokers = [Broker(number, "host", 9092, rack.strip("-") or None) for number, rack in enumerate(racks, 1)]
+    rows = tuple(Partition(index, row[0], row, row) for index, (row, _, _) in enumerate(partitions))
+
+    def directory(broker: int) -> LogDirectory:
+        stored = [StoredReplica("orders", row.id, partitions[row.id][1], 0, False) for row in rows if broker in row.isr]
+        return LogDirectory("/data", 0, tuple(stored), TB, TB - sum(replica.size for replica in stored))
+
+    return Snapshot(
+        0,
+        cluster=Cluster("c", 1, tuple(brokers)),
+        topics=(TopicDescription(Topic("orders", "", rows), (), 1, {}),),
+        topic_settings={"orders": settings},
+        directories={broker.id: (directory(broker.id),) for broker in brokers},
+        rates={("orders", index): rate for index, (_, _, rate) in enumerate(partitions)},
+    )
+
+
+def messages(snapshot: Snapshot, check: str, *, is_named: bool = False) -> list[str]:
+    findings = plan.run_checks(snapshot, [check], [check] if is_named else [])
+    return [format_message(finding.message, finding.facts) for finding in findings]
+
+
+def heavy_on_broker_1(size: int, rate: int) -> Snapshot:
+    return cluster([((1,), size, rate), ((2,), 0, 0), ((3,), 0, 0)] * 3)
+
+
+def test_equal_counts_do_not_hide_uneven_disks_or_traffic() -> None:
+    assert messages(heavy_on_broker_1(GB, 0), "skew") == ["Broker 1 stores 3.0 GB; its fair share is 1.0 GB."]
+    assert messages(heavy_on_broker_1(0, MB), "skew") == ["Broker 1 takes in 3.0 MB/s; its fair share is 1.0 MB/s."]
+
+
+def test_a_broker_that_leads_all_busy_partitions_is_named() -> None:
+    snapshot = cluster([((1, 2, 3), 0, MB), ((2, 3, 1), 0, 0), ((3, 1, 2), 0, 0)] * 3)
+    assert messages(snapshot, "skew") == [
+        "Broker 1 leads partitions that take in 3.0 MB/s; its fair share is 1.0 MB/s."
+    ]
+
+
+def test_skew_is_not_reported_if_it_is_small_or_no_plan_helps() -> None:
+    assert messages(heavy_on_broker_1(MB, 1000), "skew") == []
+    assert messages(cluster([((1,), GB, MB), ((2,), 0, 0), ((3,), 0, 0)]), "skew") == []
+    assert messages(cluster([((1,), GB, 0), ((1,), GB, 0), ((2,), GB, 0), ((3,), GB, 0)]), "skew") == []
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ({}, ["At full retention, broker 2 needs 1.2 TB and has 1.0 TB."]),
+        ({"retention.bytes": str(500 * GB)}, []),
+        (
+            {"retention.ms": "-1", "retention.bytes": str(2 * TB)},
+            ["At full retention, broker 2 needs 2.0 TB and has 1.0 TB."],
+        ),
+        ({"cleanup.policy": "compact"}, []),
+        ({"remote.storage.enable": "true", "local.retention.ms": "86400000"}, []),
+        ({"retention.ms": "-1"}, []),
+    ],
+)
+def test_a_partition_grows_to_its_retention(settings: dict[str, str], expected: list[str]) -> None:
+    assert messages(cluster([((2,), 100 * GB, 2 * MB)], settings=WEEK | settings), "capacity") == expected
+
+
+def test_a_burst_of_writes_counts_only_if_the_check_is_named() -> None:
+    snapshot = cluster([((2,), 60 * MB, 2 * MB)])
+    assert messages(snapshot, "capacity") == []
+    assert messages(snapshot, "capacity", is_named=True) == [
+        "At full retention, broker 2 needs 1.2 TB and has 1.0 TB. This rests on less than an hour of writes."
+    ]
+
+
+def test_the_others_have_to_hold_the_replicas_of_a_lost_broker_or_rack() -> None:
+    pairs = [((1, 2), 400 * GB, 0), ((2, 3), 400 * GB, 0), ((3, 1), 400 * GB, 0)]
+    assert messages(cluster(pairs), "capacity") == [
+        "If broker 1 is lost and its replicas are moved to the others, "
+        "broker 2 needs 1.2 TB at full retention and has 1.0 TB."
+    ]
+    singles = [((broker,), 600 * GB, 0) for broker in (1, 2, 3, 4)]
+    assert messages(cluster(singles, racks="aabb"), "capacity") == [
+        "If the rack 'a' is lost and its replicas are moved to the others, "
+        "broker 3 needs 1.2 TB at full retention and has 1.0 TB."
+    ]
+
+
+def test_brokers_that_have_every_partition_take_over_nothing() -> None:
+    assert messages(cluster([((1, 2, 3), 900 * GB, 0)]), "capacity") == []
+
+
+def test_the_page_has_a_bar_for_each_load_and_none_for_what_is_unknown() -> None:
+    snapshot = cluster([((1, 2), 2 * GB, MB), ((1,), 2 * GB, 3 * MB)], racks="--")
+    assert balance_rows(snapshot)[1] == {
+        "id": 2,
+        "cordoned": False,
+        "diskBytes": 2 * GB,
+        "bytesInPerSecond": MB,
+        "leaders": 0,
+        "bars": {"diskBytes": 0.5, "bytesInPerSecond": 0.25, "leaders": 0.0},
+    }
+    row = balance_rows(snapshot._replace(directories={}, rates={}))[0]
+    assert (row["diskBytes"], row["bytesInPerSecond"], row["leaders"]) == (None, None, 2)
