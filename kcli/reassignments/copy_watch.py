@@ -24,13 +24,14 @@ class CopyWatch:
     ) -> None:
         self._admin, self._throttle, self._is_shown = admin, throttle, is_shown
         self._meter = ProgressMeter(bytes_to_copy)
+        self._fixed_rate = throttle.fixed_rate
         self._last_step: ReplicaSizes | None = None
         # The partitions that the user has been warned of, each with the throttle at that time.
         self._warned = set[tuple[TopicPartition, int | None]]()
 
     @property
     def progress(self) -> PlanProgress:
-        return self._meter.progress(self._throttle.rate)
+        return self._meter.progress(self._fixed_rate)
 
     @property
     def write_rates(self) -> dict[TopicPartition, int]:
@@ -69,11 +70,14 @@ class CopyWatch:
             self._throttle.adjust(Traffic(busiest_writes(self._meter.copies), copied, is_lagging))
         else:
             self._throttle.follow_user()
+        if self._fixed_rate != self._throttle.fixed_rate:
+            self._fixed_rate = self._throttle.fixed_rate
+            self._meter.restart()
         self._warn_of_falling_behind(decision.waiting.keys())
 
     def _warn_of_falling_behind(self, waiting: Collection[TopicPartition]) -> None:
         """waiting: partitions that wait for an offline broker, which the user knows already"""
-        rate = None if self._throttle.is_auto else self._throttle.rate
+        rate = self._fixed_rate
         behind = [
             copy
             for copy in self._meter.falling_behind(rate)

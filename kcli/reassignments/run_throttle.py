@@ -42,6 +42,11 @@ class RunThrottle:
     def is_auto(self) -> bool:
         return self._auto is not None
 
+    @property
+    def fixed_rate(self) -> int | None:
+        """The rate, if the user has chosen it."""
+        return None if self.is_auto else self.rate
+
     def begin(self, throttle: int | AutoThrottle, alive: Collection[int]) -> None:
         """Set the first rate."""
         self._auto = throttle if isinstance(throttle, AutoThrottle) else None

@@ -93,6 +93,11 @@ class ProgressMeter:
         self._last = Reading(sizes.time_ms, sum(self._totals.values()), sum(self._lacking.values()))
         self._overall.add(self._last)
 
+    def restart(self) -> None:
+        """Measure all rates anew, because those so far belong to another throttle."""
+        self._moving = {key: (copy, Readings()) for key, (copy, _) in self._moving.items()}
+        self._overall = Readings()
+
     @property
     def copies(self) -> list[Copy]:
         """The moving partitions, with their present sizes, and their write rates as soon as these are measured."""
