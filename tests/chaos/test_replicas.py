@@ -31,17 +31,17 @@ def test_only_what_both_still_have_is_compared(tmp_path: Path) -> None:
     assert replicas.differences([first, two]) == []
 
 
-def test_a_missing_end_is_told(tmp_path: Path) -> None:
+def test_a_missing_end_is_reported(tmp_path: Path) -> None:
     first, second = folder(tmp_path / "a", batch(0, 10)), folder(tmp_path / "b", batch(0, 10), batch(10, 5))
     assert replicas.differences([first, second]) == ["a ends at [10, 15]"]
 
 
-def test_other_bytes_are_told(tmp_path: Path) -> None:
+def test_other_bytes_are_reported(tmp_path: Path) -> None:
     first, second = folder(tmp_path / "a", batch(0, 10, body=b"x")), folder(tmp_path / "b", batch(0, 10, body=b"y"))
     assert replicas.differences([first, second]) == ["a: the batches at offset 0 differ"]
 
 
-def test_other_epochs_below_the_end_are_told(tmp_path: Path) -> None:
+def test_other_epochs_below_the_end_are_reported(tmp_path: Path) -> None:
     first = folder(tmp_path / "a", batch(0, 10), epochs=((0, 0), (2, 5), (3, 10)))
     two = folder(tmp_path / "b", batch(0, 10), epochs=((0, 0),))
     assert replicas.differences([first, two]) == ["a: the leader epochs differ: [(), ((2, 5),)]"]

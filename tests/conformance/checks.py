@@ -165,8 +165,8 @@ def say_theirs(bench: Bench) -> str:
     return say("configs", "--describe", "--all", *entity, node=bench.theirs)
 
 
-def _names(told: str) -> set[str]:
-    return {line.strip().partition("=")[0] for line in told.splitlines() if line.startswith("  ")}
+def _names(output: str) -> set[str]:
+    return {line.strip().partition("=")[0] for line in output.splitlines() if line.startswith("  ")}
 
 
 def other_tools(bench: Bench) -> str:

@@ -233,10 +233,10 @@ class Mixed:
 
     def out_of_sync(self, node: Node, topics: Sequence[str]) -> list[str]:
         """Partitions with a replica out of the ISR, without a leader, or not known to `node`."""
-        told = self.metadata_of(node).topics
+        described = self.metadata_of(node).topics
         rows = []
         for name in topics:
-            partitions = told[name].partitions if name in told else {}
+            partitions = described[name].partitions if name in described else {}
             if not partitions:
                 rows.append(f"{name} is not known to node {node.node_id}")
             rows += [

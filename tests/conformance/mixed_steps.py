@@ -213,10 +213,10 @@ def _still(status: str) -> list[str]:
     return [line for line in status.splitlines() if not line.startswith(moving)]
 
 
-def _same(what: str, told: dict[str, list[str]]) -> None:
-    first, *others = told
+def _same(what: str, outputs: dict[str, list[str]]) -> None:
+    first, *others = outputs
     for other in others:
-        differing = sorted(set(told[first]) ^ set(told[other]))
+        differing = sorted(set(outputs[first]) ^ set(outputs[other]))
         assert not differing, f"{what}: {first} and {other} differ in {differing[:4]}"
 
 

@@ -33,13 +33,13 @@ def record(name: str) -> int:
     """Write a record anew. Returns how many calls it holds."""
     path = path_of(name)
     text = path.read_text()
-    told = []
+    exchanges = []
     with place_for(text, _KilledBroker) as place:
         for step, printed in records.play(
             records.parse(text),
             place,
             lambda tool, args, stdin: kafka.tool(tool, *args, stdin=stdin, cwd=place.work, seconds=CALL_S),
         ):
-            told.append(replace(step, kafka=printed))
-    path.write_text(records.write(told))
-    return sum(step.kafka is not None for step in told)
+            exchanges.append(replace(step, kafka=printed))
+    path.write_text(records.write(exchanges))
+    return sum(step.kafka is not None for step in exchanges)

@@ -81,12 +81,12 @@ def test_rights_hold_until_they_are_taken(node: Node, secured: Secured) -> None:
     admin = confluent_kafka.Producer(secured.librdkafka("admin"))
     assert sent(admin, topic) is None
 
-    def told() -> bool:
+    def is_visible() -> bool:
         message = consumer.poll(0.2)
         error = None if message is None else message.error()
         return error is not None and error.code() == refused
 
-    until(told, WAIT_S, "the consumer to be refused")
+    until(is_visible, WAIT_S, "the consumer to be refused")
     consumer.close()
 
 
@@ -123,7 +123,7 @@ def test_who_has_no_rights_sees_nothing(node: Node, secured: Secured) -> None:
     ) in node.log
 
 
-def test_a_denial_is_told_with_the_acl_that_made_it(node: Node, secured: Secured) -> None:
+def test_a_denial_is_reported_with_the_acl_that_made_it(node: Node, secured: Secured) -> None:
     topic = create_topic(node.bootstrap)
     allow(node, binding(TOPIC, topic, READ), binding(TOPIC, topic, WRITE, rdkafka.AclPermissionType.DENY))
     assert sent(confluent_kafka.Producer(secured.librdkafka("ann")), topic) == KafkaError.TOPIC_AUTHORIZATION_FAILED

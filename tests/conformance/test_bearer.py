@@ -28,8 +28,8 @@ ALLOWED = "-Dorg.apache.kafka.sasl.oauthbearer.allowed"
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[AuthorizationServer]:
-    with authorization_server() as made:
-        yield made
+    with authorization_server() as running:
+        yield running
 
 
 @pytest.fixture(scope="module")

@@ -48,7 +48,7 @@ def test_a_node_of_another_cluster_and_one_with_other_voters(cluster: DescribedC
     cluster.kcli("topics", "--create", "--topic", "still-there", ask=0)
 
 
-def test_a_node_that_waits_for_its_quorum_ends_when_it_is_told_to(tmp_path: Path) -> None:
+def test_a_node_that_waits_for_its_quorum_ends_when_it_is_asked_to(tmp_path: Path) -> None:
     node = Broker(tmp_path / "alone", node_id=1)
     node.properties["controller.quorum.voters"] = f"1@{HOST}:{node.controller_port},2@{HOST}:1,3@{HOST}:2"
     node.format()

@@ -129,8 +129,8 @@ def test_a_voter_that_was_wiped_does_not_vote_until_it_has_joined_again(
         node.asked = ("--initial-controllers", voters)
         node.properties["controller.quorum.bootstrap.servers"] = f"{HOST}:{nodes[0].controller_port}"
     begin(stack, *nodes)
-    one, _, three = nodes
-    assert [row["directoryId"] for row in status(one)["currentVoters"]] == list(directories.values())
+    first, _, three = nodes
+    assert [row["directoryId"] for row in status(first)["currentVoters"]] == list(directories.values())
 
     three.stop()
     shutil.rmtree(three.data)
@@ -138,10 +138,12 @@ def test_a_voter_that_was_wiped_does_not_vote_until_it_has_joined_again(
     three.format()
     three.start()
     until(lambda: "it was formatted anew, and only observes" in three.log, 20, "what is wrong, in the log")
-    assert members(one) == ([1, 2, 3], [3])
+    assert members(first) == ([1, 2, 3], [3])
 
     three.stop()
     three.properties["controller.quorum.auto.join.enable"] = "true"
     three.start()
     expected = [directories[1], directories[2], three.directory_id]
-    until(lambda: [row["directoryId"] for row in status(one)["currentVoters"]] == expected, 40, "the voter's new disk")
+    until(
+        lambda: [row["directoryId"] for row in status(first)["currentVoters"]] == expected, 40, "the voter's new disk"
+    )

@@ -42,7 +42,7 @@ def test_a_group_outlives_its_coordinator(tmp_path: Path) -> None:
             until(lambda: share(a, b) is not None and len(a.values) == len(b.values) == 100, WAIT_S, "all values")
             for each in (a, b):
                 each.consumer.commit(asynchronous=False)
-                each.consumer.subscribe([topic], on_revoke=lambda *told: changes.append(told))
+                each.consumer.subscribe([topic], on_revoke=lambda *partitions: changes.append(partitions))
             until(lambda: shared(2, a, b), WAIT_S, "them to share anew, with a callback")
             changes.clear()
             owned = [a.partitions, b.partitions]

@@ -84,8 +84,8 @@ def test_a_signal_commits_and_leaves(node: Node, tmp_path: Path, number: int) ->
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_two_share_the_partitions_and_one_takes_over(node: Node, tmp_path: Path, number: int, protocol: str) -> None:
     topic = create_topic(node.bootstrap, partitions=4)
-    one, another = (consumer(node, tmp_path / name, topic, "", protocol) for name in ("1", "2"))
-    with one as first, another as second:
+    first_consumer, another = (consumer(node, tmp_path / name, topic, "", protocol) for name in ("1", "2"))
+    with first_consumer as first, another as second:
         sent = 0
 
         def both_have_read() -> bool:
@@ -162,7 +162,7 @@ def test_a_measured_run_commits_what_it_has_counted(node: Node) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
-def test_a_verifiable_consumer_tells_of_its_end(node: Node, tmp_path: Path, protocol: str) -> None:
+def test_a_verifiable_consumer_reports_its_end(node: Node, tmp_path: Path, protocol: str) -> None:
     topic, out = create_topic(node.bootstrap), tmp_path / "out"
     produce(node.bootstrap, topic, VALUES)
     line = f"verifiable-consumer --topic {topic} --group-id v-{topic} --group-protocol {protocol}"

@@ -63,14 +63,14 @@ def committed(node: Node, topic: str) -> list[bytes]:
 
 def test_what_is_committed_is_read_and_what_is_aborted_is_not(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
-    with producer(broker, "a", batch_size="500") as one:
+    with producer(broker, "a", batch_size="500") as first:
         for part in (VALUES[:10], VALUES[10:300], VALUES[300:]):
-            one.begin()
-            one.send_values(topic, part)
-            one.commit()
-            one.begin()
-            one.send_values(topic, [b"nothing"] * 100)
-            one.abort()
+            first.begin()
+            first.send_values(topic, part)
+            first.commit()
+            first.begin()
+            first.send_values(topic, [b"nothing"] * 100)
+            first.abort()
     assert committed(broker, topic) == VALUES
 
 

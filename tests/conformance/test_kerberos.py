@@ -23,11 +23,11 @@ KEY = 'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true stor
 @pytest.fixture(scope="module")
 def realm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[kerberos.Realm]:
     try:
-        with kerberos.realm(tmp_path_factory.mktemp("realm")) as made, pytest.MonkeyPatch.context() as patch:
-            for name, value in made.environment.items():
+        with kerberos.realm(tmp_path_factory.mktemp("realm")) as running, pytest.MonkeyPatch.context() as patch:
+            for name, value in running.environment.items():
                 patch.setenv(name, value)
-            patch.setenv("JDK_JAVA_OPTIONS", f"-Djava.security.krb5.conf={made.conf}")
-            yield made
+            patch.setenv("JDK_JAVA_OPTIONS", f"-Djava.security.krb5.conf={running.conf}")
+            yield running
     except kerberos.Missing as missing:
         pytest.skip(str(missing))
 

@@ -38,8 +38,8 @@ class Reader:
         )
         self._consumer.assign([confluent_kafka.TopicPartition(TOPIC, 0, 0)])
 
-    def _hear(self, told: str) -> None:
-        self._told = json.loads(told)
+    def _hear(self, statistics: str) -> None:
+        self._told = json.loads(statistics)
 
     def has_read(self, values: list[bytes]) -> bool:
         self.values += [each.value() or b"" for each in self._consumer.consume(500, 0.1) if each.error() is None]

@@ -85,9 +85,9 @@ def test_a_producer_may_send_ten_seconds_worth_at_once_and_waits_for_more(broker
 def test_all_connections_of_a_client_share_its_quota(broker, admin, client_id):
     topic = new_topic(admin)
     limit(admin, client_id, producer_byte_rate=10_000.0)
-    with Asking(broker.bootstrap, client_id) as one, Asking(broker.bootstrap, client_id) as two:
-        assert produce(one, topic, 90_000).throttle_time_ms == 0
-        assert produce(two, topic, 50_000).throttle_time_ms > 0
+    with Asking(broker.bootstrap, client_id) as first, Asking(broker.bootstrap, client_id) as second:
+        assert produce(first, topic, 90_000).throttle_time_ms == 0
+        assert produce(second, topic, 50_000).throttle_time_ms > 0
     assert produce(admin, topic, 500_000).throttle_time_ms == 0
 
 

@@ -69,7 +69,7 @@ def test_an_id_that_nobody_uses_is_forgotten_unless_its_transaction_is_open(brok
     assert values(broker, topic) == [b"1", b"2"]
 
 
-def test_who_was_forgotten_is_told_and_begins_anew(broker: Node) -> None:
+def test_who_was_forgotten_learns_it_and_begins_anew(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     former = producer(broker, "former")
     until(lambda: "former" not in listed(broker), CALL_S, "the id to be forgotten")

@@ -113,22 +113,22 @@ def _between_brokers(pair: Pair) -> None:
 
 
 def _between_directories(pair: Pair, target: str, home: str) -> None:
-    told, _ = pair.theirs("--verify", *pair.write("where.json", _placed(target)))
-    if "completed successfully" in told:
+    output, _ = pair.theirs("--verify", *pair.write("where.json", _placed(target)))
+    if "completed successfully" in output:
         target, home = home, target
     plan, back = pair.write("there.json", _placed(target)), pair.write("back.json", _placed(home))
-    told, code = pair.kcli(TOOL, "--execute", *plan, "--replica-alter-log-dirs-throttle", "1000")
+    output, code = pair.kcli(TOOL, "--execute", *plan, "--replica-alter-log-dirs-throttle", "1000")
     moved = f"Successfully started moving log directory to {target} for replica slow-0 with broker 0 \n"
-    assert (code, told.endswith(moved)) == (0, True), told
+    assert (code, output.endswith(moved)) == (0, True), output
     assert "Reassignment of replica slow-0-0 is still in progress." in pair.same("--verify", *plan)
     assert f"is being moved to log dir {target} instead of {home}." in pair.same("--verify", *back)
-    told, code = pair.kcli(TOOL, "--cancel", *plan)
-    assert (code, f"moving log directory to {home} for replica slow-0" in told) == (0, True), told
+    output, code = pair.kcli(TOOL, "--cancel", *plan)
+    assert (code, f"moving log directory to {home} for replica slow-0" in output) == (0, True), output
     assert f"is not being moved from log dir {home} to {target}." in pair.same("--verify", *plan)
     assert "completed successfully." in pair.same("--verify", *back)
     nowhere = pair.write("nowhere.json", _placed("/nowhere"))
-    told, code = pair.kcli(TOOL, "--execute", *nowhere)
-    assert (code, told.splitlines()[-1]) == (1, "Error: Failed to alter dir for slow-0-0"), told
+    output, code = pair.kcli(TOOL, "--execute", *nowhere)
+    assert (code, output.splitlines()[-1]) == (1, "Error: Failed to alter dir for slow-0-0"), output
 
 
 def _placed(path: str) -> dict[str, object]:

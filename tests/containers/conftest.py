@@ -9,6 +9,6 @@ from tests.support.image import ROOT, Engine, engine
 
 @pytest.fixture(scope="session")
 def docker(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
-    with engine(tmp_path_factory.mktemp("docker")) as made:
-        made.build(ROOT)
-        yield made
+    with engine(tmp_path_factory.mktemp("docker")) as running:
+        running.build(ROOT)
+        yield running

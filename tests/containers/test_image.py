@@ -32,7 +32,7 @@ def serves(container: Container, line: str = STARTED) -> None:
     until(lambda: line in container.log, SECONDS, line)
 
 
-def test_a_container_without_a_word_is_a_broker_that_ends_when_it_is_told_to(docker: Engine) -> None:
+def test_a_container_without_a_word_is_a_broker_that_ends_when_it_is_asked_to(docker: Engine) -> None:
     kafka = docker.run("plain", {})
     serves(kafka)
     assert kafka.is_healthy()
@@ -51,7 +51,7 @@ def test_a_container_that_is_stopped_while_it_starts_does_not_wait_to_be_killed(
         assert kafka.stop() == 0
 
 
-def test_what_is_missing_is_told_where_kafkas_image_tells_it(docker: Engine) -> None:
+def test_what_is_missing_is_reported_where_kafkas_image_reports_it(docker: Engine) -> None:
     wrong = docker.run("wrong", {"KAFKA_ADVERTISED_LISTENERS": "SSL://localhost:9092", "CLUSTER_ID": "x"})
     assert wrong.wait() == 1
     assert wrong.log.endswith("SSL is enabled.\nKAFKA_SSL_KEYSTORE_FILENAME environment variable not set\n")
@@ -113,8 +113,8 @@ JAAS = 'org.apache.kafka.common.security.plain.PlainLoginModule required usernam
 
 def test_stores_passwords_and_log_ins_come_from_the_folder_of_secrets(docker: Engine, tmp_path: Path) -> None:
     ours = certificate_authority.create("tests")
-    told = certificate_authority.issue(ours, "node", ["localhost"]).encode()
-    key, certificate = load_pem_private_key(told, None), x509.load_pem_x509_certificate(told)
+    issued = certificate_authority.issue(ours, "node", ["localhost"]).encode()
+    key, certificate = load_pem_private_key(issued, None), x509.load_pem_x509_certificate(issued)
     assert isinstance(key, EllipticCurvePrivateKey)
     store = pkcs12.serialize_key_and_certificates(b"node", key, certificate, None, BestAvailableEncryption(b"its own"))
     (tmp_path / "node.p12").write_bytes(store)
@@ -172,12 +172,13 @@ def test_the_compose_file_makes_a_cluster_whose_records_outlive_its_containers(d
 
     def up() -> dict[str, Container]:
         nodes = {
-            name: docker.run(name, told["environment"], volumes=told["volumes"]) for name, told in services.items()
+            name: docker.run(name, service["environment"], volumes=service["volumes"])
+            for name, service in services.items()
         }
         for node in nodes.values():
             serves(node)
-        for name, told in services.items():
-            for port, target in (map(int, each.split(":")) for each in told["ports"]):
+        for name, service in services.items():
+            for port, target in (map(int, each.split(":")) for each in service["ports"]):
                 docker.publish(name, target, port)
         return nodes
 

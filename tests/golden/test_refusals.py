@@ -100,7 +100,7 @@ def allowed(admin: Admin, texts: str) -> Iterator[None]:
     acls = [acl(each) for each in texts.split(",") if each]
     allow(admin, acls)
     yield
-    admin.delete_acls([AclRemoval(one.pattern, one.entry) for one in acls])
+    admin.delete_acls([AclRemoval(rule.pattern, rule.entry) for rule in acls])
     until(lambda: not {*acls} & {*admin.describe_acls()}, WAIT_S, "the ACLs to be gone")
 
 
@@ -109,22 +109,22 @@ def test_an_answer_is_that_of_kafka(path: Path, node: Node, port: int, rewrite: 
     """A line `allow READ GROUP g, WRITE TOPIC t` before a question holds for this question alone."""
     with Asker(node.bootstrap) as asker, super_user(port) as admin:
 
-        def told(text: str) -> str:
+        def answer_to(text: str) -> str:
             given, _, question = text.partition("\n") if text.startswith(ALLOW) else ("", "", text)
             with allowed(admin, given.removeprefix(ALLOW)):
                 return asker.ask(question)
 
-        datadriven.run(path, told, rewrite=rewrite)
+        datadriven.run(path, answer_to, rewrite=rewrite)
 
 
 def test_a_refusal_is_explained(node: Node, calls: Calls, tmp_path: Path, rewrite: bool) -> None:
     (tmp_path / "records.json").write_bytes(RECORDS)
 
-    def told(command: str) -> str:
+    def answer_to(command: str) -> str:
         _, *args = shlex.split(command)
         result = calls.kcli(args, b"a\n", tmp_path, environment={"KCLI_BOOTSTRAP_SERVER": node.bootstrap})
         lines = [*result.stdout.decode().splitlines(), *(f"! {line}" for line in result.stderr.decode().splitlines())]
         text = "\n".join(filter(None, (*lines, result.returncode and f"exit {result.returncode}")))
         return plain(text.replace(node.bootstrap, "BROKERS"))
 
-    datadriven.run(EXPLAINED, told, rewrite=rewrite)
+    datadriven.run(EXPLAINED, answer_to, rewrite=rewrite)

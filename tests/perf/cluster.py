@@ -21,7 +21,7 @@ from tests.perf.bench import Bench, Row, each, in_turn
 from tests.perf.measures import MB, process, produce, resident_mb
 from tests.perf.stock import StockKafka
 from tests.perf.throughput import BATCHES, RECORD_BYTES, speeds
-from tests.perf.tools import Command, Told
+from tests.perf.tools import Command, Measurement
 from tests.perf.trio import NODES, WAIT_S, Trio
 from tests.support import kafka
 from tests.support.broker import Broker
@@ -170,10 +170,12 @@ def librdkafka(bench: Bench) -> Iterator[Row]:
     yield Row("librdkafka, rf 3, acks all, 16 KB batches", "MB/s", rows, True)
 
 
-def _produced(bench: Bench, records: int, settings: Settings, throughput: int = -1) -> tuple[list[Told], list[Told]]:
+def _produced(
+    bench: Bench, records: int, settings: Settings, throughput: int = -1
+) -> tuple[list[Measurement], list[Measurement]]:
     """The tools of each system on a new cluster of its own: one partition, three replicas."""
 
-    def once(tool: Command, kind: type[Node]) -> Told:
+    def once(tool: Command, kind: type[Node]) -> Measurement:
         with alone(bench, kind, "written", 1) as trio:
             return tools.produce(tool, trio.bootstrap, "written", records, settings, throughput=throughput)
 

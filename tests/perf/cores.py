@@ -14,7 +14,7 @@ from tests.perf import tools
 from tests.perf.bench import AT_ONCE, Bench, Row, in_turn
 from tests.perf.measures import cpu_s
 from tests.perf.throughput import LARGE, RECORD_BYTES, speeds, topic
-from tests.perf.tools import Command, Told
+from tests.perf.tools import Command, Measurement
 from tests.support.cluster import Cluster
 from tests.support.nodes import Node
 
@@ -40,14 +40,14 @@ def cores(bench: Bench) -> Iterator[Row]:
     yield speeds(f"{CLIENTS} consumers, each system's own, on one broker", runs)
 
 
-def _read_by(tool: Command, node: Node, count: int) -> Told:
+def _read_by(tool: Command, node: Node, count: int) -> Measurement:
     """Each client creates all records."""
     with topic(node, PARTITIONS) as name:
         tools.produce(tools.ours, node.bootstrap, name, count * CLIENTS, LARGE)
         return _at_once(node, lambda: tools.consume(tool, node.bootstrap, name, count * CLIENTS, PATIENT))
 
 
-def _shared(node: Node | Cluster, count: int) -> tuple[Told, Told]:
+def _shared(node: Node | Cluster, count: int) -> tuple[Measurement, Measurement]:
     """All clients write `count` records each, then each reads all records."""
     with topic(node, PARTITIONS) as name:
         written = _at_once(node, lambda: tools.produce(tools.ours, node.bootstrap, name, count, LARGE))
@@ -56,13 +56,13 @@ def _shared(node: Node | Cluster, count: int) -> tuple[Told, Told]:
         )
 
 
-def _at_once(system: Node | Cluster, run: Callable[[], Told]) -> Told:
+def _at_once(system: Node | Cluster, run: Callable[[], Measurement]) -> Measurement:
     """The sum of all clients, and the processor time of the brokers meanwhile."""
     pids = [node.pid for node in system.nodes] if isinstance(system, Cluster) else [system.pid]
     start_s = sum(map(cpu_s, pids))
     with ThreadPoolExecutor(CLIENTS) as clients:
         results = [each.result() for each in [clients.submit(run) for _ in range(CLIENTS)]]
-    return Told(
+    return Measurement(
         sum(result.mb_per_s for result in results),
         sum(result.records_per_s for result in results),
         max(result.p99_ms for result in results),

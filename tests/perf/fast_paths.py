@@ -144,7 +144,7 @@ def table(rounds: Sequence[dict[str, Figures]]) -> Iterator[str]:
         for off in rounds[0]:
             if off != AS_IT_IS:
                 without = [found[off][what] for found in rounds]
-                ratios = [other / one for other, one in zip(without, with_all, strict=True)]
+                ratios = [other / fast for other, fast in zip(without, with_all, strict=True)]
                 low, _, high = quantiles(ratios, n=4) if len(ratios) > 1 else ratios * 3
                 line = f"    without {off:36} {median(without):8.2f} {min(without):8.2f}"
                 yield f"{line} {median(ratios):6.2f}x ({low:.2f}..{high:.2f}) {min(without) / min(with_all):6.2f}x"

@@ -178,7 +178,7 @@ def commit(node: Node, count: int) -> float:
     """Commit offsets in as many groups as there are connections; some are always under way in each. Seconds."""
     per_connection = count // CONNECTIONS
 
-    def one(number: int) -> None:
+    def run_member(number: int) -> None:
         frame = _frame(f"commits-{number}", 1)
         with _connected(node) as connection:
             size = _answered(connection, frame)
@@ -190,7 +190,7 @@ def commit(node: Node, count: int) -> float:
 
     started = perf_counter()
     with ThreadPoolExecutor(CONNECTIONS) as pool:
-        list(pool.map(one, range(CONNECTIONS)))
+        list(pool.map(run_member, range(CONNECTIONS)))
     return perf_counter() - started
 
 

@@ -13,7 +13,7 @@ from tests.perf import tools
 from tests.perf.bench import Bench, Row, in_turn
 from tests.perf.measures import output
 from tests.perf.throughput import LARGE, RECORD_BYTES, speeds, topic
-from tests.perf.tools import Told
+from tests.perf.tools import Measurement
 
 PROGRAM, RECORDS = "rdkafka_performance", 2_000_000
 IN_FLIGHT = "max.in.flight.requests.per.connection"  # Kafka's default, and so ours, is 5; librdkafka's is 1,000,000
@@ -35,12 +35,12 @@ def librdkafka(bench: Bench) -> Iterator[Row]:
         return
     count, bootstrap = bench.records(RECORDS), bench.ours.bootstrap
 
-    def ours(settings: Mapping[str, object]) -> tuple[Told, Told]:
+    def ours(settings: Mapping[str, object]) -> tuple[Measurement, Measurement]:
         with topic(bench.ours) as name:
             written = tools.produce(tools.ours, bootstrap, name, count, settings)
             return written, tools.consume(tools.ours, bootstrap, name, count)
 
-    def theirs(settings: Mapping[str, object]) -> tuple[Told, Told]:
+    def theirs(settings: Mapping[str, object]) -> tuple[Measurement, Measurement]:
         with topic(bench.ours) as name:
             place = ("-b", bootstrap, "-t", name, "-p", "0")
             written = _run(count, settings, "-P", *place, "-s", str(RECORD_BYTES), "-a", str(settings["acks"]))
@@ -54,9 +54,9 @@ def librdkafka(bench: Bench) -> Iterator[Row]:
             yield speeds(f"beside librdkafka: {action}, {what}", rates)
 
 
-def _run(count: int, settings: Mapping[str, object], *arguments: str) -> Told:
+def _run(count: int, settings: Mapping[str, object], *arguments: str) -> Measurement:
     properties = [word for name, value in settings.items() for word in ("-X", f"{name}={value}")]
     text, cpu_s = output([PROGRAM, *arguments, "-c", str(count), *properties])
     records, per_second = map(int, _RATE.findall(text)[-1])
     assert records == count, text[-2000:]
-    return Told(per_second * RECORD_BYTES / 2**20, per_second, 0.0, cpu_s)
+    return Measurement(per_second * RECORD_BYTES / 2**20, per_second, 0.0, cpu_s)

@@ -10,7 +10,7 @@ from tests.perf.bench import Bench, Row, in_turn
 from tests.perf.measures import cpu_s
 from tests.perf.stock import StockKafka
 from tests.perf.throughput import RECORD_BYTES, SMALL, speeds, topic
-from tests.perf.tools import Command, Told
+from tests.perf.tools import Command, Measurement
 from tests.perf.trio import NODES, Trio
 from tests.support.broker import Broker, kcli
 from tests.support.nodes import Node
@@ -25,7 +25,7 @@ def secured(bench: Bench) -> Iterator[Row]:
     sides = [(tool, *_node(bench, kind)) for tool, kind in ((tools.ours, Broker), (tools.theirs, StockKafka))]
     count = bench.records(RECORDS)
 
-    def once(listener: str, tool: Command, node: Node, stores: Secured) -> tuple[Told, Told]:
+    def once(listener: str, tool: Command, node: Node, stores: Secured) -> tuple[Measurement, Measurement]:
         certificate = {"ssl.keystore.type": "PEM", "ssl.keystore.location": stores.client} if listener == "SSL" else {}
         settings = stores.kcli(listener, mechanism=MECHANISM) | certificate
         login = ["--command-config", stores.written("client.properties", settings)]
@@ -51,7 +51,7 @@ def replicated(bench: Bench) -> Iterator[Row]:
     """Three brokers that speak TLS with their clients and with one another."""
     count, name = bench.records(RECORDS // 2), "written"
 
-    def once(tool: Command, kind: type[Node]) -> Told:
+    def once(tool: Command, kind: type[Node]) -> Measurement:
         with TemporaryDirectory(dir=bench.folder) as folder:
             trio, stores, bootstrap = Trio(kind, Path(folder) / "nodes"), Secured(Path(folder)), list[str]()
             for node in trio.nodes:
@@ -80,9 +80,9 @@ def _node(bench: Bench, kind: type[Node]) -> tuple[Node, Secured]:
     """A node with secured listeners beside its own, and a user."""
     folder = bench.folder / f"secured-{kind.__name__}"
     folder.mkdir()
-    stores, made = Secured(folder), kind(folder / "node")
-    made.properties |= stores.properties(made)
-    node = bench.stack.enter_context(made)
+    stores, started_node = Secured(folder), kind(folder / "node")
+    started_node.properties |= stores.properties(started_node)
+    node = bench.stack.enter_context(started_node)
     added = ["--add-config", f"{MECHANISM}=[password={ACCOUNTS['ann']}]"]
     result = kcli(
         "configs", "--bootstrap-server", node.bootstrap, "--alter", "--entity-type=users", "--entity-name=ann", *added

@@ -13,7 +13,7 @@ from tests.perf import tools
 from tests.perf.bench import Bench, Row, each, in_turn, rates
 from tests.perf.measures import MB, Ran, cpu_s, resident_mb
 from tests.perf.measures import produce as librdkafka
-from tests.perf.tools import Command, Told
+from tests.perf.tools import Command, Measurement
 from tests.support.clients import create_topic, librdkafka_admin
 from tests.support.cluster import Cluster
 from tests.support.nodes import Node
@@ -39,7 +39,7 @@ def topic(node: Node | Cluster, partitions: int = 1, replicas: int = 1) -> Itera
             future.result(60)
 
 
-def speeds(what: str, runs: tuple[Sequence[Told], Sequence[Told]]) -> Row:
+def speeds(what: str, runs: tuple[Sequence[Measurement], Sequence[Measurement]]) -> Row:
     """A row of the rates that the tools told, and the CPU time behind them, which other work beside does not spoil."""
     ours, theirs = map(median, each(runs, lambda run: run.cpu_s))
     note = f"CPU s of the tools {ours:.1f} and {theirs:.1f}"
@@ -60,7 +60,7 @@ def both_ways(
     """In each round, each side writes a topic with its tool and reads it; ours also reads it with --count-only."""
     count = bench.records(records)
 
-    def once(tool: Command, node: Node) -> tuple[Told, Told, Told]:
+    def once(tool: Command, node: Node) -> tuple[Measurement, Measurement, Measurement]:
         with topic(node) as name:
             start = cpu_s(node.pid)
             written = tools.produce(tool, node.bootstrap, name, count, settings, payload=payload)
@@ -115,11 +115,11 @@ def partitions(bench: Bench) -> Iterator[Row]:
     """100 partitions, 100-byte records. Kafka's tool has no keys: those are librdkafka's, the same for both brokers."""
     count = bench.records(RECORDS)
 
-    def told(tool: Command, node: Node) -> Told:
+    def measure(tool: Command, node: Node) -> Measurement:
         with topic(node, PARTITIONS) as name:
             return tools.produce(tool, node.bootstrap, name, count, SMALL, payload=("--record-size", str(SHORT_BYTES)))
 
-    sides = (partial(told, *side) for side in _own(bench))
+    sides = (partial(measure, *side) for side in _own(bench))
     yield speeds("100 partitions, 100-byte records", in_turn(bench.rounds, *sides, written=count * SHORT_BYTES))
 
     keyed, keys = bench.records(RECORDS // 5), [b"key-%07d" % number for number in range(KEYS)]

@@ -24,7 +24,7 @@ _CONSUMED = re.compile(r"^\d{4}-.*$", re.MULTILINE)
 _FETCH_RATE, _RECORDS = 8, 4  # columns of the consumer's row
 
 
-class Told(NamedTuple):
+class Measurement(NamedTuple):
     """The summary of a tool, with the processor time of its process and of the broker."""
 
     mb_per_s: float
@@ -50,7 +50,7 @@ def produce(
     *,
     payload: Sequence[str] = ("--record-size", "1000"),
     throughput: int = -1,
-) -> Told:
+) -> Measurement:
     """Run a producer-perf-test; all records have to arrive."""
     warmup = records // WARMUP_SHARE
     properties = (f"{name}={value}" for name, value in settings.items())
@@ -65,10 +65,10 @@ def produce(
     match = _PRODUCED.search(text)
     assert match, f"no summary:\n{text[-2000:]}"
     assert int(match[1]) == records - warmup, f"{match[1]} of {records - warmup} records arrived:\n{text[-2000:]}"
-    return Told(float(match[3]), float(match[2]), float(match[4]), cpu_s)
+    return Measurement(float(match[3]), float(match[2]), float(match[4]), cpu_s)
 
 
-def consume(tool: Command, bootstrap: str, topic: str, records: int, options: Sequence[str] = ()) -> Told:
+def consume(tool: Command, bootstrap: str, topic: str, records: int, options: Sequence[str] = ()) -> Measurement:
     """Run a consumer-perf-test with its defaults and these further options."""
     text, cpu_s = output(
         tool(
@@ -81,4 +81,4 @@ def consume(tool: Command, bootstrap: str, topic: str, records: int, options: Se
     assert rows, f"no row:\n{text[-2000:]}"
     row = rows[-1].split(", ")
     assert int(row[_RECORDS]) >= records, f"{row[_RECORDS]} of {records} records came:\n{text[-2000:]}"
-    return Told(float(row[_FETCH_RATE]), float(row[_FETCH_RATE + 1]), 0.0, cpu_s)
+    return Measurement(float(row[_FETCH_RATE]), float(row[_FETCH_RATE + 1]), 0.0, cpu_s)

@@ -137,7 +137,7 @@ def day(bootstrap: str, folder: Path) -> str:
     history = History(str(path))
     hours = range(0, MINUTES * MINUTE_MS, MINUTE_MS)
     for at_ms in [*hours[:-60], *range(hours[-60], hours[-1], 1000 * INTERVAL_S)]:  # of the last hour each look is kept
-        history.add(at_ms, {one: value + chance.randrange(100_000) for one, value in first.items()})
+        history.add(at_ms, {partition: value + chance.randrange(100_000) for partition, value in first.items()})
     history.close()
     return f"a day of {len(first)} series takes {path.stat().st_size / 1e6:.0f} MB"
 

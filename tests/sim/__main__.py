@@ -70,17 +70,17 @@ def main() -> int:
         return traced(given.seed, given.world)
     seeds = range(given.first, given.first + given.seeds) if given.seed is None else range(given.seed, given.seed + 1)
     started, total, kinds, failed = perf_counter(), Tally(0), dict.fromkeys(KINDS, 0), list[Played]()
-    for one in every(seeds, given.world, given.jobs):
-        total += one.tally
-        kinds[one.kind] += 1
-        if one.failure:
-            failed.append(one)
-            say(one.failure if len(failed) <= STORIES else one.failure.splitlines()[0])
+    for outcome in every(seeds, given.world, given.jobs):
+        total += outcome.tally
+        kinds[outcome.kind] += 1
+        if outcome.failure:
+            failed.append(outcome)
+            say(outcome.failure if len(failed) <= STORIES else outcome.failure.splitlines()[0])
     seconds = perf_counter() - started
     say(f"{total}")
     say(f"{', '.join(f'{count} {kind}' for kind, count in kinds.items() if count)}")
     say(f"{seconds:.1f} s, {len(seeds) / seconds:.1f} seeds/s with {given.jobs} processes")
-    say(f"failed seeds: {', '.join(f'{one.seed} ({one.kind})' for one in failed) or 'none'}")
+    say(f"failed seeds: {', '.join(f'{outcome.seed} ({outcome.kind})' for outcome in failed) or 'none'}")
     return 1 if failed else 0
 
 

@@ -54,7 +54,8 @@ class Witness:
     committed: dict[int, tuple[int, int, int]] = field(default_factory=dict)  # offset -> what the image was like
     problems: list[str] = field(default_factory=list)
     trace: Callable[[str], None] = unheard
-    told: dict[tuple[str, int], int] = field(default_factory=dict)  # partition -> its newest epoch that was told
+    # The newest epoch of each partition that is in the trace.
+    known_epochs: dict[tuple[str, int], int] = field(default_factory=dict)
 
     def tell(self, line: str) -> None:
         self.trace(f"{asyncio.get_running_loop().time():.6f} {line}")
@@ -66,8 +67,8 @@ class Witness:
             for index in sorted(indexes & topic.partitions.keys()) if topic is not None else ():
                 assert topic is not None
                 now = topic.partitions[index]
-                if self.told.get((topic.name, index), -1) < now.partition_epoch:
-                    self.told[topic.name, index] = now.partition_epoch
+                if self.known_epochs.get((topic.name, index), -1) < now.partition_epoch:
+                    self.known_epochs[topic.name, index] = now.partition_epoch
                     self.tell(
                         f"{topic.name}-{index}: leader {now.leader}, epoch {now.leader_epoch}, isr {list(now.isr)}, "
                         f"elr {list(now.elr)}, partition epoch {now.partition_epoch}"

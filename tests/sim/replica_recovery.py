@@ -31,9 +31,9 @@ def recovered(
         return ()
     ends = {}
     for node, replica in replicas.items():
-        told = None if replica.partition is None else tell_one(replica.partition)
-        if told is not None and told.current_leader_epoch >= partition.leader_epoch:
-            ends[node] = LogEnd(told.last_written_leader_epoch, told.log_end_offset)
+        reply = None if replica.partition is None else tell_one(replica.partition)
+        if reply is not None and reply.current_leader_epoch >= partition.leader_epoch:
+            ends[node] = LogEnd(reply.last_written_leader_epoch, reply.log_end_offset)
     leader = unclean_recovery.choose_leader(
         partition, ReplicaLogEnds(ends, missing=len(ends) < len(replicas)), late=False
     )

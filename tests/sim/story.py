@@ -24,9 +24,9 @@ def unheard(line: str) -> None:
 
 def tell(seed: int, kind: str, error: BaseException, lines: Sequence[str]) -> str:
     """The summary, at most a screenful."""
-    told = [line for line in lines if not CARRIED.search(line)]
+    kept = [line for line in lines if not CARRIED.search(line)]
     at_s = _time_of(error)
-    before = told if at_s is None else [line for line in told if _seconds(line) <= at_s]
+    before = kept if at_s is None else [line for line in kept if _seconds(line) <= at_s]
     led = [line for line in before if LEADERS.search(line)]
     text = [f"seed {seed} ({kind}): {_anomaly(error)}"]
     if len(before) > LAST and led:

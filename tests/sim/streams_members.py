@@ -56,8 +56,8 @@ class StreamsMember(EitherMember):
         if answer.active_tasks is None:
             places = list(self.positions)
         else:
-            told = {(row.subtopology_id, index) for row in answer.active_tasks for index in row.partitions}
-            places = [place for place in self.places if (place.topic, place.index) in told]
+            assigned = {(row.subtopology_id, index) for row in answer.active_tasks for index in row.partitions}
+            places = [place for place in self.places if (place.topic, place.index) in assigned]
             self.standby = tuple(
                 (row.subtopology_id, index) for row in answer.standby_tasks for index in row.partitions
             )

@@ -15,7 +15,7 @@ METADATA = 3
 RESET_S = 0.04  # the longest that the network takes to tell of a death
 
 
-async def told(client: Client) -> tuple[ErrorCode, int]:
+async def latest_offset(client: Client) -> tuple[ErrorCode, int]:
     answer = await client.call(METADATA, MetadataRequest([MetadataRequestTopic(name="t")]))
     (partition,) = answer.topics[0].partitions
     return ErrorCode(partition.error_code), partition.leader_id
@@ -28,15 +28,15 @@ def test_followers_do_not_name_a_leader_whose_connection_broke() -> None:
         clients = [three.nodes.client(each) for each in BROKERS if each != dead]
         for client in clients:
             client.use_newest(METADATA)
-            assert await told(client) == (ErrorCode.NONE, dead)
+            assert await latest_offset(client) == (ErrorCode.NONE, dead)
         three.nodes.crash(dead)
         await asyncio.sleep(RESET_S)
         assert three.registration.leader == dead
-        assert [await told(client) for client in clients] == [(ErrorCode.LEADER_NOT_AVAILABLE, NO_LEADER)] * 2
+        assert [await latest_offset(client) for client in clients] == [(ErrorCode.LEADER_NOT_AVAILABLE, NO_LEADER)] * 2
         await three.until(lambda: three.registration.leader != dead, seconds=1)
         await asyncio.sleep(0.5)
         new = three.registration.leader
-        assert [await told(client) for client in clients] == [(ErrorCode.NONE, new)] * 2
+        assert [await latest_offset(client) for client in clients] == [(ErrorCode.NONE, new)] * 2
 
     play(main)
 
@@ -52,6 +52,6 @@ def test_a_leader_that_is_only_silent_is_named() -> None:
         client.use_newest(METADATA)
         three.nodes.network.cut(f"node{silent}", f"node{other}")
         await asyncio.sleep(3)
-        assert await told(client) == (ErrorCode.NONE, silent)
+        assert await latest_offset(client) == (ErrorCode.NONE, silent)
 
     play(main)

@@ -17,7 +17,7 @@ BATCHES, PAUSE_EVERY, PAUSE_S = 60, 20, 3
 ONE_BATCH = 1  # at least one is given, whatever its size
 
 
-class Told(NamedTuple):
+class Responses(NamedTuple):
     offsets: list[int]
     read: list[bytes]
     logs: list[bytes]
@@ -25,16 +25,16 @@ class Told(NamedTuple):
 
 def batches() -> list[bytes]:
     """Of an idempotent producer, with one of a client that has no id now and then."""
-    made = []
+    calls = []
     for number in range(BATCHES):
         records = [batch.Record(0, BIRTH_MS, None, b"%d" % number * 50)]
         sequence = sum(each % 7 != 5 for each in range(number))
         known = {} if number % 7 == 5 else {"producer_id": 7, "producer_epoch": 0, "base_sequence": sequence}
-        made.append(bytes(build.build(records, **known)))
-    return made
+        calls.append(bytes(build.build(records, **known)))
+    return calls
 
 
-async def talk(three: Three) -> Told:
+async def talk(three: Three) -> Responses:
     """Write with acks all, with pauses in which followers and their leader have nothing to say, and read it all."""
     await three.write("the leader knows that it leads")
     topic = three.nodes[0].broker.image.topics["t"]
@@ -59,11 +59,11 @@ async def talk(three: Three) -> Told:
         read.append(bytes(answer.responses[0].partitions[0].records))
     await three.until(lambda: all(three.replica(each).hw == 1 + BATCHES for each in BROKERS))
     logs = [bytes(three.replica(each).read(0, 1 << 20, 1 + BATCHES, minimum_one=True).data) for each in BROKERS]
-    return Told(offsets, read, logs)
+    return Responses(offsets, read, logs)
 
 
-def told(off: str) -> Told:
-    heard = list[Told]()
+def responses(off: str) -> Responses:
+    heard = list[Responses]()
 
     async def main(three: Three) -> None:
         heard.append(await talk(three))
@@ -73,13 +73,13 @@ def told(off: str) -> Told:
 
 
 @pytest.fixture(scope="module")
-def usual() -> Told:
-    return told("")
+def usual() -> Responses:
+    return responses("")
 
 
 @pytest.mark.parametrize("off", [*FAST_PATHS, ",".join(FAST_PATHS)])
-def test_without_a_fast_path_everybody_is_told_the_same(off: str, usual: Told) -> None:
-    assert told(off) == usual
+def test_without_a_fast_path_every_response_is_the_same(off: str, usual: Responses) -> None:
+    assert responses(off) == usual
     assert usual.offsets == list(range(1, 1 + BATCHES))
     assert usual.read == batches_in(usual.logs[0])[1:]
     assert usual.logs == [usual.logs[0]] * 3
@@ -100,7 +100,7 @@ def test_a_path_that_is_off_leaves_the_work_to_the_handler(
     def seen(setting: str) -> int:
         caplog.clear()
         with caplog.at_level(logging.DEBUG, "kcli_server.requests"):
-            told(setting)
+            responses(setting)
         return sum(message.startswith(f"{api} version") for message in caplog.messages)
 
     assert seen("") + BATCHES // 2 < seen(off)

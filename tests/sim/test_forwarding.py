@@ -61,7 +61,7 @@ async def test_a_create_that_was_carried_out_by_a_controller_now_dead_is_not_cal
     ]
 
 
-async def test_a_delete_that_was_carried_out_by_a_controller_now_dead_is_not_told_that_there_is_no_such_topic() -> None:
+async def test_a_delete_that_was_carried_out_by_a_controller_now_dead_does_not_fail_with_an_unknown_topic() -> None:
     nodes = await cluster()
     await create(nodes, "t")
     task = asyncio.create_task(delete(nodes, "t"))

@@ -9,22 +9,22 @@ from tests.sim.one_partition import Three, play
 LOGGER = "kcli_server.active_controller.leaderless_partitions"
 
 
-def test_partitions_that_lose_their_leader_are_told_of_once_and_so_is_their_return(
+def test_partitions_that_lose_their_leader_are_reported_once_and_so_is_their_return(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def main(three: Three) -> None:
         for each in (1, 2, 3):
             three.nodes.crash(each)
-        await three.until(lambda: any("no leader" in line for line in told()))
+        await three.until(lambda: any("no leader" in line for line in warnings()))
         for each in (1, 2, 3):
             three.nodes.launch(each)
-        await three.until(lambda: any("again" in line for line in told()))
+        await three.until(lambda: any("again" in line for line in warnings()))
 
-    def told() -> list[str]:
+    def warnings() -> list[str]:
         return [record.getMessage() for record in caplog.records if record.name == LOGGER]
 
     with caplog.at_level(logging.INFO, LOGGER):
         play(main)
-    lost, back = told()
+    lost, back = warnings()
     assert lost.startswith("no leader for t-0: ")
     assert back == "there is a leader again for t-0"

@@ -41,11 +41,11 @@ def test_deadlock_is_an_error_not_a_hang() -> None:
 async def _race() -> str:
     seen: list[str] = []
 
-    async def one(name: str) -> None:
+    async def worker(name: str) -> None:
         await asyncio.sleep(1)
         seen.append(name)
 
-    await asyncio.gather(*map(one, "abcdef"))
+    await asyncio.gather(*map(worker, "abcdef"))
     return "".join(seen)
 
 

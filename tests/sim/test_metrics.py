@@ -77,15 +77,15 @@ def test_counts_are_what_clients_did(off: str) -> None:
     play(main, {"fast.paths.off": off, **LISTENER})
 
 
-def test_a_lost_replica_is_told_by_the_leader_and_the_controller() -> None:
+def test_a_lost_replica_is_reported_by_the_leader_and_the_controller() -> None:
     async def main(three: Three) -> None:
         leader = three.registration.leader
         lost = min({*BROKERS} - {leader})
         await three.gone(lost)
         await three.until(lambda: len(three.replica(leader).require_leader().isr) == 2)
-        told, controller = await scrape(three, leader), await scrape(three, 0)
-        assert told.value("kafka_server_replicamanager_underreplicatedpartitions") == 1
-        assert told.value("kafka_cluster_partition_atminisr", topic="t", partition="0") == 1
+        metrics, controller = await scrape(three, leader), await scrape(three, 0)
+        assert metrics.value("kafka_server_replicamanager_underreplicatedpartitions") == 1
+        assert metrics.value("kafka_cluster_partition_atminisr", topic="t", partition="0") == 1
         assert controller.value("kafka_controller_kafkacontroller_fencedbrokercount") == 1
         assert controller.value("kafka_controller_kafkacontroller_offlinepartitionscount") == 0
         registration = "kafka_controller_kafkacontroller_brokerregistrationstate"
@@ -131,14 +131,14 @@ def test_pages_beside_the_metrics() -> None:
 
 class OnEvent(asyncio.Protocol):
     def __init__(self) -> None:
-        self.told, self.ended = b"", asyncio.Event()
+        self.received, self.ended = b"", asyncio.Event()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
         self.transport = transport
 
     def data_received(self, data: bytes) -> None:
-        self.told += data
+        self.received += data
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.ended.set()
@@ -150,7 +150,7 @@ async def said(three: Three, sent: bytes) -> bytes:
     connection.transport.write(sent)
     async with asyncio.timeout(2 * IDLE_SECONDS):
         await connection.ended.wait()
-    return connection.told
+    return connection.received
 
 
 def test_requests_that_are_none() -> None:

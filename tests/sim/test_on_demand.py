@@ -55,21 +55,21 @@ async def test_metadata_waits_for_no_controller(way: str) -> None:
         assert loop.time() - began < 0.6
 
 
-def test_why_there_is_no_coordinator_is_told_and_logged_once(caplog: pytest.LogCaptureFixture) -> None:
+def test_why_there_is_no_coordinator_is_reported_and_logged_once(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         world = OneNode(properties="offsets.topic.replication.factor=3\n")
         await world.start()
         request = find_coordinator.FindCoordinatorRequest(coordinator_keys=["g"])
         answers = [await world.ask(FIND_COORDINATOR, request) for _ in range(3)]
-        told = {(row.error_code, row.error_message) for answer in answers for row in answer.coordinators}
-        assert told == {(ErrorCode.COORDINATOR_NOT_AVAILABLE, WHY)}
+        errors = {(row.error_code, row.error_message) for answer in answers for row in answer.coordinators}
+        assert errors == {(ErrorCode.COORDINATOR_NOT_AVAILABLE, WHY)}
         await world.node.stop()
 
     logger = "kcli_server.broker.topics.internal_topics"
     with caplog.at_level(logging.WARNING, logger):
         simulate(main())
-    told = [record.getMessage() for record in caplog.records if record.name == logger]
-    assert told == [f"Groups have no coordinator: {WHY}"]
+    messages = [record.getMessage() for record in caplog.records if record.name == logger]
+    assert messages == [f"Groups have no coordinator: {WHY}"]
 
 
 WHY = "__consumer_offsets cannot be created: offsets.topic.replication.factor is 3, and 1 broker is alive"

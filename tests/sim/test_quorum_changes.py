@@ -21,7 +21,7 @@ def test_a_topic_is_as_it_was_made() -> None:
     assert changes.problems(apply_records(Image(), MADE), "t") == []
 
 
-def test_a_setting_and_partitions_that_nobody_asked_for_are_told() -> None:
+def test_a_setting_and_partitions_that_nobody_asked_for_are_reported() -> None:
     changes = Changes()
     changes.made("t", 2)
     image = apply_records(Image(), (*MADE, ConfigRecord(TOPIC, "t", SETTING, "5")))

@@ -40,7 +40,7 @@ DUPLICATE = (
 )
 
 
-def test_a_second_process_with_the_id_of_a_running_one_is_told_so_once_and_gives_up(
+def test_a_second_process_with_the_id_of_a_running_one_is_warned_once_and_gives_up(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def main(three: Three) -> None:

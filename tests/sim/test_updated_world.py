@@ -114,13 +114,13 @@ class Cluster:
 
     async def offsets(self) -> dict[str, int]:
         """By group; those that have none are left out."""
-        told = {}
+        results = {}
         for group in NAMES:
             request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group, topics=None)])
             answer = await self.ask(group, OFFSET_FETCH, 8, request, lambda each: int(each.groups[0].error_code))
             for topic in answer.groups[0].topics:
-                told[group] = topic.partitions[0].committed_offset
-        return told
+                results[group] = topic.partitions[0].committed_offset
+        return results
 
     async def listed(self) -> list[str]:
         answers = [await self._call(node.id, LIST_GROUPS, 5, ListGroupsRequest()) for node in self.nodes.nodes]

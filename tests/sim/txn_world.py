@@ -56,7 +56,7 @@ class World(replicated_world.World):
         shards = dict.fromkeys(NUMBERS_OF_SHARDS, str(self.shards))
         shape = self.rng.choice([{"combined": 3}, {"combined": 3}, {"combined": 3, "brokers": 1}])
         self.nodes = SimNodes(self.rng, **shape, properties=TRANSACTIONAL | shards, trace=trace, make=WatchedNode)
-        self.told, self.copiers = TxnHistory(), list[Copier]()
+        self.transaction_history, self.copiers = TxnHistory(), list[Copier]()
         self._calm = False
         self._epochs: dict[str, int] = {}
 
@@ -83,8 +83,8 @@ class World(replicated_world.World):
         async with asyncio.timeout(5 * HEAL_S):
             await asyncio.gather(*self._actors)
         await self._judge()
-        self.report.records = len(self.told.final)
-        self.report.read = len(self.told.reads)
+        self.report.records = len(self.transaction_history.final)
+        self.report.read = len(self.transaction_history.reads)
         self.report.commits = sum(copier.commits for copier in self.copiers)
         self.report.lives = sum(copier.lives for copier in self.copiers)
         self.report.elections = sum(each.leader_epoch for _, _, each in self.image.all_partitions())
@@ -98,7 +98,7 @@ class World(replicated_world.World):
         client = TxnClient(
             self.rng, self._hosts(), transactional_id, version, self._node_leading, self._topic_id, self._timestamp_ms
         )
-        return Copier(client, name, group, source, PLACES, self.told.attempts)
+        return Copier(client, name, group, source, PLACES, self.transaction_history.attempts)
 
     def _hosts(self) -> Hosts:
         return Hosts(self.nodes.client, lambda: self.rng.choice(self.nodes.brokers))
@@ -125,7 +125,7 @@ class World(replicated_world.World):
         while not self._calm:
             await asyncio.sleep(self.rng.uniform(0.02, 0.3))
             rows, position, _ = await self._read(hosts, place, position)
-            self.told.reads += rows
+            self.transaction_history.reads += rows
         hosts.close()
 
     async def _read(self, hosts: Hosts, place: Place, position: int) -> tuple[list[Read], int, tuple[int, int]]:
@@ -171,15 +171,15 @@ class World(replicated_world.World):
             while ends != (position, position):
                 more, position, ends = await self._read(hosts, place, position)
                 rows += more
-            self.told.final += [read._replace(time_ns=-1) for read in rows]
+            self.transaction_history.final += [read._replace(time_ns=-1) for read in rows]
         reader = self._copier("judge", 0, SOURCES[0]).client
-        self.told.positions = {
+        self.transaction_history.positions = {
             str(source): await reader.position(group, source)
             for (_, group), source in zip(self.names, SOURCES, strict=True)
         }
         reader.hosts.close()
         hosts.close()
-        anomalies = check(self.told)
+        anomalies = check(self.transaction_history)
         assert not anomalies, "\n".join(map(str, anomalies[:10]))
         await asyncio.sleep(2)  # for the followers to hear of the last high watermark
         for place in PLACES:

@@ -51,15 +51,15 @@ class AuthorizationServer:
 @contextmanager
 def authorization_server(key_store: str | None = None) -> Iterator[AuthorizationServer]:
     """key_store: a PEM file, for https."""
-    made = AuthorizationServer()
+    running = AuthorizationServer()
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
-            self._tell(200, made.keys())
+            self._tell(200, running.keys())
 
         def do_POST(self) -> None:
             form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
-            self._tell(*made.answer(form, self.headers.get("Authorization", "")))
+            self._tell(*running.answer(form, self.headers.get("Authorization", "")))
 
         def _tell(self, status: int, body: bytes) -> None:
             self.send_response(status)
@@ -75,9 +75,9 @@ def authorization_server(key_store: str | None = None) -> Iterator[Authorization
             context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
             context.load_cert_chain(key_store)
             server.socket = context.wrap_socket(server.socket, server_side=True)
-        made.url = f"{'https' if key_store else 'http'}://127.0.0.1:{server.server_port}/token"
+        running.url = f"{'https' if key_store else 'http'}://127.0.0.1:{server.server_port}/token"
         thread = Thread(target=server.serve_forever)
         thread.start()
-        yield made
+        yield running
         server.shutdown()
         thread.join()

@@ -265,11 +265,11 @@ class Dialogue:
     def _list(self, given: Words) -> str:
         rows = self._anybody.ask(ListGroupsRequest()).groups
         mine = [row for row in rows if row.group_id.startswith(self._prefix)]
-        told = (
+        descriptions = (
             f"{row.group_id.removeprefix(self._prefix)}: {row.group_type} {row.group_state}, {row.protocol_type!r}"
             for row in mine
         )
-        return "\n".join(sorted(told))
+        return "\n".join(sorted(descriptions))
 
     def _describe(self, given: Words) -> str:
         group = self._group(given)

@@ -72,8 +72,8 @@ class Asker:
             until(partial(self._tells, question, answer), WAIT_S, f"{answer} as the answer to {question}")
 
     def _tells(self, question: str, answer: str) -> bool:
-        told = self.ask(question)
-        return answer in told and "COORDINATOR" not in told
+        response = self.ask(question)
+        return answer in response and "COORDINATOR" not in response
 
     def ask(self, question: str) -> str:
         """The responses of all versions; equal responses of neighbouring versions share a line."""
@@ -122,8 +122,8 @@ def _at(value: Any, path: str) -> Any:
     return value
 
 
-def _grouped(told: list[tuple[int, str]]) -> Iterator[str]:
-    for text, group in groupby(told, lambda each: each[1]):
+def _grouped(answers: list[tuple[int, str]]) -> Iterator[str]:
+    for text, group in groupby(answers, lambda each: each[1]):
         versions = [version for version, _ in group]
         span = str(versions[0]) if len(versions) == 1 else f"{versions[0]}-{versions[-1]}"
         yield f"{span}: {text}"
@@ -136,13 +136,13 @@ def _made(module: ModuleType, struct: str, values: dict[str, Any]) -> Any:
     """A struct of `module`, which has the fields of all versions."""
     kinds = {name: kind for name, kind, *_ in module.SCHEMA[struct]}
 
-    def one(kind: str, value: Any) -> Any:
+    def convert(kind: str, value: Any) -> Any:
         return _made(module, kind, value) if kind in module.SCHEMA else FROM_TEXT.get(kind, _same)(value)
 
     def whole(kind: str, value: Any) -> Any:
         if value is None or not kind.startswith("[]"):
-            return None if value is None else one(kind, value)
-        return [one(kind.removeprefix("[]"), each) for each in value]
+            return None if value is None else convert(kind, value)
+        return [convert(kind.removeprefix("[]"), each) for each in value]
 
     return getattr(module, struct)(**{name: whole(kinds[name], value) for name, value in values.items()})
 

@@ -39,8 +39,8 @@ class Reader:
         self, cluster: LogCluster, settings: Mapping[str, str], network: Callable[..., Network] = Network
     ) -> None:
         connection = Connection((cluster.nodes[0].address,), QUICK | dict(settings))
-        self.told: list[str] = []
-        self.network = network(connection, rng=random.Random(1), notice=self.told.append)
+        self.notices: list[str] = []
+        self.network = network(connection, rng=random.Random(1), notice=self.notices.append)
         self.network.start()
         self.network.keep_metadata_of(None)
         self.fetcher = Fetcher(self.network, FetchSettings.of(connection.settings))

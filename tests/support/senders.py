@@ -23,9 +23,9 @@ class Sender:
     ) -> None:
         self.failed: list[FailedRecords] = []
         self.delivered, self.marks = 0, list[MarkedRecords]()
-        self.told: list[str] = []
+        self.notices: list[str] = []
         connection = Connection(tuple(node.address for node in cluster.nodes[:1]), QUICK | settings)
-        self.network = network(connection, rng=random.Random(1), notice=self.told.append)
+        self.network = network(connection, rng=random.Random(1), notice=self.notices.append)
         try:
             self.network.start()
         except Failure:

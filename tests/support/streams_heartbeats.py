@@ -30,5 +30,5 @@ async def coordinating(level: int = 1, **topics: Any) -> DataPlane:
     return data_plane
 
 
-async def beat(made: DataPlane, member_id: str, epoch: int, version: int = 0, **fields: Any) -> Any:
-    return await made.ask(StreamsGroupHeartbeatRequest("g", member_id, epoch, **fields), version)
+async def beat(plane: DataPlane, member_id: str, epoch: int, version: int = 0, **fields: Any) -> Any:
+    return await plane.ask(StreamsGroupHeartbeatRequest("g", member_id, epoch, **fields), version)

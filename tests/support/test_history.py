@@ -161,7 +161,7 @@ def test_events_are_lines_of_json() -> None:
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_an_anomaly_is_told_from_what_looks_like_it(name: str, shows: Story, sound: Story) -> None:
+def test_an_anomaly_is_distinguished_from_what_looks_like_it(name: str, shows: Story, sound: Story) -> None:
     """The smallest history of each, and the nearest one that is sound."""
     assert name in shows.anomalies()
     assert sound.anomalies() == []

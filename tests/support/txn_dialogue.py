@@ -211,12 +211,12 @@ class TxnDialogue:
             self._ids.append(row.producer_id)
         return f"{self._ids.index(row.producer_id)}/{row.producer_epoch}"
 
-    def _producer(self, told: str) -> tuple[int, int]:
-        number, _, epoch = told.partition("/")
+    def _producer(self, response: str) -> tuple[int, int]:
+        number, _, epoch = response.partition("/")
         return self._ids[int(number)] if int(number) < len(self._ids) else 1 << 40, int(epoch)
 
-    def _place(self, told: str) -> tuple[str, int]:
-        topic, _, index = told.rpartition("-")
+    def _place(self, response: str) -> tuple[str, int]:
+        topic, _, index = response.rpartition("-")
         return self._prefix + topic, int(index)
 
 

@@ -58,9 +58,9 @@ class TxnHistory:
     positions: Mapping[str, int] = field(default_factory=dict)
 
 
-def check(told: TxnHistory) -> list[Anomaly]:
+def check(history: TxnHistory) -> list[Anomaly]:
     """All anomalies of a complete history."""
-    return [*_reads(told, [*told.reads, *told.final]), *_whole(told), *_once(told), *_stays(told)]
+    return [*_reads(history, [*history.reads, *history.final]), *_whole(history), *_once(history), *_stays(history)]
 
 
 def _parsed(value: str) -> tuple[str, int, str]:
@@ -68,18 +68,18 @@ def _parsed(value: str) -> tuple[str, int, str]:
     return source, int(index), attempt
 
 
-def _reads(told: TxnHistory, reads: Iterable[Read]) -> Iterator[Anomaly]:
+def _reads(history: TxnHistory, reads: Iterable[Read]) -> Iterator[Anomaly]:
     for read in reads:
-        attempt = told.attempts[_parsed(read.value)[2]]
+        attempt = history.attempts[_parsed(read.value)[2]]
         if attempt.outcome == "aborted" or attempt.commit_ns is None:
             yield Anomaly("aborted-read", read.place, f"{read.value} at {read.offset}", read.time_ns)
         elif 0 <= read.time_ns < attempt.commit_ns:
             yield Anomaly("precommitted-read", read.place, f"{read.value} at {read.offset}", read.time_ns)
 
 
-def _whole(told: TxnHistory) -> Iterator[Anomaly]:
-    final_values = {read.value for read in told.final}
-    for attempt in told.attempts.values():
+def _whole(history: TxnHistory) -> Iterator[Anomaly]:
+    final_values = {read.value for read in history.final}
+    for attempt in history.attempts.values():
         values = {attempt.value(index) for index in attempt.records}
         missing = values - final_values
         if missing and missing != values:
@@ -88,21 +88,21 @@ def _whole(told: TxnHistory) -> Iterator[Anomaly]:
             yield Anomaly("lost-write", attempt.source, f"{attempt.name} was committed, and is not there")
 
 
-def _once(told: TxnHistory) -> Iterator[Anomaly]:
-    copies = Counter(_parsed(read.value)[:2] for read in told.final)
+def _once(history: TxnHistory) -> Iterator[Anomaly]:
+    copies = Counter(_parsed(read.value)[:2] for read in history.final)
     for (source, index), count in sorted(copies.items()):
         if count > 1:
             yield Anomaly("duplicate", source, f"record {index} is there {count} times")
-        if index >= told.positions[source]:
-            yield Anomaly("unread-offset", source, f"record {index}, and {told.positions[source]} is committed")
-    for source, position in told.positions.items():
+        if index >= history.positions[source]:
+            yield Anomaly("unread-offset", source, f"record {index}, and {history.positions[source]} is committed")
+    for source, position in history.positions.items():
         lost = [index for index in range(position) if (source, index) not in copies]
         if lost:
             yield Anomaly("lost-write", source, f"records {lost[:10]} of {position}")
 
 
-def _stays(told: TxnHistory) -> Iterator[Anomaly]:
-    final_records = {(read.place, read.offset, read.value) for read in told.final}
-    for read in told.reads:
+def _stays(history: TxnHistory) -> Iterator[Anomaly]:
+    final_records = {(read.place, read.offset, read.value) for read in history.final}
+    for read in history.reads:
         if (read.place, read.offset, read.value) not in final_records:
             yield Anomaly("lost-read", read.place, f"{read.value} at {read.offset}", read.time_ns)

@@ -132,7 +132,7 @@ class World(
     def connected(self, connection: Connection) -> "World | CutOff":
         """The cluster as the brokers of this connection report it."""
         hosts = {host for host, _ in connection.bootstrap}
-        return CutOff(self) if hosts and hosts <= {f"host{one}" for one in self.cut_off} else self
+        return CutOff(self) if hosts and hosts <= {f"host{broker}" for broker in self.cut_off} else self
 
     def within(self, timeout_ms: int) -> "contextlib.nullcontext[None]":
         return contextlib.nullcontext()
@@ -210,11 +210,15 @@ class World(
                     settings[change.name] = change.value
         return {change: refused.get(change) for change in changes}
 
-    def _unable(self, one: ConfigResource) -> Refused | None:
-        if one.kind == "topic" and one.name not in self.topics:
-            return Refused(UNKNOWN_TOPIC, f"The topic '{one.name}' does not exist.")
-        if one.kind == "broker" and one.name and (int(one.name) in self.mute or int(one.name) not in self.brokers):
-            return Refused(NO_ANSWER, f"Broker {one.name} is not in the cluster, or not alive")
+    def _unable(self, resource: ConfigResource) -> Refused | None:
+        if resource.kind == "topic" and resource.name not in self.topics:
+            return Refused(UNKNOWN_TOPIC, f"The topic '{resource.name}' does not exist.")
+        if (
+            resource.kind == "broker"
+            and resource.name
+            and (int(resource.name) in self.mute or int(resource.name) not in self.brokers)
+        ):
+            return Refused(NO_ANSWER, f"Broker {resource.name} is not in the cluster, or not alive")
         return None
 
     def fail_over_quota(self) -> None:
@@ -372,7 +376,7 @@ class Script(
     def _line(self, line: str) -> str | None:
         word, *rest = shlex.split(line)
         if word == "kcli":
-            return told(rest, self.world, self._home) or "(nothing)"
+            return output_of(rest, self.world, self._home) or "(nothing)"
         getattr(self, f"_{word}")(*rest)
         return None
 
@@ -481,7 +485,7 @@ class CutOff:
         raise Refused(ErrorCode.REQUEST_TIMED_OUT)
 
 
-def told(args: Sequence[str], world: Any, home: Path) -> str:
+def output_of(args: Sequence[str], world: Any, home: Path) -> str:
     """Run one kcli command line on `world`; return its output with marks for standard error and the exit code."""
     out, err, code = run(args, world, home)
     lines = [out.rstrip("\n")] if out.strip("\n") else []

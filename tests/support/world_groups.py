@@ -95,20 +95,29 @@ class GroupsWorld:
         self, times: Mapping[TopicPartition, int], *, committed_only: bool = False
     ) -> Mapping[TopicPartition, LogPosition | Refused]:
         self._called("list_offsets")
-        found = {one: self._troubled(one) or self.logs.get(one, Log()).at(time) for one, time in times.items()}
-        for one, time in times.items() if committed_only else ():
-            open_at = [each.start for each in self.producers.get(one, ()) if each.start is not None]
+        found = {
+            partition: self._troubled(partition) or self.logs.get(partition, Log()).at(time)
+            for partition, time in times.items()
+        }
+        for partition, time in times.items() if committed_only else ():
+            open_at = [each.start for each in self.producers.get(partition, ()) if each.start is not None]
             if open_at and time == LATEST:
-                found[one] = LogPosition(min(open_at))
+                found[partition] = LogPosition(min(open_at))
         return found
 
     def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:
         self._called("delete_records")
-        return {one: self._troubled(one) or self._cut(one, before) for one, before in offsets.items()}
+        return {
+            partition: self._troubled(partition) or self._cut(partition, before)
+            for partition, before in offsets.items()
+        }
 
     def read_records(self, places: Collection[Place]) -> Mapping[Place, bytes | Refused]:
         self._called("read_records")
-        return {(one, at): self._troubled(one) or self.logs.get(one, Log()).read(at) for one, at in places}
+        return {
+            (partition, at): self._troubled(partition) or self.logs.get(partition, Log()).read(at)
+            for partition, at in places
+        }
 
     def list_groups(self, missing: dict[FailedItem, Refused] | None = None) -> tuple[GroupListing, ...]:
         self._called("list_groups")
@@ -166,12 +175,12 @@ class GroupsWorld:
     ) -> Mapping[TopicPartition, ReplicaData | Refused]:
         """Readers are always at the end of the log."""
         self._called("read_replicas")
-        return {one: ReplicaData(offset, b"") for one, offset in offsets.items()}
+        return {partition: ReplicaData(offset, b"") for partition, offset in offsets.items()}
 
     def remove_group_members(self, group: str, members: Collection[tuple[str, str | None]]) -> None:
         self._called("remove_group_members")
         removed_ids = {member for member, _ in members}
-        self.members[group] = [one for one in self.members[group] if one.id not in removed_ids]
+        self.members[group] = [member for member in self.members[group] if member.id not in removed_ids]
 
     def _missing(self, missing: dict[FailedItem, Refused] | None, kept_in: str) -> None:
         """The errors of partitions whose groups cannot be listed."""
@@ -193,19 +202,19 @@ class GroupsWorld:
         place = Broker(1, "host1", 9092)
         return Group(name, listed.type, listed.state, self.assignors.get(name, ""), members, place, epoch, epoch)
 
-    def _cut(self, one: TopicPartition, before: int) -> int | Refused:
-        log = self.logs.get(one, Log())
+    def _cut(self, partition: TopicPartition, before: int) -> int | Refused:
+        log = self.logs.get(partition, Log())
         if before > log.end:
             return Refused(OUT_OF_RANGE)
         start = max(log.start, log.end if before < 0 else before)
-        self.logs[one] = log._replace(start=start)
+        self.logs[partition] = log._replace(start=start)
         return start
 
-    def _troubled(self, one: TopicPartition) -> Refused | None:
-        rows = self.topics[one[0]].partitions if one[0] in self.topics else ()
-        if one[1] >= len(rows):
+    def _troubled(self, partition: TopicPartition) -> Refused | None:
+        rows = self.topics[partition[0]].partitions if partition[0] in self.topics else ()
+        if partition[1] >= len(rows):
             return Refused(UNKNOWN_TOPIC)
-        return Refused(LEADER_NOT_AVAILABLE) if rows[one[1]].leader is None else None
+        return Refused(LEADER_NOT_AVAILABLE) if rows[partition[1]].leader is None else None
 
 
 class GroupsScript:
@@ -224,8 +233,8 @@ class GroupsScript:
         topics = [] if assigned == "-" else [text.split(":") for text in assigned.split(";")]
         rows = tuple((topic, int(index)) for topic, indexes in topics for index in indexes.split(","))
         modern = self.world.groups[group].type == CONSUMER_TYPE
-        told = (EPOCH, rows, True) if modern else (None, (), None)
-        member = GroupMember(name, instance, f"app-{name}", "/127.0.0.1", rows, *told)
+        details = (EPOCH, rows, True) if modern else (None, (), None)
+        member = GroupMember(name, instance, f"app-{name}", "/127.0.0.1", rows, *details)
         self.world.members.setdefault(group, []).append(member)
 
     def _away(self, name: str) -> None:

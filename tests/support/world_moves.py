@@ -49,29 +49,34 @@ class Moving:
     ) -> Mapping[tuple[str, int], Refused | None]:
         self._called("elect_leaders")
         everything = [(name, index) for name, topic in self.topics.items() for index in range(len(topic.partitions))]
-        answers = {one: self._elected(kind, *one) for one in (everything if partitions is None else partitions)}
-        return {one: no for one, no in answers.items() if partitions or no is None or no.code != NOT_NEEDED}
+        answers = {
+            partition: self._elected(kind, *partition)
+            for partition in (everything if partitions is None else partitions)
+        }
+        return {partition: no for partition, no in answers.items() if partitions or no is None or no.code != NOT_NEEDED}
 
     def _elected(self, kind: str, name: str, index: int) -> Refused | None:
         topic = self.topics.get(name)
         if topic is None or index >= len(topic.partitions):
             return Refused(UNKNOWN_TOPIC, f"No such {'topic' if topic is None else 'partition'} as {name}")
         rows = list(topic.partitions)
-        one, preferred = rows[index], rows[index].replicas[0]
-        if one.leader == preferred if kind == "PREFERRED" else one.leader is not None:
+        partition, preferred = rows[index], rows[index].replicas[0]
+        if partition.leader == preferred if kind == "PREFERRED" else partition.leader is not None:
             return Refused(NOT_NEEDED)
         able = [
-            replica for replica in one.replicas if replica in self.brokers and (kind == "UNCLEAN" or replica in one.isr)
+            replica
+            for replica in partition.replicas
+            if replica in self.brokers and (kind == "UNCLEAN" or replica in partition.isr)
         ]
         if not able or (kind == "PREFERRED" and able[0] != preferred):
             return Refused(PREFERRED_NOT_AVAILABLE if kind == "PREFERRED" else ELIGIBLE_NOT_AVAILABLE)
-        rows[index] = one._replace(leader=able[0], isr=one.isr or (able[0],))
+        rows[index] = partition._replace(leader=able[0], isr=partition.isr or (able[0],))
         self.topics[name] = topic._replace(partitions=tuple(rows))
         return None
 
     def list_partition_reassignments(self) -> tuple[Reassignment, ...]:
         self._called("list_partition_reassignments")
-        told = tuple(move for _, move in sorted(self.moves.items()))
+        moves = tuple(move for _, move in sorted(self.moves.items()))
         if self.lasts is not None:
             self.lasts -= 1
             if self.lasts == 0:
@@ -90,7 +95,7 @@ class Moving:
         for key in [*self.moves]:
             if self.steps is not None and self._times[key] >= self.steps:
                 self.finish(key)
-        return told
+        return moves
 
     def later(self, looks: int, happens: Callable[[], None]) -> None:
         """Schedule an event for one of the next requests of the state."""

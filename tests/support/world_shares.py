@@ -45,7 +45,9 @@ class SharesWorld:
         if self.members.get(group):
             raise Refused(NON_EMPTY)
         self.groups.setdefault(group, GroupListing(group, SHARE_TYPE, "share", EMPTY))
-        self.begins.setdefault(group, {}).update({one: ShareStart(at, 0, None) for one, at in offsets.items()})
+        self.begins.setdefault(group, {}).update(
+            {partition: ShareStart(at, 0, None) for partition, at in offsets.items()}
+        )
         return dict.fromkeys(offsets)
 
     def delete_share_group_offsets(self, group: str, topics: Collection[str]) -> Mapping[str, Refused | None]:
@@ -54,7 +56,7 @@ class SharesWorld:
         if refused:
             raise refused
         kept = self.begins.get(group, {})
-        self.begins[group] = {one: start for one, start in kept.items() if one[0] not in topics}
+        self.begins[group] = {partition: start for partition, start in kept.items() if partition[0] not in topics}
         return {name: None if name in self.topics else Refused(UNKNOWN_TOPIC) for name in topics}
 
     def delete_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:

@@ -109,7 +109,9 @@ class StreamsScript:
             (part, tuple(map(int, indexes.split(","))))
             for part, indexes in (text.split(":") for text in tasks.split(";"))
         )
-        told = StreamsTasks(rows)
-        member = StreamsMember(name, f"process-{name}", f"app-{name}", "/127.0.0.1", EPOCH, False, told, told)
+        current_tasks = StreamsTasks(rows)
+        member = StreamsMember(
+            name, f"process-{name}", f"app-{name}", "/127.0.0.1", EPOCH, False, current_tasks, current_tasks
+        )
         self.world.threads.setdefault(group, []).append(member)
         self.world.members.setdefault(group, []).append(GroupMember(name, None, member.client_id, member.host, ()))

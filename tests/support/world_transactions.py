@@ -29,7 +29,7 @@ class TransactionsWorld:
     def _called(self, method: str) -> None:
         raise NotImplementedError
 
-    def _troubled(self, one: TopicPartition) -> Refused | None:
+    def _troubled(self, partition: TopicPartition) -> Refused | None:
         raise NotImplementedError
 
     def _missing(self, missing: dict[FailedItem, Refused] | None, kept_in: str) -> None:
@@ -86,7 +86,7 @@ class TransactionsScript:
 
     def _txn(self, name: str, state: str, producer: str, start: str, named: str = "") -> None:
         rows = tuple(
-            (topic, int(index)) for topic, _, index in (one.rpartition("-") for one in named.split(",") if one)
+            (topic, int(index)) for topic, _, index in (name.rpartition("-") for name in named.split(",") if name)
         )
         started = None if start == "-" else int(start)
         self.world.transactions[name] = Transaction(name, 1, int(producer), 0, state, TIMEOUT_MS, started, rows)
@@ -94,5 +94,5 @@ class TransactionsScript:
     def _producer(self, topic: str, index: str, *numbers: str) -> None:
         producer, epoch, coordinator, last_ms = map(int, numbers[:4])
         start = None if numbers[4] == "-" else int(numbers[4])
-        one = ActiveProducer(producer, epoch, coordinator, 3, last_ms, start)
-        self.world.producers.setdefault((topic, int(index)), []).append(one)
+        active = ActiveProducer(producer, epoch, coordinator, 3, last_ms, start)
+        self.world.producers.setdefault((topic, int(index)), []).append(active)

@@ -97,8 +97,10 @@ def test_a_list_of_topics_loads_little() -> None:
     with ScriptedBroker({"Metadata": MetadataResponse()}) as broker:
         host, port = broker.address
         line = ["topics", "--list", "--bootstrap-server", f"{host}:{port}"]
-        told = subprocess.run([sys.executable, "-c", code, *line], cwd=ROOT, capture_output=True, text=True, check=True)
-    loaded = set(told.stderr.split())
+        result = subprocess.run(
+            [sys.executable, "-c", code, *line], cwd=ROOT, capture_output=True, text=True, check=True
+        )
+    loaded = set(result.stderr.split())
     assert "kcli.client.admin.topics" in loaded
     assert not loaded & {
         "kcli.client.admin.groups",
@@ -151,7 +153,7 @@ def test_a_bug_is_one_line_without_debug() -> None:
         subprocess.run([sys.executable, "-c", code, *args], cwd=ROOT, capture_output=True, text=True)
         for args in (["topics"], ["topics", "--debug"])
     ]
-    assert [one.returncode for one in results] == [1, 1]
+    assert [result.returncode for result in results] == [1, 1]
     assert results[0].stderr.splitlines() == [
         "kcli failed unexpectedly: TypeError: 'NoneType' object is not callable",
         "Run it with --debug to see where.",
@@ -160,14 +162,14 @@ def test_a_bug_is_one_line_without_debug() -> None:
 
 
 @pytest.mark.parametrize(
-    ("trouble", "told"),
+    ("trouble", "message"),
     [("int('9' * 5000)", "A number with more than 4300 digits is too large"), ("bytes(1 << 62)", "not enough memory")],
 )
-def test_too_large_numbers_are_errors_and_not_bugs(trouble: str, told: str) -> None:
+def test_too_large_numbers_are_errors_and_not_bugs(trouble: str, message: str) -> None:
     code = f"import kcli.cli, kcli.__main__ as program; kcli.cli._invoke = lambda *_: {trouble}; program.main()"
     ended = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True)
     assert ended.returncode == 1
-    assert told in ended.stderr
+    assert message in ended.stderr
     assert "unexpectedly" not in ended.stderr
 
 
@@ -263,7 +265,7 @@ def shell(line: str, folder: Path, **environment: str) -> "subprocess.CompletedP
 
 
 @pytest.mark.parametrize(
-    ("line", "code", "told"),
+    ("line", "code", "message"),
     [
         ("kcli context set a --bootstrap-server a:1 >&-", 0, ""),
         ("kcli context set a --bootstrap-server a:1 2>&- >/dev/null", 0, ""),
@@ -279,9 +281,9 @@ def shell(line: str, folder: Path, **environment: str) -> "subprocess.CompletedP
         ),
     ],
 )
-def test_closed_or_full_streams_do_not_change_the_exit_code(tmp_path: Path, line: str, code: int, told: str) -> None:
+def test_closed_or_full_streams_do_not_change_the_exit_code(tmp_path: Path, line: str, code: int, message: str) -> None:
     result = shell(line, tmp_path)
-    assert (result.returncode, result.stderr) == (code, told)
+    assert (result.returncode, result.stderr) == (code, message)
 
 
 def test_connections_never_reuse_the_descriptor_of_a_closed_stream(tmp_path: Path) -> None:

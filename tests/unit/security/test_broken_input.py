@@ -29,10 +29,10 @@ JSON = st.recursive(
 def damaged(draw: Any, data: bytes) -> bytes:
     """Some bytes that are others, and perhaps an early end."""
     changes = draw(st.lists(st.tuples(st.integers(0, len(data) - 1), st.integers(0, 255)), max_size=4))
-    made = bytearray(data)
+    changed = bytearray(data)
     for at, byte in changes:
-        made[at] = byte
-    return bytes(made[: draw(st.just(len(made)) | st.integers(0, len(made)))])
+        changed[at] = byte
+    return bytes(changed[: draw(st.just(len(changed)) | st.integers(0, len(changed)))])
 
 
 @quick

@@ -27,8 +27,8 @@ BY_CLIENT = {"clientId": CLIENT, "clientSecret": SECRET}
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[AuthorizationServer]:
-    with authorization_server() as made:
-        yield made
+    with authorization_server() as running:
+        yield running
 
 
 def settings(url: str, **more: str) -> dict[str, str]:
@@ -43,10 +43,10 @@ def claims(token: str) -> dict[str, object]:
 def test_an_unsigned_token_has_the_claims_of_the_jaas_entry() -> None:
     options = {"unsecuredLoginStringClaim_sub": "ann", "unsecuredLoginListClaim_scope": "|a|b",
                "unsecuredLoginNumberClaim_level": "3", "unsecuredLoginLifetimeSeconds": "60"}  # fmt: skip
-    told = claims(TokenCache().get({}, options))
-    assert (told["sub"], told["scope"], told["level"]) == ("ann", ["a", "b"], 3)
-    assert told["exp"] == pytest.approx(float(str(told["iat"])) + 60)
-    assert round(float(str(told["iat"])), 3) == told["iat"]  # brokers know whole milliseconds
+    token_claims = claims(TokenCache().get({}, options))
+    assert (token_claims["sub"], token_claims["scope"], token_claims["level"]) == ("ann", ["a", "b"], 3)
+    assert token_claims["exp"] == pytest.approx(float(str(token_claims["iat"])) + 60)
+    assert round(float(str(token_claims["iat"])), 3) == token_claims["iat"]  # brokers know whole milliseconds
 
 
 @pytest.mark.parametrize(
@@ -131,9 +131,9 @@ def test_an_assertion_gets_a_token_with_its_scope(
     retriever = "org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever"
     given = {"sasl.oauthbearer.jwt.retriever.class": retriever, "sasl.oauthbearer.scope": "kafka"}
     assert TokenCache().get(settings(server.url) | signing[1] | given, {})
-    form, told = shown(server, "assertion", signing[0])
+    form, token_claims = shown(server, "assertion", signing[0])
     assert form == {"grant_type": "urn:ietf:params:oauth:grant-type:jwt-bearer", "scope": "kafka"}
-    assert told["sub"] == "service"
+    assert token_claims["sub"] == "service"
 
 
 def test_an_assertion_can_replace_a_secret(
@@ -145,13 +145,18 @@ def test_an_assertion_can_replace_a_secret(
     given = {f"{ASSERTION}template.file": str(template), "sasl.oauthbearer.client.credentials.client.id": "kcli"}
     assert TokenCache().get(settings(server.url) | signing[1] | given, {})
     header = jwt.get_unverified_header(server.asked[-1]["client_assertion"])
-    form, told = shown(server, "client_assertion", signing[0])
+    form, token_claims = shown(server, "client_assertion", signing[0])
     assert form == {
         "grant_type": "client_credentials",
         "client_id": "kcli",
         "client_assertion_type": "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
     }
-    assert (header["kid"], told["sub"], told["iss"], told["x"]) == ("7", "other", "service", True)
+    assert (header["kid"], token_claims["sub"], token_claims["iss"], token_claims["x"]) == (
+        "7",
+        "other",
+        "service",
+        True,
+    )
 
 
 @pytest.mark.parametrize(

@@ -71,18 +71,18 @@ async def test_unknown_users_get_the_same_error_as_wrong_passwords(mechanism: st
     world = World()
     await world.start()
     await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [credential("ann", "secret", "SCRAM-SHA-256")]))
-    loop, told = asyncio.get_running_loop(), []
+    loop, failures = asyncio.get_running_loop(), []
     world.network.delay_range = (0.0, 0.0)
     for user in ("ann", "nobody"):
         connection = await world.connect()
         began = loop.time()
         answer = await world.log_in(user, "wrong", mechanism, connection)
-        told.append((answer.error_code, answer.error_message, round(loop.time() - began, 6)))
+        failures.append((answer.error_code, answer.error_message, round(loop.time() - began, 6)))
         await asyncio.sleep(1)
         assert connection.lost
-    assert told[0] == told[1]
-    assert told[0][0] == ErrorCode.SASL_AUTHENTICATION_FAILED
-    assert told[0][2] >= 0.1, "connection.failed.authentication.delay.ms"
+    assert failures[0] == failures[1]
+    assert failures[0][0] == ErrorCode.SASL_AUTHENTICATION_FAILED
+    assert failures[0][2] >= 0.1, "connection.failed.authentication.delay.ms"
     await world.node.stop()
 
 
@@ -132,8 +132,8 @@ def test_a_huge_frame_before_a_log_in_is_not_read(caplog: pytest.LogCaptureFixtu
         await world.node.stop()
 
     simulate(main())
-    told = "closed the connection of client: a frame of 600018 bytes, but the largest allowed has 524288"
-    assert caplog.messages.count(told) == 3, "a line for each"
+    message = "closed the connection of client: a frame of 600018 bytes, but the largest allowed has 524288"
+    assert caplog.messages.count(message) == 3, "a line for each"
 
 
 async def test_an_incomplete_log_in_times_out() -> None:

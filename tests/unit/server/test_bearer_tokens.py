@@ -46,7 +46,7 @@ async def test_a_log_in_by_token_expires_with_the_token() -> None:
     await world.start()
     now_s = world.clock.timestamp_ms() / 1000
     for lasts_s, holds_ms in ((60, 60_000), (3600, 600_000)):
-        token = made({"sub": "ann", "iat": now_s, "exp": now_s + lasts_s})
+        token = signed_token({"sub": "ann", "iat": now_s, "exp": now_s + lasts_s})
         (answer,) = await log_in(world, token)
         assert answer.error_code == ErrorCode.NONE
         assert answer.session_lifetime_ms == pytest.approx(holds_ms, abs=100)
@@ -56,7 +56,7 @@ async def test_a_log_in_by_token_expires_with_the_token() -> None:
 async def test_a_refused_client_gets_the_reason_and_then_the_error() -> None:
     world = OneNode(properties=PROPERTIES)
     await world.start()
-    first, last = await log_in(world, made({"sub": "ann", "exp": 1}))
+    first, last = await log_in(world, signed_token({"sub": "ann", "exp": 1}))
     assert (first.error_code, json.loads(first.auth_bytes)) == (ErrorCode.NONE, {"status": "invalid_token"})
     assert (last.error_code, last.error_message) == (
         ErrorCode.SASL_AUTHENTICATION_FAILED,
@@ -65,7 +65,7 @@ async def test_a_refused_client_gets_the_reason_and_then_the_error() -> None:
     await world.node.stop()
 
 
-def made(claims: Mapping[str, object]) -> str:
+def signed_token(claims: Mapping[str, object]) -> str:
     return jwt.encode(dict(claims), None, "none")
 
 

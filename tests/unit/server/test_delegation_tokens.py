@@ -58,18 +58,18 @@ async def test_a_token_makes_its_holder_the_owner_until_it_expires() -> None:
     world = World()
     await world.start()
     ann, _ = await world.by("ann", "a")
-    made = await ann.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], -1))
-    assert (made.error_code, made.principal_name, made.token_requester_principal_name) == (0, "ann", "ann")
-    assert made.max_timestamp_ms - made.issue_timestamp_ms == 5 * HOUR_MS
-    password = base64.b64encode(made.hmac).decode()
-    holder, answer = await world.by(made.token_id, password, token=True)
+    token = await ann.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], -1))
+    assert (token.error_code, token.principal_name, token.token_requester_principal_name) == (0, "ann", "ann")
+    assert token.max_timestamp_ms - token.issue_timestamp_ms == 5 * HOUR_MS
+    password = base64.b64encode(token.hmac).decode()
+    holder, answer = await world.by(token.token_id, password, token=True)
     assert answer.error_code == ErrorCode.NONE
     assert 0 < answer.session_lifetime_ms <= 2 * HOUR_MS
     refused = await holder.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], -1))
     assert refused.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
-    gone = await ann.send(EXPIRE, 2, ExpireDelegationTokenRequest(made.hmac, -1))
+    gone = await ann.send(EXPIRE, 2, ExpireDelegationTokenRequest(token.hmac, -1))
     assert gone.error_code == ErrorCode.NONE
-    _, answer = await world.by(made.token_id, password, token=True)
+    _, answer = await world.by(token.token_id, password, token=True)
     assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
     await world.node.stop()
 
@@ -79,11 +79,11 @@ async def test_only_owners_and_renewers_change_a_token() -> None:
     await world.start()
     people = {name: (await world.by(name, name[0]))[0] for name in ("ann", "bob", "eve")}
     request = CreateDelegationTokenRequest(None, None, [CreatableRenewers("User", "bob")], 3 * HOUR_MS)
-    made = await people["ann"].send(CREATE, 3, request)
-    again = await people["bob"].send(RENEW, 2, RenewDelegationTokenRequest(made.hmac, HOUR_MS))
+    token = await people["ann"].send(CREATE, 3, request)
+    again = await people["bob"].send(RENEW, 2, RenewDelegationTokenRequest(token.hmac, HOUR_MS))
     assert again.error_code == ErrorCode.NONE
-    assert again.expiry_timestamp_ms < made.expiry_timestamp_ms
-    mine = await people["eve"].send(RENEW, 2, RenewDelegationTokenRequest(made.hmac, HOUR_MS))
+    assert again.expiry_timestamp_ms < token.expiry_timestamp_ms
+    mine = await people["eve"].send(RENEW, 2, RenewDelegationTokenRequest(token.hmac, HOUR_MS))
     assert mine.error_code == ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH
     none = await people["ann"].send(RENEW, 2, RenewDelegationTokenRequest(b"x", HOUR_MS))
     assert none.error_code == ErrorCode.DELEGATION_TOKEN_NOT_FOUND
@@ -96,7 +96,7 @@ async def test_tokens_are_described_by_owner_and_go_when_they_are_over() -> None
     world = World()
     await world.start()
     ann, _ = await world.by("ann", "a")
-    made = await ann.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], 60_000))
+    created = await ann.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], 60_000))
 
     async def ids(owners: list[str] | None) -> list[str]:
         named = None if owners is None else [DescribeDelegationTokenOwner("User", name) for name in owners]
@@ -104,7 +104,7 @@ async def test_tokens_are_described_by_owner_and_go_when_they_are_over() -> None
         answer = await there.send(DESCRIBE, 3, DescribeDelegationTokenRequest(named))
         return [token.token_id for token in answer.tokens]
 
-    assert await ids(None) == await ids(["ann"]) == [made.token_id]
+    assert await ids(None) == await ids(["ann"]) == [created.token_id]
     assert await ids([]) == await ids(["eve"]) == []
     await asyncio.sleep(2 * CHECK_MS / 1000)
     assert await ids(None) == []

@@ -300,7 +300,7 @@ def test_versions_are_advertised_as_the_table_has_them() -> None:
     assert advertised(BROKER)[22] == (0, 5), "version 6 is unstable in Kafka 4.3"
 
 
-def test_old_versions_of_produce_are_told_and_not_served() -> None:
+def test_old_versions_of_produce_are_advertised_and_not_served() -> None:
     """KAFKA-18659: librdkafka writes uncompressed batches to a broker without these versions."""
     assert advertised(BROKER)[0] == (0, 13)
     assert [route(BROKER, 0, version) is None for version in range(4)] == [True, True, True, False]

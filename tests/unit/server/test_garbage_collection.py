@@ -26,20 +26,20 @@ def looked_at(thing: object) -> bool:
 
 @pytest.mark.usefixtures("settled")
 def test_objects_are_examined_only_once() -> None:
-    made = [[]]
-    assert looked_at(made)
+    garbage = [[]]
+    assert looked_at(garbage)
     gc.collect()
-    assert not looked_at(made)
+    assert not looked_at(garbage)
 
 
 @pytest.mark.usefixtures("settled")
 def test_everything_is_examined_when_memory_has_doubled(monkeypatch: pytest.MonkeyPatch) -> None:
-    made = [[]]
+    garbage = [[]]
     gc.collect()
     monkeypatch.setattr(garbage_collection.sys, "getallocatedblocks", lambda: 2 * garbage_collection.MANY_BLOCKS)
     gc.collect()
-    assert looked_at(made)
+    assert looked_at(garbage)
     gc.collect()
-    assert not looked_at(made)
+    assert not looked_at(garbage)
     gc.collect()
-    assert not looked_at(made)
+    assert not looked_at(garbage)

@@ -69,7 +69,7 @@ async def test_a_topic_whose_folder_another_topic_has_is_refused_on_a_mac(
     await world.node.stop()
 
 
-async def test_the_port_that_a_node_took_for_monitors_is_told_among_its_settings() -> None:
+async def test_the_port_that_a_node_took_for_monitors_is_listed_among_its_settings() -> None:
     world = OneNode(properties="metrics.listener=node:0\n")
     node = await world.start()
     assert node.metrics is not None

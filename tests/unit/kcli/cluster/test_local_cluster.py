@@ -127,8 +127,8 @@ def test_paths_outside_the_cluster_folder_do_not_change(
 ) -> None:
     for path in ("large/data", "large/node-0/data", "x/node-0/data"):
         os.makedirs(tmp_path / path)
-    told = elsewhere.format(tmp_path)
-    assert start(node_folder(LocalCluster(str(tmp_path / "a")), told), monkeypatch) == told
+    message = elsewhere.format(tmp_path)
+    assert start(node_folder(LocalCluster(str(tmp_path / "a")), message), monkeypatch) == message
 
 
 def test_a_copy_of_a_running_node_has_no_process(tmp_path: Path) -> None:

@@ -12,8 +12,8 @@ from tests.support.log_broker import LogCluster
 
 @pytest.fixture
 def cluster() -> Iterator[LogCluster]:
-    with LogCluster({"t": 1, "two": 2}, nodes=2) as made:
-        yield made
+    with LogCluster({"t": 1, "two": 2}, nodes=2) as running:
+        yield running
 
 
 @pytest.fixture

@@ -66,16 +66,16 @@ def test_internal_topics_are_read_on_request(kcli: Kcli) -> None:
 
 
 @pytest.mark.parametrize(
-    ("setting", "told"),
+    ("setting", "message"),
     [
         ("group.id=mine", "The setting 'group.id' is ignored: --group decides"),
         ("group.protocol=consumer", "Ignored, since without --group there is no group: group.protocol"),
     ],
 )
-def test_ignored_settings_are_reported(kcli: Kcli, setting: str, told: str) -> None:
+def test_ignored_settings_are_reported(kcli: Kcli, setting: str, message: str) -> None:
     fill(kcli.cluster, *numbers(10))
     _, err, code = perf(kcli, f"--topic t --num-records 10 --command-property {setting}")
-    assert (err, code) == (f"{told}\n", 0)
+    assert (err, code) == (f"{message}\n", 0)
 
 
 def test_a_damaged_batch_stops_the_run(kcli: Kcli) -> None:
@@ -93,10 +93,10 @@ def test_the_run_times_out_if_the_brokers_disappear(kcli: Kcli) -> None:
     line = "consumer-perf-test --topic t --num-records 100 --timeout 5000 --hide-header --show-detailed-stats"
     with kcli.running(f"{line} --reporting-interval 1") as process:
         assert process.stdout
-        told = process.stdout.readline().split(b", ")
+        fields = process.stdout.readline().split(b", ")
         kcli.cluster.__exit__(None, None, None)
         out, _ = process.communicate(timeout=SECONDS)
-    assert told[4:5] == [b"10"], (told, out)
+    assert fields[4:5] == [b"10"], (fields, out)
     assert out.startswith(b"WARNING: Exiting before consuming the expected number of records")
     assert process.returncode == 1
 

@@ -56,7 +56,7 @@ def test_groups_with_close_offsets_share_the_records_that_are_read(tmp_path: Pat
     script(f"broker 1\ntopic t 1:1:1\nlog t 0 0 1000 1700000001000 5\nnow 1700000100000\n{groups}")
     out, _, _ = run(["lag", "--interval", "0", "--output", "json"], script.world, tmp_path)
     assert script.world.asked.count("read_records") <= 10
-    assert {one["group"]: one["lagSeconds"] for one in json.loads(out)["groups"]} == {
+    assert {row["group"]: row["lagSeconds"] for row in json.loads(out)["groups"]} == {
         f"g{at}": (99_000 - 5 * at) / 1000 for at in range(1000)
     }
 
@@ -67,7 +67,7 @@ def test_groups_with_distant_offsets_share_requests(tmp_path: Path) -> None:
     script(f"broker 1\ntopic t 1:1:1\nlog t 0 0 1000000 1700000001000 5\nnow 1700006000000\n{groups}")
     out, _, _ = run(["lag", "--interval", "0", "--output", "json"], script.world, tmp_path)
     assert script.world.asked.count("read_records") <= 6
-    assert {one["group"]: one["lagSeconds"] for one in json.loads(out)["groups"]} == {
+    assert {row["group"]: row["lagSeconds"] for row in json.loads(out)["groups"]} == {
         f"g{at}": (5_998_965 - 5000 * at) / 1000 for at in range(1000)
     }
 
@@ -116,15 +116,15 @@ def test_messages_of_old_formats_are_supported(world: World, monkeypatch: pytest
     assert not failed
 
 
-@pytest.mark.parametrize(("limit", "told"), [("", ""), (" --max-lag-seconds 9", "app at t-0: the age of its oldes")])
+@pytest.mark.parametrize(("limit", "message"), [("", ""), (" --max-lag-seconds 9", "app at t-0: the age of its oldes")])
 def test_without_read_access_the_lag_is_in_offsets_only(
-    limit: str, told: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    limit: str, message: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(world, "read_records", lambda places: dict.fromkeys(places, Refused(29)))
     out, err, code = run(f"lag --interval 0 --output json{limit}".split(), world, tmp_path)
     (row,) = json.loads(out)["groups"][0]["partitions"]
     assert (row["lag"], row["lagIsExact"], row["lagSeconds"]) == (4, False, None)
-    assert (err[: len(told)], code) == (told, int(bool(told)))
+    assert (err[: len(message)], code) == (message, int(bool(message)))
 
 
 def test_an_unreadable_partition_is_reported_and_the_others_are_shown(

@@ -80,10 +80,10 @@ def test_the_damaged_replica_is_reported(folder: Path, capfdbinary: pytest.Captu
     path.write_bytes(data)
     code, out, _ = kcli(capfdbinary, "log", "diff", "orders-0", "replica/orders-0")
     assert code == 2
-    same, parting, one, other = out.splitlines()
+    same, parting, intact, other = out.splitlines()
     assert same == "The same bytes from offset 0 to 14."
     assert parting.startswith("They differ at offset 15, in ")
-    assert "damaged" not in one
+    assert "damaged" not in intact
     assert other.endswith("(damaged: the CRC of the batch does not match its bytes)")
 
 

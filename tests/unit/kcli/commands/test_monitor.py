@@ -52,7 +52,7 @@ def test_names_give_a_terminal_no_orders(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("line", "told"),
+    ("line", "message"),
     [
         ("--host 0.0.0.0", "Other machines can connect to 0.0.0.0: that requires a password and TLS"),
         ("--host 0.0.0.0 --password-file hash", "Other machines can connect to 0.0.0.0: "),
@@ -67,11 +67,11 @@ def test_names_give_a_terminal_no_orders(tmp_path: Path) -> None:
         ("--interval nan", "Cannot parse argument 'nan' of option interval"),
     ],
 )
-def test_a_page_that_would_not_be_safe_is_not_served(tmp_path: Path, line: str, told: str) -> None:
+def test_a_page_that_would_not_be_safe_is_not_served(tmp_path: Path, line: str, message: str) -> None:
     (tmp_path / "notes").write_text("sesame")
     (tmp_path / "viewers").write_text("viewer:scrypt-15-8-1:00:00\r\n", encoding="utf-16")
     out, err, code = run(["monitor", *line.split()], World(), tmp_path)
-    assert err.startswith(told)
+    assert err.startswith(message)
     assert (out, code) == ("", 1)
 
 

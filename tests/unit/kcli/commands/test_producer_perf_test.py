@@ -104,11 +104,11 @@ def test_a_missing_topic_is_reported_if_brokers_create_none(kcli: Kcli) -> None:
 
 def test_without_a_topic_one_is_created(kcli: Kcli) -> None:
     delete = f"kcli topics --delete --topic perf-test --bootstrap-server {kcli.cluster.bootstrap}"
-    made = f"Creating topic perf-test. Delete it with: {delete}"
-    for told in ([made], []):
+    notice = f"Creating topic perf-test. Delete it with: {delete}"
+    for notices in ([notice], []):
         out, err, code = kcli("producer-perf-test --num-records 5")
         assert LINE.match(out.decode())[1] == "5"  # type: ignore[index]
-        assert (err.splitlines(), code) == (told, 0)
+        assert (err.splitlines(), code) == (notices, 0)
     assert len(kcli.cluster.values("perf-test")) == 10
 
 
@@ -137,9 +137,9 @@ def test_topics_keys_headers_and_sizes_can_be_set(kcli: Kcli) -> None:
     line = "producer-perf-test --topic t,two --num-records 400 --record-size 5 --record-size-max 9 --keys 4 --headers 2"
     _, err, code = kcli(line)
     assert (err, code) == ("", 0)
-    one, two = ([value or b"" for value in kcli.cluster.values(name)] for name in ("t", "two"))
-    assert len(one) + len(two) == 400
-    assert {len(value) for value in one + two} == {5, 6, 7, 8, 9}
+    first, second = ([value or b"" for value in kcli.cluster.values(name)] for name in ("t", "two"))
+    assert len(first) + len(second) == 400
+    assert {len(value) for value in first + second} == {5, 6, 7, 8, 9}
 
 
 def test_keys_and_seed_are_in_the_json(kcli: Kcli) -> None:

@@ -95,10 +95,10 @@ def test_json_matches_its_schema(line: str, tmp_path: Path) -> None:
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 
 
-@pytest.mark.parametrize(("line", "told"), [("install ", "it is empty"), ("uninstall absent", "No such file")])
-def test_a_path_that_is_not_a_directory_is_an_error(line: str, told: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("line", "message"), [("install ", "it is empty"), ("uninstall absent", "No such file")])
+def test_a_path_that_is_not_a_directory_is_an_error(line: str, message: str, tmp_path: Path) -> None:
     _, err, code = run(["tools", *line.split(" ")], None, tmp_path)
-    assert told in err
+    assert message in err
     assert code == 1
 
 

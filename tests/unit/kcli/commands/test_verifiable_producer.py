@@ -18,20 +18,20 @@ def produce(kcli: Kcli, options: str) -> tuple[list[dict[str, Any]], str, int]:
 
 def test_each_record_is_printed_with_its_offset(kcli: Kcli) -> None:
     kcli.cluster.troubles += [LOSE, MOVE]
-    told, _, code = produce(kcli, "--max-messages 500 --value-prefix 7 --command-config /dev/null")
+    events, _, code = produce(kcli, "--max-messages 500 --value-prefix 7 --command-config /dev/null")
     assert code == 1, "Kafka's tool has no retries either"
-    sent = [row for row in told if row["name"] == "producer_send_success"]
-    assert told[-1]["acked"] == len(sent) < told[-1]["sent"] == 500
+    sent = [row for row in events if row["name"] == "producer_send_success"]
+    assert events[-1]["acked"] == len(sent) < events[-1]["sent"] == 500
     stored = kcli.cluster.logs["t", 0].values()
     assert all(stored[row["offset"]] == row["value"].encode() for row in sent)
 
 
 def test_a_rejected_record_is_printed_with_its_java_exception(kcli: Kcli) -> None:
     kcli.cluster.troubles.append(INVALID_RECORD)
-    told, _, code = produce(kcli, "--max-messages 1 --repeating-keys 3")
-    for row in told:
+    events, _, code = produce(kcli, "--max-messages 1 --repeating-keys 3")
+    for row in events:
         del row["timestamp"]
-    assert told[1] == {
+    assert events[1] == {
         "name": "producer_send_error",
         "topic": "t",
         "key": "0",
@@ -39,7 +39,7 @@ def test_a_rejected_record_is_printed_with_its_java_exception(kcli: Kcli) -> Non
         "exception": "class org.apache.kafka.common.InvalidRecordException",
         "message": "This record has failed the validation on broker and hence will be rejected.",
     }
-    assert (told[-1]["sent"], told[-1]["acked"], code) == (1, 0, 1)
+    assert (events[-1]["sent"], events[-1]["acked"], code) == (1, 0, 1)
 
 
 def test_a_signal_ends_the_run_cleanly(kcli: Kcli) -> None:

@@ -69,7 +69,7 @@ def test_yaml_that_means_something_else_is_refused(
     assert refused.value.message.startswith(complaint)
 
 
-def test_a_file_that_is_not_there_is_told() -> None:
+def test_a_file_that_is_not_there_is_reported() -> None:
     with pytest.raises(Setup, match=r"Unable to read file no\.json"):
         documents.load("no.json", SCHEMA)
 

@@ -75,10 +75,10 @@ def full_disk() -> Iterator[None]:
 def test_a_full_disk_leaves_no_part_of_an_entry() -> None:
     first = FEATURES.add("c", "upgrade", former={})
     assert first is not None
-    with contextlib.redirect_stderr(io.StringIO()) as told, full_disk():
+    with contextlib.redirect_stderr(io.StringIO()) as stderr, full_disk():
         assert FEATURES.add("c", "upgrade", former={}) is None
         FEATURES.complete(first, undoes="x")
-    assert told.getvalue().count("cannot be written: File too large") == 2
+    assert stderr.getvalue().count("cannot be written: File too large") == 2
     assert [file.name for file in Path(FEATURES.folder).iterdir()] == [f"{first}.json"]
     assert FEATURES.find(None, "c").undoes is None
 
@@ -100,6 +100,6 @@ def test_a_caller_gets_a_receipt_for_each_entry(tmp_path: Path, monkeypatch: pyt
 
 def test_entries_that_are_written_at_once_are_all_there() -> None:
     with ThreadPoolExecutor(8) as pool:
-        made = [*pool.map(lambda level: FEATURES.add("c", "upgrade", former={"f": level}), range(40))]
-    assert len({*made}) == 40
+        entries = [*pool.map(lambda level: FEATURES.add("c", "upgrade", former={"f": level}), range(40))]
+    assert len({*entries}) == 40
     assert sorted(entry.former["f"] for entry in FEATURES.entries()[0]) == [*range(40)]

@@ -92,7 +92,7 @@ def test_forms_that_people_write(ends: str) -> None:
         assert yaml.safe_load(changed(text, a=None, c={"id": 3}))["hosts"].keys() >= {"c"}
 
 
-def test_what_cannot_be_changed_is_told() -> None:
+def test_what_cannot_be_changed_is_reported() -> None:
     text = "hosts:\n  a: &a {id: 1}\n  b: *a\n"
     with pytest.raises(Failure, match="in a way that kcli cannot change"):
         apply_values(text, {"hosts": {"a": {"id": 1}, "b": {"id": 2}}}, "it")

@@ -63,7 +63,7 @@ def copies(sound: Path, folder: Path, rng: random.Random) -> Iterator[Path]:
 
 
 @pytest.mark.parametrize("seed", range(120))
-def test_a_damaged_file_is_told_of_in_lines(
+def test_a_damaged_file_is_reported_in_lines(
     seed: int, sound: Path, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     rng = random.Random(seed)
@@ -91,7 +91,7 @@ def test_a_record_is_looked_for_and_replicas_are_compared_in_damaged_files(
     assert b"Traceback" not in capfdbinary.readouterr().err
 
 
-def test_the_indexes_that_a_running_server_has_in_memory_are_told(
+def test_the_indexes_that_a_running_server_has_in_memory_are_reported(
     sound: Path, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     (tmp_path / f"{STEM}.log").write_bytes((sound / "plain" / f"{STEM}.log").read_bytes())

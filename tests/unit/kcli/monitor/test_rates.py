@@ -52,9 +52,9 @@ def test_bytes_are_estimated_unless_all_brokers_report_them(tmp_path) -> None:
     before, now = poll(tmp_path, ORDERS), poll(tmp_path, f"{ORDERS}log orders 0 0 50 1 1", 10_000)
     then = TrafficCounters(0, {ALL_TOPICS: 0}, {ALL_TOPICS: 0}, 0, None)
     later = TrafficCounters(10_000, {ALL_TOPICS: 5_000, "orders": 4_000}, {ALL_TOPICS: 0}, 70, None)
-    one = compute_state(before._replace(traffic={1: then}), now._replace(traffic={1: later}), {})
+    state = compute_state(before._replace(traffic={1: then}), now._replace(traffic={1: later}), {})
     both = compute_state(before._replace(traffic={1: then, 2: then}), now._replace(traffic={1: later, 2: later}), {})
-    orders = one.topics["orders"]
-    assert (one.traffic, orders.bytes_in, orders.bytes_out) == (None, 5.0 * orders.size / 50, None)
-    assert one.traffic_by_broker[1].requests == 7
+    orders = state.topics["orders"]
+    assert (state.traffic, orders.bytes_in, orders.bytes_out) == (None, 5.0 * orders.size / 50, None)
+    assert state.traffic_by_broker[1].requests == 7
     assert (both.topics["orders"].bytes_in, both.topics["orders"].bytes_out, bytes_in(both)) == (800, 0, 1_000)

@@ -139,7 +139,7 @@ def test_what_was_read_is_counted() -> None:
     assert {name: found[name] for name in wanted} == wanted
 
 
-def test_a_member_tells_of_its_group() -> None:
+def test_a_member_reports_its_group() -> None:
     found = {name.split(":")[1]: value for name, value in consumed(CLASSIC).items() if "coordinator" in name}
     wanted = {
         "join-time-max": 8,

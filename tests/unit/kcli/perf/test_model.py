@@ -38,12 +38,12 @@ def test_without_records_there_are_no_latencies() -> None:
 
 
 def test_two_histograms_can_be_added() -> None:
-    one, two, both = Latencies(), Latencies(), Latencies()
+    first, second, both = Latencies(), Latencies(), Latencies()
     for number in range(50):
-        (one if number % 3 else two).add(number * 7.1, number + 1)
+        (first if number % 3 else second).add(number * 7.1, number + 1)
         both.add(number * 7.1, number + 1)
-    one.join(two)
-    assert vars(one) == vars(both)
+    first.join(second)
+    assert vars(first) == vars(both)
 
 
 def test_a_clock_that_is_set_back_gives_no_negative_latency() -> None:
@@ -64,8 +64,8 @@ def test_windows_follow_one_another() -> None:
 
 
 def test_windows_of_two_processes_add_up() -> None:
-    one, two = StatsWindow(0.0, 500.0, 20, 200, 100.0, 6.0), StatsWindow(2.0, 510.0, 1, 5, 9.0, 9.0)
-    assert one.plus(two) == StatsWindow(0.0, 510.0, 21, 205, 109.0, 9.0)
+    first, second = StatsWindow(0.0, 500.0, 20, 200, 100.0, 6.0), StatsWindow(2.0, 510.0, 1, 5, 9.0, 9.0)
+    assert first.plus(second) == StatsWindow(0.0, 510.0, 21, 205, 109.0, 9.0)
 
 
 def test_the_size_of_some_of_the_records() -> None:

@@ -13,14 +13,14 @@ from tests.support.random_logs import fill
 from tests.support.readers import T0, Reader, reader
 
 
-def printed(made: Reader, last: int) -> list[bytes | None]:
+def printed(consumer: Reader, last: int) -> list[bytes | None]:
     """What a run with --offset -LAST --until latest would print."""
     read_range = ReadRange(plan.StartOffset(last=last), until_end=True)
-    made.fetcher.assign(read_range.starts(made.fetcher, [T0]))
+    consumer.fetcher.assign(read_range.starts(consumer.fetcher, [T0]))
     found: list[bytes | None] = []
-    while read_range.pending or not read_range.is_complete(made.fetcher):
-        read_range.look_up(made.fetcher, made.network.now_ms())
-        for batch in made.fetcher.poll(10)[0]:
+    while read_range.pending or not read_range.is_complete(consumer.fetcher):
+        read_range.look_up(consumer.fetcher, consumer.network.now_ms())
+        for batch in consumer.fetcher.poll(10)[0]:
             if read_range.limit(batch):
                 found += batch.values()
     return found
@@ -29,10 +29,10 @@ def printed(made: Reader, last: int) -> list[bytes | None]:
 @pytest.mark.parametrize("seed", range(12))
 def test_last_n_finds_exactly_n_records(seed: int) -> None:
     rng = random.Random(seed)
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         log = cluster.logs[T0]
         fill(log, rng, batches=rng.randint(0, 12))
         data = [each for _, each in log.batches if not header(each).is_control]
         values = [record.value for each in data for record in of_batch(each)]
         for last in (1, 2, 4, len(values), len(values) + 3):
-            assert printed(made, last) == (values[-last:] if last else [])
+            assert printed(consumer, last) == (values[-last:] if last else [])

@@ -68,14 +68,14 @@ def test_sequence_numbers_wrap_to_zero() -> None:
 
 
 def test_headers_stop_before_an_incomplete_batch() -> None:
-    one, two = plain(1), plain(2, base_offset=1)
-    data = one + two
-    for end in range(len(one) + len(two)):
-        whole = [0] if end >= len(one) else []
+    first, second = plain(1), plain(2, base_offset=1)
+    data = first + second
+    for end in range(len(first) + len(second)):
+        whole = [0] if end >= len(first) else []
         assert [at for at, _ in batch.headers(data, 0, end)] == whole
         assert [at for at, _, _ in batch.frames(data, 0, end)] == whole
-    assert [(at, head.base_offset) for at, head in batch.headers(data)] == [(0, 0), (len(one), 1)]
-    assert list(batch.frames(data)) == [(0, len(one), 0), (len(one), len(two), 1)]
+    assert [(at, head.base_offset) for at, head in batch.headers(data)] == [(0, 0), (len(first), 1)]
+    assert list(batch.frames(data)) == [(0, len(first), 0), (len(first), len(second), 1)]
 
 
 @pytest.mark.parametrize("walk", [batch.headers, batch.frames])

@@ -26,7 +26,7 @@ def body_of(data: bytes) -> bytes:
     return compression.decompress(batch.header(data).codec, data[HEADER_SIZE:])
 
 
-def told(data: bytes) -> list[tuple[int, int, bytes | None, bytes | None]]:
+def read_records(data: bytes) -> list[tuple[int, int, bytes | None, bytes | None]]:
     head = batch.header(data)
     read = fast_reader.records(body_of(data), head)
     return [(record.offset, fast_reader.timestamp_of(record), record.key, record.value) for record in read]
@@ -36,7 +36,7 @@ def told(data: bytes) -> list[tuple[int, int, bytes | None, bytes | None]]:
 def test_both_readers_return_the_same_records(codec: int) -> None:
     for seed in range(20):
         data = build.build(drawn(Random(seed), 1 + seed % 7), codec=codec, base_offset=seed)
-        assert told(data) == [record[:4] for record in body.of_batch(data)]
+        assert read_records(data) == [record[:4] for record in body.of_batch(data)]
 
 
 @pytest.mark.parametrize("count", [LIST_SIZE - 1, LIST_SIZE, LIST_SIZE + 1, 2 * LIST_SIZE, 3 * LIST_SIZE + 1])
@@ -44,7 +44,7 @@ def test_a_large_batch_is_returned_in_several_lists(count: int) -> None:
     data = build.build([Record(n, NOW + n, b"k", b"") for n in range(count)])
     parts = [len(part) for part in fast_reader.record_lists(body_of(data), batch.header(data))]
     assert (sum(parts), max(parts)) == (count, min(count, LIST_SIZE))
-    assert told(data) == [(n, NOW + n, b"k", b"") for n in range(count)]
+    assert read_records(data) == [(n, NOW + n, b"k", b"") for n in range(count)]
 
 
 def test_lists_of_large_records_are_short() -> None:
@@ -73,7 +73,7 @@ def test_the_reader_can_be_imported_without_the_rest_of_aiokafka() -> None:
 
 
 def test_a_record_without_a_timestamp_has_minus_one() -> None:
-    assert told(build.build([Record(0, -1, b"k", b"v")])) == [(0, -1, b"k", b"v")]
+    assert read_records(build.build([Record(0, -1, b"k", b"v")])) == [(0, -1, b"k", b"v")]
 
 
 def test_invalid_records_raise_the_errors_of_the_python_reader() -> None:
@@ -82,7 +82,7 @@ def test_invalid_records_raise_the_errors_of_the_python_reader() -> None:
         data = bytearray(build.build(drawn(rng, 3)))
         data[rng.randrange(HEADER_SIZE, min(len(data), HEADER_SIZE + 12))] ^= 1 << rng.randrange(8)
         answers = []
-        for read in (told, lambda broken: [record[:4] for record in body.of_batch(broken)]):
+        for read in (read_records, lambda broken: [record[:4] for record in body.of_batch(broken)]):
             try:
                 answers.append(read(bytes(data)))
             except Rejected as refusal:

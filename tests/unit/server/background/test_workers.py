@@ -40,15 +40,15 @@ def run(*works: ProcessJob) -> list[tuple[list[Any], Exception | None]]:
     """What came of each, and how it ended, one after the other."""
 
     async def live() -> list[tuple[list[Any], Exception | None]]:
-        workers, told = SystemWorkers(OsDisk()), []
+        workers, results = SystemWorkers(OsDisk()), []
         try:
             for work in works:
                 came, ended = list[Any](), asyncio.get_running_loop().create_future()
                 workers.start_in_process(work, 1e9, came.append, ended.set_result)
-                told.append((came, await ended))
+                results.append((came, await ended))
         finally:
             workers.close()
-        return told
+        return results
 
     return asyncio.run(live())
 
@@ -81,10 +81,10 @@ def test_errors_of_individual_records_are_passed_on_completely() -> None:
 
 def test_a_stopped_job_calls_no_callback() -> None:
     async def live(stop: Callable[[Callable[[], None], SystemWorkers], None]) -> list[Any]:
-        workers, told = SystemWorkers(OsDisk()), list[Any]()
-        stop(workers.start_in_process(Counting(5), 1e9, told.append, told.append), workers)
+        workers, results = SystemWorkers(OsDisk()), list[Any]()
+        stop(workers.start_in_process(Counting(5), 1e9, results.append, results.append), workers)
         workers.close()
         await asyncio.sleep(0)
-        return told
+        return results
 
     assert asyncio.run(live(lambda stop, workers: stop())) == []

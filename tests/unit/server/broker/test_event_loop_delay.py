@@ -6,7 +6,7 @@ from kcli_server.broker.event_loop_delay import EventLoopDelay
 
 
 @pytest.mark.parametrize(("longest", "level"), [(249, "DEBUG"), (250, "WARNING")])
-def test_the_longest_delay_and_the_99th_percentile_are_told_once_a_minute(
+def test_the_longest_delay_and_the_99th_percentile_are_reported_once_a_minute(
     longest: int, level: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.DEBUG)
@@ -17,8 +17,8 @@ def test_the_longest_delay_and_the_99th_percentile_are_told_once_a_minute(
     assert caplog.records == []
     punctuality.note(0, 60_005)
     punctuality.note(0, 60_006)
-    (told,) = caplog.records
-    assert (told.levelname, told.getMessage()) == (
+    (warning,) = caplog.records
+    assert (warning.levelname, warning.getMessage()) == (
         level,
         f"the event loop was late by up to {longest} ms, 99th percentile 10 ms",
     )

@@ -9,22 +9,22 @@ from kcli_server.model.name_summary import summarize_names
 from tests.sim.loop import simulate
 
 
-def test_names_with_a_reason_in_common_are_told_together_after_a_moment() -> None:
-    told: list[tuple[list[str], str]] = []
+def test_names_with_a_reason_in_common_are_reported_together_after_a_moment() -> None:
+    messages: list[tuple[list[str], str]] = []
 
     def tell(names: Collection[str], reason: str) -> None:
-        told.append((list(names), reason))
+        messages.append((list(names), reason))
 
     async def main() -> None:
         summary = GroupedLogMessages(tell)
         for name, reason in (("a", "x"), ("b", "y"), ("c", "x"), ("a", "x")):
             summary.add(name, reason)
-        assert told == []
+        assert messages == []
         await asyncio.sleep(DELAY_MS / 1000 + 0.01)
-        assert told == [(["a", "c"], "x"), (["b"], "y")]
+        assert messages == [(["a", "c"], "x"), (["b"], "y")]
         summary.add("d", "x")
         summary.close()
-        assert told[2:] == [(["d"], "x")]
+        assert messages[2:] == [(["d"], "x")]
 
     simulate(main(), Random(0))
 

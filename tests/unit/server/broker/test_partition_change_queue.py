@@ -60,7 +60,7 @@ async def test_closing_ends_it() -> None:
     assert opened(p, "a") == PARTITIONS_A_TURN
 
 
-async def test_what_others_wait_for_goes_first_and_is_told_of_when_it_is_done() -> None:
+async def test_what_others_wait_for_goes_first_and_is_reported_when_it_is_done() -> None:
     finished, events = asyncio.Event(), list[object]()
     backlog = PartitionChangeQueue(
         SimClock(),

@@ -85,6 +85,6 @@ async def test_what_is_more_than_a_read_is_left_to_the_normal_way() -> None:
 
 
 @pytest.mark.parametrize("fields", [{"isolation_level": 1}, {"rack_id": "r"}, {"session_id": 5}, {"epoch": 3}])
-async def test_who_may_have_to_be_told_more_goes_the_normal_way(fields: dict[str, Any]) -> None:
+async def test_a_fetch_that_may_need_a_longer_response_goes_the_normal_way(fields: dict[str, Any]) -> None:
     data_plane = _filled()
     assert ConsumerFetch.of(data_plane.broker, 17, _request(**fields)) is None

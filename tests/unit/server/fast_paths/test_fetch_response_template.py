@@ -34,9 +34,9 @@ def test_it_is_written_and_read_as_the_codec_does(version: int, size: int) -> No
     row = replace(ROW, records=bytes(size))
     pieces = FetchResponseTemplate(version, SESSION, TOPIC, INDEX).frame(4, 1000, 900, 5, bytes(size))
     assert b"".join(map(bytes, pieces)) == frame(version, answer(row))
-    told = FetchResponseReader(SESSION, TOPIC, INDEX).read(frame(version, answer(row))[4:])
-    assert told is not None
-    assert (*told[:2], bytes(told[2])) == (1000, 5, bytes(size))
+    parsed = FetchResponseReader(SESSION, TOPIC, INDEX).read(frame(version, answer(row))[4:])
+    assert parsed is not None
+    assert (*parsed[:2], bytes(parsed[2])) == (1000, 5, bytes(size))
 
 
 OTHERS = {

@@ -6,7 +6,7 @@ from typing import Any
 from kcli_server.fast_paths.follower_fetch import WaitingResponse
 
 
-async def test_who_was_told_of_first_hears_at_once_and_all_others_in_the_next_turn() -> None:
+async def test_the_first_waiter_is_woken_at_once_and_all_others_in_the_next_turn() -> None:
     answer, heard = WaitingResponse(loop=asyncio.get_running_loop()), list[str]()
     answer.add_done_callback(lambda done: heard.append(f"first: {done.result()}"))
     answer.add_done_callback(lambda done: heard.append("second"))
@@ -18,9 +18,9 @@ async def test_who_was_told_of_first_hears_at_once_and_all_others_in_the_next_tu
     assert heard == ["first: [b'answer']", "second"]
 
 
-async def test_what_goes_wrong_there_is_told_to_the_loop_and_not_to_who_had_the_answer() -> None:
-    loop, told = asyncio.get_running_loop(), list[Any]()
-    loop.set_exception_handler(lambda _, context: told.append(context["exception"]))
+async def test_what_goes_wrong_there_is_reported_to_the_loop_and_not_to_who_had_the_answer() -> None:
+    loop, events = asyncio.get_running_loop(), list[Any]()
+    loop.set_exception_handler(lambda _, context: events.append(context["exception"]))
     answer, wrong = WaitingResponse(loop=loop), RuntimeError("closed")
 
     def fails(_: object) -> None:
@@ -28,4 +28,4 @@ async def test_what_goes_wrong_there_is_told_to_the_loop_and_not_to_who_had_the_
 
     answer.add_done_callback(fails)
     answer.set_result([])
-    assert told == [wrong]
+    assert events == [wrong]

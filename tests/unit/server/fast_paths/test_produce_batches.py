@@ -78,39 +78,39 @@ def test_the_fast_path_leads_to_the_same_log(settings: str) -> None:
     short = 0
     for seed in range(24):
         validator_for.cache_clear()  # so that there is time to look at all
-        one, other = (open_log(new_disk(), **SETTINGS[settings]) for _ in range(2))
+        first, other = (open_log(new_disk(), **SETTINGS[settings]) for _ in range(2))
         producers = Producers(seed)
         for number in range(60):
             data, epoch = producers.next(), number // 25
-            expected = _told(lambda: one.stage(bytearray(data), epoch, NOW).base_offset)  # noqa: B023
+            expected = _told(lambda: first.stage(bytearray(data), epoch, NOW).base_offset)  # noqa: B023
             bases = plainly(other, data, epoch=epoch)
             if bases:
                 got, short = bases[0], short + 1
             else:
                 got = _told(lambda: other.stage(bytearray(data), epoch, NOW).base_offset)  # noqa: B023
-            assert (seed, number, got, state(other)) == (seed, number, expected, state(one))
+            assert (seed, number, got, state(other)) == (seed, number, expected, state(first))
             if number % 3 == 0:
-                one.write()
+                first.write()
                 other.write()
-        one.write()
+        first.write()
         other.write()
-        assert content(other) == content(one)
+        assert content(other) == content(first)
     assert (short > 200) == (settings not in ("append time", "compacted", "recompressed"))
 
 
 def test_a_run_goes_the_fast_path_up_to_the_first_batch_that_is_special() -> None:
-    one, other = (open_log(new_disk()) for _ in range(2))
+    first, other = (open_log(new_disk()) for _ in range(2))
     corrupt = bytearray(records(1))
     corrupt[-1] ^= 1
-    for log in (one, other):
+    for log in (first, other):
         log.append(records(1), 0, NOW, origin=AppendOrigin.CLIENT)
     run = [bytes(records(2)), bytes(records(3)), bytes(corrupt), bytes(records(1))]
-    assert plainly(one, *run) == [1, 3]
+    assert plainly(first, *run) == [1, 3]
     for data in run[:2]:
         other.stage(bytearray(data), 0, NOW)
-    for log in (one, other):
+    for log in (first, other):
         log.write()
-    assert (content(one), state(one)) == (content(other), state(other))
+    assert (content(first), state(first)) == (content(other), state(other))
 
 
 def plainly(log: PartitionLog, *batches: Buffer, epoch: int = 0) -> list[int]:
@@ -143,21 +143,21 @@ def test_a_log_that_failed_takes_nothing_by_the_fast_path() -> None:
 def test_a_follower_that_looks_once_has_the_same_log_as_one_that_looks_closely(settings: str) -> None:
     short = 0
     for seed in range(8):
-        leader, one, other = (open_log(new_disk(), **SETTINGS[settings]) for _ in range(3))
+        leader, first, other = (open_log(new_disk(), **SETTINGS[settings]) for _ in range(3))
         producers, rng = Producers(seed), Random(seed)
         for number in range(60):
             data = producers.next()
             _told(lambda: leader.append(bytearray(data), number // 25, NOW))  # noqa: B023
-            if rng.random() < 0.4 and one.leo < leader.leo:
-                sent = bytearray(leader.read(one.leo, 100_000, leader.leo).data)
+            if rng.random() < 0.4 and first.leo < leader.leo:
+                sent = bytearray(leader.read(first.leo, 100_000, leader.leo).data)
                 if rng.random() < 0.2:
                     sent[rng.randrange(len(sent))] ^= 1 << rng.randrange(8)
-                expected = _told(lambda: one.append_as_follower(sent, NOW))  # noqa: B023
+                expected = _told(lambda: first.append_as_follower(sent, NOW))  # noqa: B023
                 batches = checked(memoryview(sent), other.leo, other.epochs.latest)
                 if batches:
                     got, short = other.append_checked(memoryview(sent), batches, NOW), short + 1
                 else:
                     got = _told(lambda: other.append_as_follower(sent, NOW))  # noqa: B023
-                assert (seed, number, got, state(other)) == (seed, number, expected, state(one))
-                assert content(other) == content(one)
+                assert (seed, number, got, state(other)) == (seed, number, expected, state(first))
+                assert content(other) == content(first)
     assert (short > 30) == (settings not in ("append time", "compacted"))

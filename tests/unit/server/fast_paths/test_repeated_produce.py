@@ -87,7 +87,7 @@ async def test_what_came_together_is_answered_as_if_it_had_come_one_by_one(acks:
     assert send(p, service, sent[0]) + send(p, service, *sent[1:]) == expected
 
 
-async def test_of_what_waits_together_what_is_replicated_in_time_is_told_so() -> None:
+async def test_of_what_waits_together_what_is_replicated_in_time_is_acknowledged() -> None:
     p = plane(a=1)
     replicated(p)
     service = p.connect()
@@ -145,7 +145,7 @@ async def test_who_loses_the_leadership_says_so(isr: tuple[int, ...]) -> None:
     assert error([again]) == ErrorCode.NONE, "the fast path serves the new epoch"
 
 
-async def test_a_write_that_fails_is_told() -> None:
+async def test_a_write_that_fails_is_reported() -> None:
     p = plane(a=1)
     service = p.connect()
     send(p, service, produce(bytes(p.batch(b"x"))))

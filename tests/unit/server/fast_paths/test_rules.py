@@ -88,9 +88,9 @@ def test_the_normal_way_refuses_what_breaks_a_rule_and_says_so(rule: Rule) -> No
     with pytest.raises(Rejected) as refused:
         leader().stage(bytearray(EXAMPLES[rule]()), 0, NOW, zstd=rule is not Rule.ZSTD_SINCE_VERSION_7)
     code, text = rule.value
-    told = getattr(refused.value, "record_errors", ((0, refused.value.message),))[0][1]
+    errors = getattr(refused.value, "record_errors", ((0, refused.value.message),))[0][1]
     assert refused.value.code is code
-    assert told.startswith(text.partition("{")[0])
+    assert errors.startswith(text.partition("{")[0])
 
 
 @pytest.mark.parametrize("rule", Rule)

@@ -33,8 +33,8 @@ async def coordinating(level: int = 1, **topics: int) -> DataPlane:
     return data_plane
 
 
-async def beat(made: DataPlane, member_id: str, epoch: int, **fields: Any) -> Any:
-    return await made.ask(ConsumerGroupHeartbeatRequest("g", member_id, epoch, **fields), NEWEST)
+async def beat(plane: DataPlane, member_id: str, epoch: int, **fields: Any) -> Any:
+    return await plane.ask(ConsumerGroupHeartbeatRequest("g", member_id, epoch, **fields), NEWEST)
 
 
 @pytest.mark.parametrize(

@@ -172,7 +172,7 @@ async def test_min_bytes_is_no_more_than_an_answer_may_hold() -> None:
     assert p.clock.now_ms() == 0
 
 
-async def test_an_error_is_told_at_once() -> None:
+async def test_an_error_is_reported_at_once() -> None:
     p = plane(a=1)
     answered = await fetch(p, want(), want("b"), want(index=9))
     assert [r.error_code for r in rows(answered)] == [
@@ -246,7 +246,7 @@ async def test_a_follower_is_woken_by_an_append_that_is_not_committed() -> None:
     assert (p.clock.now_ms(), p.partition("a").hw) == (0, 0)
 
 
-async def test_logs_that_part_are_told_where() -> None:
+async def test_logs_that_diverge_get_the_diverging_epoch() -> None:
     """KIP-595."""
 
     p = plane(a=1)
@@ -278,7 +278,7 @@ async def test_topics_by_id() -> None:
     ]
 
 
-async def test_a_session_tells_only_what_changed() -> None:
+async def test_a_session_returns_only_what_changed() -> None:
     """KIP-227."""
 
     p = plane(a=3)
@@ -315,7 +315,7 @@ def allow(p: DataPlane, *topics: str) -> list[AccessControlEntryRecord]:
 async def test_rights_count_at_each_fetch_of_a_session(version: int) -> None:
     """As in Apache Kafka, a session keeps partitions without read access, and returns the error each time."""
 
-    def told(response: FetchResponse) -> list[tuple[UUID, int, list[int]]]:
+    def summarize(response: FetchResponse) -> list[tuple[UUID, int, list[int]]]:
         rows = [(topic.topic_id, row) for topic in response.responses for row in topic.partitions]
         return [(name, row.error_code, [] if row.error_code else bases(row)) for name, row in rows]
 
@@ -326,20 +326,20 @@ async def test_rights_count_at_each_fetch_of_a_session(version: int) -> None:
     p.broker.authorizer = RequestAuthorizer(lambda: p.broker.image, [], otherwise=False, creates_topics=False)
     of_a, of_b = allow(p, "a", "b")
     first = await fetch(p, want("a"), want("b"), session_epoch=0, version=version)
-    assert told(first) == [(a, 0, [0]), (b, 0, [0])]
+    assert summarize(first) == [(a, 0, [0]), (b, 0, [0])]
     session = {"session_id": first.session_id, "version": version}
     p.publish(RemoveAccessControlEntryRecord(of_a.id))
-    assert told(await fetch(p, session_epoch=1, **session)) == [(b, 0, [0]), (a, refused, [])]
+    assert summarize(await fetch(p, session_epoch=1, **session)) == [(b, 0, [0]), (a, refused, [])]
     began_ms = p.clock.now_ms()
-    assert told(await fetch(p, want("b", offset=1), session_epoch=2, **session)) == [(a, refused, [])]
+    assert summarize(await fetch(p, want("b", offset=1), session_epoch=2, **session)) == [(a, refused, [])]
     assert p.clock.now_ms() - began_ms == 500, "b may still get something"
     p.publish(RemoveAccessControlEntryRecord(of_b.id))
-    assert told(await fetch(p, session_epoch=3, **session)) == [(a, refused, []), (b, refused, [])]
+    assert summarize(await fetch(p, session_epoch=3, **session)) == [(a, refused, []), (b, refused, [])]
     assert p.clock.now_ms() - began_ms == 500, "there is nothing to wait for"
     allow(p, "a", "b")
-    assert told(await fetch(p, want("b"), session_epoch=4, **session)) == [(a, 0, [0]), (b, 0, [0])]
+    assert summarize(await fetch(p, want("b"), session_epoch=4, **session)) == [(a, 0, [0]), (b, 0, [0])]
     p.client.principal = "User:another"
-    assert {code for _, code, _ in told(await fetch(p, session_epoch=5, **session))} == {refused}
+    assert {code for _, code, _ in summarize(await fetch(p, session_epoch=5, **session))} == {refused}
 
 
 async def test_what_joins_a_session_is_looked_at() -> None:

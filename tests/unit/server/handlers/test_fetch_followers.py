@@ -30,24 +30,24 @@ async def test_an_idle_session_of_a_follower_notices_everything_that_happens() -
         epoch += 1
         return request(*topics, session_epoch=epoch, wait_ms=100, **session)
 
-    async def told(*topics: FetchTopic) -> list[PartitionData]:
+    async def fetch_rows(*topics: FetchTopic) -> list[PartitionData]:
         return rows(await p.ask(following(*topics), 16))
 
     for _ in range(3):
-        assert await told() == []
+        assert await fetch_rows() == []
     response = p.start(following(), 16)
     append(p)
     assert [bases(row) for row in rows(await response)] == [[0]]
     assert p.partition("a").hw == 0
-    assert [each.high_watermark for each in await told(want(offset=1))] == [1]
-    assert await told() == []
+    assert [each.high_watermark for each in await fetch_rows(want(offset=1))] == [1]
+    assert await fetch_rows() == []
     response = p.start(following(), 16)
     p.partition("a").delete_records(1)
     assert [row.log_start_offset for row in rows(await response)] == [1]
     p.publish(p.registration("a", 1, leader=2, epoch=2, replicas=(1, 2), isr=(1, 2), partition_epoch=2))
-    assert [(r.partition_index, r.error_code) for r in await told()] == [(1, ErrorCode.NOT_LEADER_OR_FOLLOWER)]
+    assert [(r.partition_index, r.error_code) for r in await fetch_rows()] == [(1, ErrorCode.NOT_LEADER_OR_FOLLOWER)]
     p.publish(RemoveTopicRecord(topic_id("a")))
-    assert [each.error_code for each in await told()] == [ErrorCode.UNKNOWN_TOPIC_ID] * 2
+    assert [each.error_code for each in await fetch_rows()] == [ErrorCode.UNKNOWN_TOPIC_ID] * 2
 
 
 async def test_a_follower_that_has_nothing_to_fetch_for_long_does_not_lag_when_something_comes() -> None:
@@ -64,7 +64,7 @@ async def test_a_follower_that_has_nothing_to_fetch_for_long_does_not_lag_when_s
     assert p.clock.now_ms() >= 60_000
 
 
-async def test_a_follower_that_lists_a_partition_again_is_told_its_state_again_though_it_waited() -> None:
+async def test_a_follower_that_lists_a_partition_again_gets_its_state_again_though_it_waited() -> None:
     """The first check finds nothing new; the second one, after the wait, must not treat the partition as idle."""
 
     p = plane(a=1)
@@ -89,18 +89,18 @@ async def test_a_new_high_watermark_comes_with_the_next_records_or_a_moment_late
         asked = request(partition, session_id=first.session_id, session_epoch=1 + offset, **follower)
         return p.start(asked, 16)
 
-    async def told(answer: Any) -> list[tuple[list[int], int, int]]:
+    async def summarize(answer: Any) -> list[tuple[list[int], int, int]]:
         asked_ms = p.clock.now_ms()
         response = answer if isinstance(answer, FetchResponse) else await answer
         return [(bases(row), row.high_watermark, p.clock.now_ms() - asked_ms) for row in rows(response)]
 
     append(p)
-    assert await told(holding(0)) == [([0], 0, 0)]
+    assert await summarize(holding(0)) == [([0], 0, 0)]
     waits = holding(1)
     assert p.partition("a").hw == 1, "the leader knows at once"
     append(p)
-    assert await told(waits) == [([1], 1, 0)]
-    assert await told(holding(2)) == [([], 2, WATERMARK_DELAY_MS)]
+    assert await summarize(waits) == [([1], 1, 0)]
+    assert await summarize(holding(2)) == [([], 2, WATERMARK_DELAY_MS)]
 
 
 async def test_a_follower_that_asks_as_before_from_further_on_is_answered_with_the_same_bytes() -> None:
@@ -141,7 +141,7 @@ async def _whole(answer: Any) -> bytes:
     return b"".join(map(bytes, answer if isinstance(answer, list) else await answer))
 
 
-async def test_a_follower_that_waits_is_told_nothing_by_who_leads_no_more() -> None:
+async def test_a_follower_that_waits_gets_nothing_from_a_former_leader() -> None:
     p = plane(a=1)
     follower: dict[str, Any] = {"replica_state": ReplicaState(2, -1), "wait_ms": 100}
     p.publish(p.registration("a", 0, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))

@@ -75,7 +75,7 @@ def row(response: FetchResponse) -> PartitionData:
     return response.responses[0].partitions[0]
 
 
-def told(answer: FetchResponse) -> tuple[int, int, int, int]:
+def summarize(answer: FetchResponse) -> tuple[int, int, int, int]:
     """(error, preferred replica, high watermark, bytes)."""
     answer_row = row(answer)
     return (
@@ -88,8 +88,8 @@ def told(answer: FetchResponse) -> tuple[int, int, int, int]:
 
 async def test_a_leader_sends_a_consumer_to_the_replica_in_its_rack_at_once_and_without_records() -> None:
     p = leads(rack_aware())
-    assert told(await p.ask(asked(wait_ms=500), 11)) == (0, 2, 2, 0)
-    assert told(await p.ask(asked(2, wait_ms=500), 18)) == (0, 2, 2, 0)
+    assert summarize(await p.ask(asked(wait_ms=500), 11)) == (0, 2, 2, 0)
+    assert summarize(await p.ask(asked(2, wait_ms=500), 18)) == (0, 2, 2, 0)
     assert p.clock.now_ms() == 0
 
 
@@ -98,39 +98,39 @@ async def test_a_leader_sends_a_consumer_to_the_replica_in_its_rack_at_once_and_
 )
 async def test_a_leader_answers_itself(version: int, rack: str, offset: int) -> None:
     p = leads(rack_aware())
-    code, preferred, _, size = told(await p.ask(asked(offset, rack), version))
+    code, preferred, _, size = summarize(await p.ask(asked(offset, rack), version))
     assert (code, preferred) == (0, -1)
     assert size > 0
 
 
 async def test_without_a_selector_racks_do_not_matter() -> None:
-    assert told(await leads(rack_aware(None)).ask(asked(), 11))[1] == -1
+    assert summarize(await leads(rack_aware(None)).ask(asked(), 11))[1] == -1
 
 
-async def test_a_replica_that_lacks_the_offset_is_not_told() -> None:
+async def test_a_replica_that_lacks_the_offset_is_not_named() -> None:
     p = leads(rack_aware())
     p.partition("a").append(p.batch(b"z"), all_replicas=False, origin=AppendOrigin.COORDINATOR)
-    assert told(await p.ask(asked(3), 11))[1] == -1
-    assert told(await p.ask(asked(2), 11))[1] == 2
+    assert summarize(await p.ask(asked(3), 11))[1] == -1
+    assert summarize(await p.ask(asked(2), 11))[1] == 2
 
 
 async def test_epochs_come_first() -> None:
     p = leads(rack_aware())
-    assert told(await p.ask(asked(current_leader_epoch=0), 11))[0] == ErrorCode.FENCED_LEADER_EPOCH
-    assert told(await p.ask(asked(current_leader_epoch=2), 11))[0] == ErrorCode.UNKNOWN_LEADER_EPOCH
+    assert summarize(await p.ask(asked(current_leader_epoch=0), 11))[0] == ErrorCode.FENCED_LEADER_EPOCH
+    assert summarize(await p.ask(asked(current_leader_epoch=2), 11))[0] == ErrorCode.UNKNOWN_LEADER_EPOCH
     q = follows(rack_aware())
-    assert told(await q.ask(asked(current_leader_epoch=0), 11))[0] == ErrorCode.FENCED_LEADER_EPOCH
-    assert told(await q.ask(asked(current_leader_epoch=2), 11))[0] == ErrorCode.UNKNOWN_LEADER_EPOCH
-    assert told(await q.ask(asked(current_leader_epoch=1), 11))[0] == 0
+    assert summarize(await q.ask(asked(current_leader_epoch=0), 11))[0] == ErrorCode.FENCED_LEADER_EPOCH
+    assert summarize(await q.ask(asked(current_leader_epoch=2), 11))[0] == ErrorCode.UNKNOWN_LEADER_EPOCH
+    assert summarize(await q.ask(asked(current_leader_epoch=1), 11))[0] == 0
 
 
 @pytest.mark.parametrize("rack", ["", "east", "west"])
 async def test_a_follower_gives_a_consumer_what_it_knows_to_be_committed(rack: str) -> None:
     p = follows(rack_aware())
-    code, preferred, hw, size = told(await p.ask(asked(rack=rack), 11))
+    code, preferred, hw, size = summarize(await p.ask(asked(rack=rack), 11))
     assert (code, preferred, hw) == (0, -1, 2)
     feed(p, b"not yet committed", hw=2)
-    assert told(await p.ask(asked(rack=rack), 11)) == (0, -1, 2, size)
+    assert summarize(await p.ask(asked(rack=rack), 11)) == (0, -1, 2, size)
 
 
 @pytest.mark.parametrize("version", [4, 12])
@@ -139,7 +139,7 @@ async def test_a_follower_answers_who_compares_replicas(version: int) -> None:
 
     request = asked(rack="")
     request.replica_id = -2
-    code, _, hw, size = told(await follows(rack_aware(None)).ask(request, version))
+    code, _, hw, size = summarize(await follows(rack_aware(None)).ask(request, version))
     assert (code, hw, size > 0) == (0, 2, True)
 
 
@@ -152,29 +152,29 @@ async def test_a_consumer_waits_at_a_follower_for_the_high_watermark() -> None:
     assert isinstance(answer, asyncio.Task)
     await asyncio.sleep(0.1)
     feed(p, b"z", hw=2)
-    code, _, hw, size = told(await answer)
+    code, _, hw, size = summarize(await answer)
     assert (code, hw, size > 0) == (0, 2, True)
     assert p.clock.now_ms() == 100
 
 
 async def test_a_follower_does_not_know_what_lies_beyond_its_end() -> None:
     p = follows(rack_aware())
-    assert told(await p.ask(asked(3), 11))[0] == ErrorCode.OFFSET_OUT_OF_RANGE
-    assert told(await p.ask(asked(2), 11)) == (0, -1, 2, 0)
+    assert summarize(await p.ask(asked(3), 11))[0] == ErrorCode.OFFSET_OUT_OF_RANGE
+    assert summarize(await p.ask(asked(2), 11)) == (0, -1, 2, 0)
 
 
 async def test_consumers_from_before_racks_and_followers_read_from_the_leader_only() -> None:
     p = follows(rack_aware())
-    assert told(await p.ask(asked(), 10))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    assert summarize(await p.ask(asked(), 10))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
     request = asked()
     request.replica_id = 3
-    assert told(await p.ask(request, 11))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    assert summarize(await p.ask(request, 11))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
 async def test_a_replica_without_a_leader_serves_nobody() -> None:
     p = follows(rack_aware())
     p.publish(p.registration("a", leader=-1, epoch=2, replicas=(1, 2), isr=(), partition_epoch=2))
-    assert told(await p.ask(asked(), 11))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    assert summarize(await p.ask(asked(), 11))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
 @pytest.mark.parametrize(

@@ -62,7 +62,7 @@ def test_the_bytes_are_those_of_kafkas_schema() -> None:
     assert api.encode_request(10966, 0, GetReplicaLogInfoRequest(None)) == b"\0\0"
     rows = (PartitionLogInfo(1, 5, 6, 1 << 32, 0),)
     response = GetReplicaLogInfoResponse(3, 9, True, (TopicPartitionLogInfo(id_, rows),))
-    told = "00000003 0000000000000009 01 02 0102030405060708090a0b0c0d0e0f10"
-    told += "02 00000001 00000005 00000006 0000000100000000 0000 00 00 00"
-    assert api.encode_response(10966, 0, response) == bytes.fromhex(told)
+    expected = "00000003 0000000000000009 01 02 0102030405060708090a0b0c0d0e0f10"
+    expected += "02 00000001 00000005 00000006 0000000100000000 0000 00 00 00"
+    assert api.encode_response(10966, 0, response) == bytes.fromhex(expected)
     assert api.decode_response(10966, 0, api.encode_response(10966, 0, response)) == response

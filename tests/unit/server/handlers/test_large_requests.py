@@ -81,7 +81,7 @@ async def test_a_topic_that_was_cut_in_pieces_has_one_row() -> None:
     await world.node.stop()
 
 
-async def test_a_topic_that_is_named_twice_is_told_once() -> None:
+async def test_a_topic_that_is_named_twice_is_answered_once() -> None:
     world = OneNode()
     await world.start()
     request = MetadataRequest([MetadataRequestTopic(name=name) for name in ("a", "b", "a")], False)
@@ -92,9 +92,9 @@ async def test_a_topic_that_is_named_twice_is_told_once() -> None:
 async def test_topics_behind_one_that_is_named_twice_are_created_on_demand_again() -> None:
     world = OneNode()
     node = await world.start()
-    made = CreatableTopic("a", 1, 1), CreatableTopic("a", 1, 1), CreatableTopic("b", 1, 1)
-    await node.broker.topic_creation.create(made)
+    topics = CreatableTopic("a", 1, 1), CreatableTopic("a", 1, 1), CreatableTopic("b", 1, 1)
+    await node.broker.topic_creation.create(topics)
     await world.ask(DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("b")], timeout_ms=10_000))
-    assert (await node.broker.topic_creation.create([made[2]]))["b"].error_code == 0
+    assert (await node.broker.topic_creation.create([topics[2]]))["b"].error_code == 0
     assert set(node.broker.image.topics) == {"a", "b"}
     await world.node.stop()

@@ -101,7 +101,7 @@ async def test_topics_are_made_and_the_group_is_described() -> None:
     assert other == DescribedGroup(ErrorCode.GROUP_ID_NOT_FOUND, "Group h not found.", "h")
 
 
-async def test_topics_that_cannot_be_made_are_told_with_the_reason() -> None:
+async def test_topics_that_cannot_be_made_are_reported_with_the_reason() -> None:
     data_plane = await coordinating(lines=2)
     source = Subtopology("0", ["lines"], state_changelog_topics=[TopicInfo("log", replication_factor=3)])
     answer = await beat(data_plane, "a", 0, **(JOIN | {"topology": Topology(0, [source])}))

@@ -26,7 +26,7 @@ def hw(offset: int) -> dict[str, bytes]:
     return {HIGH_WATERMARKS: format_offsets([("t", 0, offset)])}
 
 
-def told(disk: MemoryDisk) -> int:
+def stored_offset(disk: MemoryDisk) -> int:
     return OffsetCheckpoints(disk, "/one").read(HIGH_WATERMARKS)["t", 0]
 
 
@@ -40,9 +40,9 @@ def test_a_checkpoint_is_valid_once_the_job_is_finished() -> None:
     disk, files, done = world()
     job = begin(files, 2, done)
     job.run()
-    assert (told(disk), done) == (1, [])
+    assert (stored_offset(disk), done) == (1, [])
     job.finish()
-    assert (told(disk), done) == (2, [None])
+    assert (stored_offset(disk), done) == (2, [None])
     assert files.write_later(hw(2), done.append) is None, "nothing has changed"
 
 
@@ -53,7 +53,7 @@ def test_a_crash_leaves_the_old_or_the_new_checkpoint(steps: int) -> None:
         job = begin(files, 2, done)
         for step in (job.run, job.finish)[: steps - 1]:
             step()
-    offsets = {told(disk.crashed(Random(seed))) for seed in range(40)}
+    offsets = {stored_offset(disk.crashed(Random(seed))) for seed in range(40)}
     assert offsets == ({1, 2} if steps == 3 else {1})
 
 
@@ -63,9 +63,9 @@ def test_a_synchronous_write_wins_over_a_sync_in_a_thread() -> None:
     files.write(hw(3))  # the log was truncated
     job.run()
     job.finish()
-    assert (told(disk), done) == (3, [None])
+    assert (stored_offset(disk), done) == (3, [None])
     begin(files, 4, done).finish()
-    assert told(disk) == 4
+    assert stored_offset(disk) == 4
 
 
 def test_one_checkpoint_job_runs_at_a_time() -> None:
@@ -85,4 +85,4 @@ def test_a_failed_checkpoint_is_reported(operation: str) -> None:
     job.run()
     job.finish()
     assert [None if error is None else error.errno for error in done] == [EIO]
-    assert told(disk) == 1
+    assert stored_offset(disk) == 1

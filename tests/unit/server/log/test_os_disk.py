@@ -79,10 +79,10 @@ def test_a_short_write_is_continued(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.parametrize(
-    ("refusal", "told"), [(None, ["full"]), (errno.ENOTSUP, ["full", "plain"]), (errno.EIO, ["full"])]
+    ("refusal", "expected"), [(None, ["full"]), (errno.ENOTSUP, ["full", "plain"]), (errno.EIO, ["full"])]
 )
 def test_on_macos_a_sync_empties_the_cache_of_the_drive(
-    refusal: int | None, told: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    refusal: int | None, expected: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """fsync(2) of macOS: only F_FULLFSYNC does that. Network drives do not support it; other errors are raised."""
     calls: list[str] = []
@@ -98,7 +98,7 @@ def test_on_macos_a_sync_empties_the_cache_of_the_drive(
     monkeypatch.setattr(os, "fsync", lambda fd: calls.append("plain"))
     with contextlib.nullcontext() if refusal != errno.EIO else pytest.raises(OSError, match="refused"):
         OsDisk().sync_dir(str(tmp_path))
-    assert calls == told
+    assert calls == expected
 
 
 def test_a_full_disk_is_an_error(tmp_path: Path) -> None:

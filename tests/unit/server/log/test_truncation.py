@@ -43,19 +43,19 @@ def cut(disk: MemoryDisk, at: int = 4, **settings: Any) -> tuple[PartitionLog, L
 
 
 def test_truncated_batches_are_unreadable_at_once_and_their_files_are_cut_in_steps() -> None:
-    disk, told = new_disk(), list[int]()
+    disk, offsets = new_disk(), list[int]()
     log, owner = cut(disk)
     assert (log.leo, log.epochs.latest, log.recovery_point, len(content(log))) == (4, 3, 4, 4 * 88)
     with pytest.raises(Rejected):
         log.read(5, 100, 10)
     assert log.truncation is not None
-    log.truncation.on_finished(lambda: told.append(log.leo))
+    log.truncation.on_finished(lambda: offsets.append(log.leo))
     segments = []
     while owner.jobs:
         segments.append(sum(name.endswith(".log") for name in disk.list(log.path)))
         owner.do()
     assert segments[:3] == [3, 2, 2], "each when the one behind it is gone durably"
-    assert (log.truncation, told, log.producers.describe()[0].producer_epoch) == (None, [4], 3)
+    assert (log.truncation, offsets, log.producers.describe()[0].producer_epoch) == (None, [4], 3)
     log.append(idempotent(7, 0, epoch=9), 9, NOW)
     assert log.epochs.entries[-1] == (9, 4)
 

@@ -103,7 +103,7 @@ def test_a_log_that_cannot_be_compacted_is_reported_and_a_new_topic_with_its_nam
     node = Node(ONE)
     dirs = node.started()
 
-    def made(damage: bytes) -> PartitionLog:
+    def damaged_log(damage: bytes) -> PartitionLog:
         settings = LogSettings(segment_bytes=90, cleanup_policy=frozenset({"compact"}))
         log = dirs.create_log("t", 0, TOPIC, settings)
         for _ in range(3):
@@ -118,11 +118,11 @@ def test_a_log_that_cannot_be_compacted_is_reported_and_a_new_topic_with_its_nam
         rows = {metric.prometheus_name: list(metric.rows) for metric in compaction.metrics(dirs)}
         return [value for _, value in rows["kafka_log_logcleanermanager_uncleanable_partitions_count"]]
 
-    made(b"!!")
+    damaged_log(b"!!")
     assert uncleanable() == [1]
     dirs.delete_log("t", 0)
     node.clock.ms += 60_000
-    log = made(b"")
+    log = damaged_log(b"")
     assert (uncleanable(), dirs.dir_of(log).cleaned_to(log)) == ([0], 2)
 
 

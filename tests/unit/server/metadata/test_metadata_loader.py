@@ -18,45 +18,45 @@ def setting(value: str, name: str = "a") -> r.ConfigRecord:
     return r.ConfigRecord(4, "", name, value)
 
 
-def told(loader: MetadataLoader, base: int, *records: r.Record) -> list[tuple[int, dict[str, str]]]:
+def load_batch(loader: MetadataLoader, base: int, *records: r.Record) -> list[tuple[int, dict[str, str]]]:
     """(offset, settings) of each image that a batch publishes."""
     return [(image.offset, dict(image.config(4, ""))) for _, image in loader.load_batch(base, 1, 1, records)]
 
 
 def test_each_batch_publishes_one_image() -> None:
     loader = MetadataLoader()
-    assert told(loader, 0, setting("1"), setting("2")) == [(1, {"a": "2"})]
-    assert told(loader, 2, r.NoOpRecord()) == [(2, {"a": "2"})]
+    assert load_batch(loader, 0, setting("1"), setting("2")) == [(1, {"a": "2"})]
+    assert load_batch(loader, 2, r.NoOpRecord()) == [(2, {"a": "2"})]
     assert loader.image.offset == 2
 
 
 def test_control_records_advance_the_offset() -> None:
     loader = MetadataLoader()
-    assert told(loader, 5) == [(5, {})]
+    assert load_batch(loader, 5) == [(5, {})]
 
 
 def test_a_transaction_is_published_as_a_whole_at_its_end() -> None:
     loader = MetadataLoader()
-    assert told(loader, 0, BEGIN, setting("1")) == []
-    assert told(loader, 2, setting("2", "b")) == []
+    assert load_batch(loader, 0, BEGIN, setting("1")) == []
+    assert load_batch(loader, 2, setting("2", "b")) == []
     assert loader.image == Image()
-    assert told(loader, 3, setting("3"), END) == [(4, {"a": "3", "b": "2"})]
+    assert load_batch(loader, 3, setting("3"), END) == [(4, {"a": "3", "b": "2"})]
 
 
 def test_a_transaction_in_one_batch_publishes_one_image() -> None:
-    assert told(MetadataLoader(), 0, BEGIN, setting("1"), END) == [(2, {"a": "1"})]
+    assert load_batch(MetadataLoader(), 0, BEGIN, setting("1"), END) == [(2, {"a": "1"})]
 
 
 def test_an_aborted_transaction_only_advances_the_offset() -> None:
     loader = MetadataLoader()
-    assert told(loader, 0, BEGIN, setting("1")) == []
-    assert told(loader, 2, ABORT, setting("2", "b")) == [(3, {"b": "2"})]
+    assert load_batch(loader, 0, BEGIN, setting("1")) == []
+    assert load_batch(loader, 2, ABORT, setting("2", "b")) == [(3, {"b": "2"})]
 
 
 def test_records_before_a_transaction_are_published_separately() -> None:
     loader = MetadataLoader()
-    assert told(loader, 0, setting("1"), BEGIN, setting("2")) == [(0, {"a": "1"})]
-    assert told(loader, 3, ABORT) == [(3, {"a": "1"})]
+    assert load_batch(loader, 0, setting("1"), BEGIN, setting("2")) == [(0, {"a": "1"})]
+    assert load_batch(loader, 3, ABORT) == [(3, {"a": "1"})]
 
 
 @pytest.mark.parametrize("records", [(END,), (ABORT,), (BEGIN, BEGIN)])
@@ -101,7 +101,7 @@ def test_a_snapshot_discards_an_open_transaction() -> None:
     loader = MetadataLoader()
     loader.load_batch(0, 1, 1, [BEGIN, setting("1")])
     loader.install_snapshot(run_to_end(loader.load_snapshot([], 5, 1, 1)))
-    assert told(loader, 6, setting("2")) == [(6, {"a": "2"})]
+    assert load_batch(loader, 6, setting("2")) == [(6, {"a": "2"})]
 
 
 @pytest.mark.parametrize("path", LOGS, ids=lambda path: path.name)

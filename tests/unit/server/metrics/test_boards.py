@@ -17,6 +17,6 @@ def test_missing_metrics_have_a_reason(names: set[str]) -> None:
     missing = {name: reason.strip() for name, reason in ASKED.items() if reason}
     assert not missing.keys() & names
     for reason in missing.values():
-        told, _, instead = reason.partition(": ")
-        assert told == "missing"
+        cause, _, instead = reason.partition(": ")
+        assert cause == "missing"
         assert instead in names or " " in instead

@@ -26,9 +26,9 @@ async def test_failed_log_ins_are_counted() -> None:
     await world.start()
     for password in ("guess", "another", "secret"):
         await world.log_in("ann", password)
-    told, labels = await world.scrape(), {"listener": "SASL_PLAINTEXT", "networkProcessor": "0"}
-    assert told.value(f"{SOCKETS}_failed_authentication_total", **labels) == 2
-    assert told.value(f"{SOCKETS}_successful_authentication_total", **labels) == 1
+    metrics, labels = await world.scrape(), {"listener": "SASL_PLAINTEXT", "networkProcessor": "0"}
+    assert metrics.value(f"{SOCKETS}_failed_authentication_total", **labels) == 2
+    assert metrics.value(f"{SOCKETS}_successful_authentication_total", **labels) == 1
     await world.node.stop()
 
 

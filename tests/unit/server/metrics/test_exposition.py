@@ -17,11 +17,11 @@ def read(*metrics: Metric) -> dict[tuple[str, tuple[tuple[str, str], ...]], floa
 
 
 def test_labels_are_escaped() -> None:
-    told = 'a "quoted\\name"\nand a line'
+    text = 'a "quoted\\name"\nand a line'
     found = read(
-        Metric("kafka.server:type=socket-server-metrics", "", [((("clientSoftwareName", told),), 3)], "connections")
+        Metric("kafka.server:type=socket-server-metrics", "", [((("clientSoftwareName", text),), 3)], "connections")
     )
-    assert found["kafka_server_socket_server_metrics_connections", (("clientSoftwareName", told),)] == 3
+    assert found["kafka_server_socket_server_metrics_connections", (("clientSoftwareName", text),)] == 3
 
 
 def test_a_duration_has_a_row_for_each_quantile() -> None:

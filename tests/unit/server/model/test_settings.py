@@ -40,7 +40,7 @@ def null(text: str) -> str | None:
     return None if text == r"\N" else text
 
 
-def told(kind: str, setting: Setting) -> list[str]:
+def descriptions_of(kind: str, setting: Setting) -> list[str]:
     default = "REQUIRED" if setting.default is REQUIRED else text_of(setting.default)
     return [
         setting.name,
@@ -64,7 +64,7 @@ def answer(setting: Setting, text: str | None) -> str:
 
 @pytest.mark.parametrize("kind", TABLES)
 def test_settings_equal_those_of_kafka(kind: str) -> None:
-    ours = [told(kind, setting) for setting in TABLES[kind].values() if setting.name not in OURS]
+    ours = [descriptions_of(kind, setting) for setting in TABLES[kind].values() if setting.name not in OURS]
     assert ours == [row[1:] for row in KAFKA if row[0] == kind]
 
 

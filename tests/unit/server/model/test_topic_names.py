@@ -40,6 +40,6 @@ def test_names_that_differ_in_case_collide_if_the_file_system_ignores_case() -> 
     assert not collide("a.b", "A_b", ignores_case=True)
 
 
-def collide(one: str, other: str, *, ignores_case: bool = False) -> bool:
-    first, second = (topic_names.keys(name, ignores_case=ignores_case) for name in (one, other))
+def collide(existing: str, other: str, *, ignores_case: bool = False) -> bool:
+    first, second = (topic_names.keys(name, ignores_case=ignores_case) for name in (existing, other))
     return not {*first}.isdisjoint(second)

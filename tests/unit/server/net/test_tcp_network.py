@@ -228,15 +228,15 @@ class Caller(asyncio.BufferedProtocol):
 
 
 def test_dial_returns_the_protocol(start: Start) -> None:
-    server, made = start(), list[Caller]()
+    server, callers = start(), list[Caller]()
 
     def make() -> Caller:
-        made.append(Caller())
-        return made[-1]
+        callers.append(Caller())
+        return callers[-1]
 
     async def dial() -> Caller:
         caller = await TcpNetwork().dial(make, "127.0.0.1", server.listening.port)
         await asyncio.sleep(0)
         return caller
 
-    assert asyncio.run(dial()) is made[0]
+    assert asyncio.run(dial()) is callers[0]

@@ -91,7 +91,7 @@ def test_each_turn_of_the_loop_starts_one_tls_handshake(tmp_path: Path) -> None:
     """Each costs a signature: of a millisecond, in which nobody else is served."""
     begun = list[int]()
     (tmp_path / "node.pem").write_text(certificate_authority.issue(OURS, "node", [HOST]))
-    made = tls.server_context({"ssl.keystore.location": str(tmp_path / "node.pem")})
+    server_context = tls.server_context({"ssl.keystore.location": str(tmp_path / "node.pem")})
 
     async def main() -> None:
         loop, all_begun = asyncio.get_running_loop(), asyncio.Event()
@@ -101,7 +101,7 @@ def test_each_turn_of_the_loop_starts_one_tls_handshake(tmp_path: Path) -> None:
             begun.append(loop.turns)
             if len(begun) == len(clients):
                 all_begun.set()
-            return made
+            return server_context
 
         server = TlsServer([socket.create_server((HOST, 0))], Welcoming, Tls(context, pytest.fail))
         clients = [socket.create_connection((HOST, server.port)) for _ in range(20)]

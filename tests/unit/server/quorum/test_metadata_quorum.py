@@ -118,18 +118,18 @@ def opened(disk: MemoryDisk) -> tuple[MetadataQuorum, Peers]:
     meta = meta_properties.MetaProperties(CLUSTER, NodeId(1), DirectoryId(UUID(int=1000)))
     disk.replace(f"/data/{meta_properties.FILE}", meta_properties.format(meta, 0).encode())
     logs = LogManager(disk, clock, rng, settings.log_dirs, metadata_dir=settings.metadata_log_dir)
-    cluster_id, made = logs.claim(1), list[Peers]()
+    cluster_id, peers = logs.claim(1), list[Peers]()
 
     def connect(network: Network, cluster_id: str, node_id: int, timeout_ms: int, heard: OnEvent) -> RaftPeers:
-        made.append(Peers(network, cluster_id, node_id, timeout_ms, heard))
-        return made[-1]
+        peers.append(Peers(network, cluster_id, node_id, timeout_ms, heard))
+        return peers[-1]
 
     network = MemoryNetwork(Random(1)).host("one")
     quorum = metadata_log_loader.open_quorum(
         settings, cluster_id, logs, disk, network, clock, rng, Silent(), connect
     ).quorum
     quorum.start()
-    return quorum, made[0]
+    return quorum, peers[0]
 
 
 async def follower(disk: MemoryDisk) -> tuple[MetadataQuorum, Peers]:

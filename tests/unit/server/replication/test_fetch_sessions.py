@@ -58,7 +58,7 @@ def asked(plan: FetchPlan) -> list[tuple[str, int]]:
     return [(partition.topic, partition.want.partition) for partition in plan.partitions]
 
 
-def told(plan: FetchPlan, *rows: PartitionData) -> list[tuple[str, int]]:
+def answered_rows(plan: FetchPlan, *rows: PartitionData) -> list[tuple[str, int]]:
     return [(tracked.topic, tracked.want.partition) for tracked, _ in plan.changed_partitions(rows)]
 
 
@@ -72,14 +72,14 @@ def test_a_full_request_opens_a_session_and_is_answered_in_full() -> None:
     client = Client(FetchSessions(10))
     plan = client.ask(("a", 0), ("b", 1))
     assert plan.session_id == 1
-    assert told(plan, row(0), row(1)) == [("a", 0), ("b", 1)]
+    assert answered_rows(plan, row(0), row(1)) == [("a", 0), ("b", 1)]
 
 
 def test_an_incremental_response_contains_only_changes() -> None:
     client = Client(FetchSessions(10)).begin(("a", 0), ("b", 1), ("c", 2))
     plan = client.ask()
     assert asked(plan) == [("a", 0), ("b", 1), ("c", 2)]
-    assert told(plan, row(0), row(1, records=b"x"), row(2)) == [("b", 1)]
+    assert answered_rows(plan, row(0), row(1, records=b"x"), row(2)) == [("b", 1)]
 
 
 @pytest.mark.parametrize(
@@ -94,37 +94,37 @@ def test_an_incremental_response_contains_only_changes() -> None:
 )
 def test_which_results_are_new(news: dict[str, Any]) -> None:
     client = Client(FetchSessions(10)).begin(("a", 0))
-    assert told(client.ask(), row(**news)) == [("a", 0)]
+    assert answered_rows(client.ask(), row(**news)) == [("a", 0)]
 
 
 def test_a_result_is_sent_only_once() -> None:
     client = Client(FetchSessions(10)).begin(("a", 0))
-    told(client.ask(), row(high_watermark=6))
-    assert told(client.ask(), row(high_watermark=6)) == []
+    answered_rows(client.ask(), row(high_watermark=6))
+    assert answered_rows(client.ask(), row(high_watermark=6)) == []
 
 
 def test_an_error_is_sent_every_time_and_so_is_its_end() -> None:
     client = Client(FetchSessions(10)).begin(("a", 0))
     for _ in range(2):
-        assert told(client.ask(), row(error_code=6)) == [("a", 0)]
-    assert told(client.ask(), row()) == [("a", 0)]
-    assert told(client.ask(), row()) == []
+        assert answered_rows(client.ask(), row(error_code=6)) == [("a", 0)]
+    assert answered_rows(client.ask(), row()) == [("a", 0)]
+    assert answered_rows(client.ask(), row()) == []
 
 
 def test_results_sent_with_a_diverging_epoch_are_sent_again() -> None:
     """The follower truncates its log, and ignores the rest of the response. `make sim SEED=10 WORLD=replicated`."""
     client = Client(FetchSessions(10), follower=True).begin(("a", 0))
-    assert told(client.ask(), row(high_watermark=7, diverging_epoch=EpochEndOffset(1, 7))) == [("a", 0)]
-    assert told(client.ask(), row(high_watermark=7)) == [("a", 0)]
-    assert told(client.ask(), row(high_watermark=7)) == []
+    assert answered_rows(client.ask(), row(high_watermark=7, diverging_epoch=EpochEndOffset(1, 7))) == [("a", 0)]
+    assert answered_rows(client.ask(), row(high_watermark=7)) == [("a", 0)]
+    assert answered_rows(client.ask(), row(high_watermark=7)) == []
 
 
 def test_a_partition_that_a_follower_names_again_is_sent_again() -> None:
     """The follower had changed its offset before the response arrived. `make sim SEED=254 WORLD=reassign`."""
     client = Client(FetchSessions(10), follower=True).begin(("a", 0), ("b", 1))
-    assert told(client.ask(), row(0, high_watermark=7), row(1, high_watermark=7)) == [("a", 0), ("b", 1)]
-    assert told(client.ask(("a", 0)), row(0, high_watermark=7), row(1, high_watermark=7)) == [("a", 0)]
-    assert told(client.ask(), row(0, high_watermark=7), row(1, high_watermark=7)) == []
+    assert answered_rows(client.ask(), row(0, high_watermark=7), row(1, high_watermark=7)) == [("a", 0), ("b", 1)]
+    assert answered_rows(client.ask(("a", 0)), row(0, high_watermark=7), row(1, high_watermark=7)) == [("a", 0)]
+    assert answered_rows(client.ask(), row(0, high_watermark=7), row(1, high_watermark=7)) == []
 
 
 def test_a_request_changes_adds_and_forgets_partitions() -> None:
@@ -137,7 +137,7 @@ def test_a_request_changes_adds_and_forgets_partitions() -> None:
 def test_a_partition_that_returned_records_moves_to_the_end() -> None:
     """KIP-227: so that each partition gets its turn when responses are full."""
     client = Client(FetchSessions(10)).begin(("a", 0), ("b", 1), ("c", 2))
-    told(client.ask(), row(0, records=b"x"), row(1), row(2))
+    answered_rows(client.ask(), row(0, records=b"x"), row(1), row(2))
     assert asked(client.ask()) == [("b", 1), ("c", 2), ("a", 0)]
 
 
@@ -200,7 +200,7 @@ def test_a_last_request_ends_the_session_and_is_answered_in_full() -> None:
     client = Client(everyone).begin(("a", 0))
     client.epoch = -1
     plan = client.ask(("a", 0))
-    assert (plan.session_id, told(plan, row()), len(everyone)) == (0, [("a", 0)], 0)
+    assert (plan.session_id, answered_rows(plan, row()), len(everyone)) == (0, [("a", 0)], 0)
 
 
 def test_forgetting_the_last_partition_ends_the_session() -> None:
@@ -215,7 +215,7 @@ def test_without_a_slot_there_is_no_session() -> None:
     Client(everyone).begin(("a", 0))
     second = Client(everyone)
     plan = second.ask(("b", 0))
-    assert (plan.session_id, told(plan, row())) == (0, [("b", 0)])
+    assert (plan.session_id, answered_rows(plan, row())) == (0, [("b", 0)])
     assert Client(FetchSessions(0)).ask(("a", 0)).session_id == 0
 
 

@@ -85,7 +85,7 @@ def test_a_topic_may_go_on_over_several_pages() -> None:
     assert {request.response_partition_limit for request in asked} == {2}
 
 
-def test_a_partition_is_told_whole() -> None:
+def test_a_partition_is_described_whole() -> None:
     with ScriptedBroker({"DescribeTopicPartitions": page("a", 0)}) as broker, admin(broker) as kafka:
         (topic,) = kafka.describe_topics()
     assert topic == Topic("a", TEXT_ID, (Partition(0, 1, (1,), (1,), (2,), ()),), False)
@@ -118,7 +118,7 @@ def test_a_topic_is_found_by_id() -> None:
     assert (asked.topic_id, asked.name) == (ID, None)
 
 
-def test_an_older_broker_tells_ids_but_is_not_asked_by_them() -> None:
+def test_an_older_broker_returns_ids_but_is_not_asked_by_them() -> None:
     """Kafka 2.8 to 3.0. Source: MetadataRequest.json on its versions 10 and 11."""
     rows = (metadata.MetadataResponseTopic(name="a", topic_id=ID), metadata.MetadataResponseTopic(name="b"))
     with (
@@ -129,7 +129,7 @@ def test_an_older_broker_tells_ids_but_is_not_asked_by_them() -> None:
     assert broker.asked[1][2].topics is None
 
 
-def test_a_topic_that_may_not_be_described_is_told() -> None:
+def test_a_topic_that_may_not_be_described_is_reported() -> None:
     answer = metadata.MetadataResponse(topics=(metadata.MetadataResponseTopic(name="a", error_code=29),))
     with (
         ScriptedBroker({"Metadata": answer}) as broker,
@@ -223,7 +223,7 @@ def test_settings_are_described() -> None:
     assert (request.include_synonyms, [tuple(r.configuration_keys) for r in request.resources]) == (True, [("x",)] * 2)
 
 
-def test_of_the_settings_that_nobody_set_only_the_wanted_are_told() -> None:
+def test_of_the_settings_that_nobody_set_only_the_wanted_are_returned() -> None:
     rows = tuple(
         configs.DescribeConfigsResourceResult(name=name, value="1", config_source=source)
         for name, source in (("a", 5), ("b", 5), ("c", 1))
@@ -232,8 +232,8 @@ def test_of_the_settings_that_nobody_set_only_the_wanted_are_told() -> None:
         results=(configs.DescribeConfigsResult(resource_type=2, resource_name="t", configs=rows),)
     )
     with ScriptedBroker({"DescribeConfigs": answer}) as broker, admin(broker) as kafka:
-        (told,) = kafka.describe_configs([ConfigResource("topic", "t")], defaults=["b"]).values()
-    assert told == (Setting("b", "1", "DEFAULT_CONFIG"), Setting("c", "1", "DYNAMIC_TOPIC_CONFIG"))
+        (described,) = kafka.describe_configs([ConfigResource("topic", "t")], defaults=["b"]).values()
+    assert described == (Setting("b", "1", "DEFAULT_CONFIG"), Setting("c", "1", "DYNAMIC_TOPIC_CONFIG"))
 
 
 def test_settings_are_altered() -> None:
@@ -294,7 +294,7 @@ def test_the_quorum_is_described() -> None:
         assert kafka.describe_quorum() == Quorum(1, 4, 9, (QuorumReplica(1, TEXT_ID, 9, 7, 8),), (), nodes)
 
 
-def test_a_quorum_that_may_not_be_described_is_told() -> None:
+def test_a_quorum_that_may_not_be_described_is_reported() -> None:
     partition = quorums.ResponsePartitionData(error_code=31)
     answer = quorums.DescribeQuorumResponse(topics=(quorums.ResponseTopicData(partitions=(partition,)),))
     with (

@@ -12,7 +12,7 @@ from tests.support.scripted import ScriptedBroker
 from tests.support.scripted_admin import admin
 
 
-def test_an_old_broker_is_told_only_whether_a_level_may_go_down() -> None:
+def test_an_old_broker_is_sent_only_whether_a_level_may_go_down() -> None:
     with (
         ScriptedBroker({"UpdateFeatures": UpdateFeaturesResponse()}, {"UpdateFeatures": (0, 0)}) as broker,
         admin(broker) as kafka,
@@ -33,13 +33,13 @@ def test_a_trial_is_never_a_change() -> None:
     assert [name for name, *_ in broker.asked] == ["ApiVersions"]
 
 
-def test_a_cluster_that_cannot_unregister_controllers_is_told_which_version_can() -> None:
+def test_a_cluster_that_cannot_unregister_controllers_gets_a_message_about_which_version_can() -> None:
     with ScriptedBroker({}) as broker, admin(broker) as kafka, pytest.raises(Refused) as refused:
         kafka.unregister_controller(1)
     assert refused.value.advice == "Apache Kafka 4.4 or newer is needed for this."
 
 
-def test_a_cluster_with_an_old_metadata_version_is_told_how_to_raise_it() -> None:
+def test_a_cluster_with_an_old_metadata_version_gets_advice_on_how_to_raise_it() -> None:
     response = UnregisterControllerResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
     with (
         ScriptedBroker({"UnregisterController": response}) as broker,

@@ -74,7 +74,7 @@ def test_an_old_broker_has_classic_groups_and_says_nothing_of_their_state() -> N
         assert kafka.list_groups() == (GroupListing("b", "Classic", "connect", "Unknown"),)
 
 
-def test_who_may_not_list_groups_is_told() -> None:
+def test_a_missing_right_to_list_groups_is_reported() -> None:
     with (
         ScriptedBroker({"ListGroups": listing.ListGroupsResponse(error_code=31)}) as second,
         ScriptedBroker({"Metadata": lambda _: cluster(second)}) as first,
@@ -171,7 +171,7 @@ def test_what_other_members_were_assigned_is_nothing(data: bytes) -> None:
     assert groups.read_classic_assignment(data) == ()
 
 
-def test_committed_offsets_are_told_by_name() -> None:
+def test_committed_offsets_are_returned_by_name() -> None:
     rows = (
         fetching.OffsetFetchResponsePartitions(0, 5, 2, "note"),
         fetching.OffsetFetchResponsePartitions(1, -1),
@@ -214,7 +214,7 @@ def test_offsets_are_committed_at_a_coordinator_that_may_have_moved() -> None:
         admin(first) as kafka,
     ):
         answers = kafka.alter_group_offsets("g", {("t", 0): CommittedOffset(5, 2, "n"), ("t", 1): CommittedOffset(6)})
-    assert {one: no and no.code for one, no in answers.items()} == {("t", 0): None, ("t", 1): 3}
+    assert {partition: no and no.code for partition, no in answers.items()} == {("t", 0): None, ("t", 1): 3}
     _, version, asked = second.asked[-1]
     assert (version, asked.generation_id_or_member_epoch, asked.member_id) == (9, -1, "")
     assert [
@@ -265,7 +265,7 @@ def test_the_offsets_of_a_group_are_forgotten_or_it_is_said_why_not() -> None:
         answers = kafka.delete_group_offsets("g", [("t", 0), ("t", 1)])
         with pytest.raises(Refused):
             kafka.delete_group_offsets("g", [("t", 0)])
-    assert {one: no and no.code for one, no in answers.items()} == {("t", 0): None, ("t", 1): 86}
+    assert {partition: no and no.code for partition, no in answers.items()} == {("t", 0): None, ("t", 1): 86}
 
 
 def test_groups_are_deleted() -> None:

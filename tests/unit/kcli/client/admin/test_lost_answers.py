@@ -118,12 +118,12 @@ class World:
 
 
 @pytest.mark.parametrize("seed", range(25))
-def test_a_change_is_made_once_and_told_as_it_was(seed: int) -> None:
+def test_a_change_is_made_once_and_reported_as_it_was(seed: int) -> None:
     world = World(seed)
     with world.broker as broker, admin(broker) as kafka:
-        (made,) = kafka.create_topics([NewTopic("t", 2, 1)])
-        assert isinstance(made, CreatedTopic)
-        assert (made.partitions, world.topics) == (2, {"t": 2})
+        (created,) = kafka.create_topics([NewTopic("t", 2, 1)])
+        assert isinstance(created, CreatedTopic)
+        assert (created.partitions, world.topics) == (2, {"t": 2})
         assert kafka.create_partitions({"t": 5}) == {"t": None}
         assert world.topics == {"t": 5}
         assert kafka.alter_partition_reassignments({("t", 0): None}) == {("t", 0): None}

@@ -15,8 +15,8 @@ from tests.support.scripted import HANG_UP, ScriptedBroker
 from tests.support.scripted_admin import admin
 
 
-def told(answers: Mapping[tuple[str, int], Refused | None]) -> dict[tuple[str, int], tuple[int, str] | None]:
-    return {one: None if no is None else (no.code, no.message) for one, no in answers.items()}
+def errors_of(answers: Mapping[tuple[str, int], Refused | None]) -> dict[tuple[str, int], tuple[int, str] | None]:
+    return {partition: None if no is None else (no.code, no.message) for partition, no in answers.items()}
 
 
 def test_leaders_are_elected_by_topic() -> None:
@@ -26,7 +26,7 @@ def test_leaders_are_elected_by_topic() -> None:
     )
     with ScriptedBroker({"ElectLeaders": answer}) as broker, admin(broker) as kafka:
         answers = kafka.elect_leaders("UNCLEAN", [("orders", 0), ("orders", 1)])
-        assert told(answers) == {
+        assert errors_of(answers) == {
             ("orders", 0): None,
             ("orders", 1): (84, "Leader election not needed for topic partition."),
         }
@@ -54,7 +54,7 @@ def test_moves_are_begun_and_cancelled() -> None:
         answers = kafka.alter_partition_reassignments({("orders", 0): (2, 3), ("orders", 1): None})
         kafka.alter_partition_reassignments({("orders", 0): (2,)}, allow_factor_change=False)
         assert kafka.alter_partition_reassignments({}) == {}
-    assert told(answers) == {("orders", 0): None, ("orders", 1): (85, "No reassignment is in progress.")}
+    assert errors_of(answers) == {("orders", 0): None, ("orders", 1): (85, "No reassignment is in progress.")}
     first, second = broker.asked[1][2], broker.asked[2][2]
     assert [(row.partition_index, row.replicas) for row in first.topics[0].partitions] == [(0, (2, 3)), (1, None)]
     assert (first.allow_replication_factor_change, second.allow_replication_factor_change) == (True, False)
@@ -110,7 +110,7 @@ def test_replicas_move_between_directories() -> None:
         admin(first) as kafka,
     ):
         answers = kafka.alter_replica_log_dirs(2, {("orders", 0): "/b", ("audit", 1): "/a"})
-    assert {one: no and no.code for one, no in answers.items()} == {("orders", 0): None, ("audit", 1): 57}
+    assert {partition: no and no.code for partition, no in answers.items()} == {("orders", 0): None, ("audit", 1): 57}
     asked = second.asked[1][2]
     assert [(row.path, row.topics[0].name) for row in asked.dirs] == [("/a", "audit"), ("/b", "orders")]
 

@@ -43,9 +43,9 @@ def row(index: int, code: int = 0, *, time: int = -1, offset: int = -1) -> listi
     return listing.ListOffsetsPartitionResponse(index, code, time, offset, 7)
 
 
-def told(answers: object) -> object:
+def codes_of(answers: object) -> object:
     assert isinstance(answers, dict)
-    return {one: found.code if isinstance(found, Refused) else found for one, found in answers.items()}
+    return {partition: found.code if isinstance(found, Refused) else found for partition, found in answers.items()}
 
 
 def test_each_partition_is_answered_for() -> None:
@@ -55,7 +55,7 @@ def test_each_partition_is_answered_for() -> None:
         admin(first) as kafka,
     ):
         offsets = kafka.list_offsets({("t", 0): -1, ("t", 1): -1, ("t", 2): 9, ("t", 3): -1})
-    assert told(offsets) == {
+    assert codes_of(offsets) == {
         ("t", 0): LogPosition(5, -1, 7),
         ("t", 1): 1,
         ("t", 2): LogPosition(-1, -1, 7),
@@ -73,7 +73,7 @@ def test_a_leader_that_moved_is_asked_for_again() -> None:
         ScriptedBroker({"Metadata": lambda _: led(leader, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert told(kafka.list_offsets({("t", 0): -1})) == {("t", 0): LogPosition(3, -1, 7)}
+        assert codes_of(kafka.list_offsets({("t", 0): -1})) == {("t", 0): LogPosition(3, -1, 7)}
     assert [name for name, *_ in first.asked].count("Metadata") == 2
 
 
@@ -86,7 +86,7 @@ def test_a_partition_without_leader_is_waited_for_alone_and_once() -> None:
         admin(first, time=time) as kafka,
     ):
         for _ in range(2):
-            assert told(kafka.list_offsets({("t", 0): -1, ("t", 1): -1})) == {
+            assert codes_of(kafka.list_offsets({("t", 0): -1, ("t", 1): -1})) == {
                 ("t", 0): LogPosition(5, -1, 7),
                 ("t", 1): 5,
             }
@@ -103,7 +103,7 @@ def test_a_partition_whose_replicas_are_all_away_is_not_waited_for() -> None:
         partitions = known.topics[0].partitions
         partitions[1].replica_nodes = partitions[1].offline_replicas = [7]
         with ScriptedBroker({"Metadata": known}) as first, admin(first, time=time) as kafka:
-            assert told(kafka.list_offsets({("t", 0): -1, ("t", 1): -1})) == {
+            assert codes_of(kafka.list_offsets({("t", 0): -1, ("t", 1): -1})) == {
                 ("t", 0): LogPosition(5, -1, 7),
                 ("t", 1): 5,
             }
@@ -118,7 +118,7 @@ def test_a_silent_broker_holds_up_only_its_own_partitions() -> None:
         admin(first, settings={"request.timeout.ms": "1000"}) as kafka,
     ):
         offsets = kafka.list_offsets({("t", 0): -1, ("t", 1): -1})
-    assert told(offsets) == {("t", 0): LogPosition(5, -1, 7), ("t", 1): 13}
+    assert codes_of(offsets) == {("t", 0): LogPosition(5, -1, 7), ("t", 1): 13}
     assert "did not answer ListOffsets" in offsets["t", 1].message
 
 
@@ -157,7 +157,7 @@ def test_an_old_broker_is_not_asked_for_what_it_does_not_know() -> None:
         ScriptedBroker({"Metadata": lambda _: led(leader, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert told(kafka.list_offsets({("t", 0): MAX_TIMESTAMP})) == {("t", 0): 35}
+        assert codes_of(kafka.list_offsets({("t", 0): MAX_TIMESTAMP})) == {("t", 0): 35}
     assert [name for name, *_ in leader.asked] == ["ApiVersions"]
 
 
@@ -169,7 +169,7 @@ def test_records_are_deleted_at_leaders() -> None:
         ScriptedBroker({"Metadata": lambda _: led(leader, 1, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert told(kafka.delete_records({("t", 0): 4, ("t", 1): 9})) == {("t", 0): 4, ("t", 1): 1}
+        assert codes_of(kafka.delete_records({("t", 0): 4, ("t", 1): 9})) == {("t", 0): 4, ("t", 1): 1}
     assert [(r.partition_index, r.offset) for r in leader.asked[-1][2].topics[0].partitions] == [(0, 4), (1, 9)]
 
 
@@ -186,7 +186,7 @@ def test_a_deletion_of_all_records_that_is_asked_for_twice_deletes_no_more() -> 
     ):
         assert kafka.delete_records({("t", 0): -1}) == {("t", 0): 7}
     asked = [message for name, _, message in leader.asked if name == "DeleteRecords"]
-    assert [one.topics[0].partitions[0].offset for one in asked] == [7, 7]
+    assert [request.topics[0].partitions[0].offset for request in asked] == [7, 7]
 
 
 def fetched(asked: fetching.FetchRequest) -> fetching.FetchResponse:
@@ -207,9 +207,9 @@ def test_records_are_read_where_the_leader_is() -> None:
         ScriptedBroker({"Metadata": lambda _: led(leader, 1, 1, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert told(kafka.read_records(places)) == dict(zip(places, [b"7", 1, b"9", b"5"], strict=True))
+        assert codes_of(kafka.read_records(places)) == dict(zip(places, [b"7", 1, b"9", b"5"], strict=True))
     asked = [request for name, _, request in leader.asked if name == "Fetch"]
-    assert [[(row.partition, row.fetch_offset) for row in one.topics[0].partitions] for one in asked] == [
+    assert [[(row.partition, row.fetch_offset) for row in request.topics[0].partitions] for request in asked] == [
         [(0, 7), (1, 8), (2, 5)],
         [(0, 9)],  # of one partition there is one place in a request
         [(2, 5)],  # a batch that is larger than its share of an answer comes only where nothing is before it

@@ -128,5 +128,5 @@ def test_many_changes_go_in_several_requests(monkeypatch: pytest.MonkeyPatch) ->
         topics = kafka.create_topics(
             [NewTopic(name, count) for name, count in {"a": 2, "b": 2, "c": 9, "d": 1}.items()]
         )
-    assert [one.name for one in topics if not isinstance(one, Refused)] == ["a", "b", "c", "d"]
+    assert [topic.name for topic in topics if not isinstance(topic, Refused)] == ["a", "b", "c", "d"]
     assert [[row.name for row in asked.topics] for _, _, asked in broker.asked[1:]] == [["a", "b"], ["c"], ["d"]]

@@ -30,15 +30,15 @@ def test_nothing_listens() -> None:
 
 
 def test_nothing_listens_at_any_of_several_addresses() -> None:
-    with ScriptedBroker({}) as one, ScriptedBroker({}) as other:
+    with ScriptedBroker({}) as first, ScriptedBroker({}) as other:
         pass
-    with admin(one, other) as kafka, pytest.raises(Unreachable) as unreachable:
+    with admin(first, other) as kafka, pytest.raises(Unreachable) as unreachable:
         kafka.list_topics()
-    named = ",".join(f"{host}:{port}" for host, port in (one.address, other.address))
+    named = ",".join(f"{host}:{port}" for host, port in (first.address, other.address))
     assert unreachable.value.message == f"No broker answers at {named}"
 
 
-def test_an_unknown_host_is_told() -> None:
+def test_an_unknown_host_is_reported() -> None:
     kafka = admin_client.connect(Connection((("no-such-host.invalid", 1),), {}))
     with pytest.raises(Unreachable, match="unknown host") as unreachable:
         kafka.list_topics()
@@ -149,7 +149,7 @@ def test_an_address_that_swallows_what_it_gets_costs_a_moment() -> None:
         assert [topic.name for topic in kafka.list_topics()] == ["a"]
 
 
-def test_who_waits_for_what_may_be_no_broker_is_told(
+def test_a_wait_for_what_may_be_no_broker_is_reported(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(parallel, "SILENCE_S", 0.01)
@@ -210,7 +210,7 @@ def test_a_broker_that_always_hangs_up_is_given_up() -> None:
     ],
     ids=["http", "another correlation id", "negative size", "empty", "nothing but a number", "half a version"],
 )
-def test_what_does_not_speak_kafka_is_told(junk: bytes) -> None:
+def test_what_does_not_speak_kafka_is_reported(junk: bytes) -> None:
     with (
         ScriptedBroker({"ApiVersions": junk}) as broker,
         admin(broker) as kafka,
@@ -220,7 +220,7 @@ def test_what_does_not_speak_kafka_is_told(junk: bytes) -> None:
 
 
 @pytest.mark.parametrize("body", [b"", b"\0\0\0\0\x05", b"\0\0\0\0\x02\0\0\0\x01\xff\xff\xff\xff\x0f"])
-def test_an_answer_that_cannot_be_read_is_told(body: bytes) -> None:
+def test_an_answer_that_cannot_be_read_is_reported(body: bytes) -> None:
     frame = (len(body) + 5).to_bytes(4) + (2).to_bytes(4) + b"\0" + body
     with (
         ScriptedBroker({"Metadata": frame}) as broker,

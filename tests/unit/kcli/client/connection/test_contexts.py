@@ -50,14 +50,14 @@ def test_a_link_to_the_file_stays_one(config: Path, tmp_path: Path) -> None:
         ('[contexts.x]\nbootstrap = "a:1"', "a context has bootstrap-server, command-config, schema-registry"),
     ],
 )
-def test_a_file_that_is_wrong_is_told(text: str, complaint: str, config: Path) -> None:
+def test_a_file_that_is_wrong_is_reported(text: str, complaint: str, config: Path) -> None:
     config.write_text(text)
-    with pytest.raises(Setup) as told:
+    with pytest.raises(Setup) as refusal:
         contexts.load()
-    assert complaint in told.value.message
+    assert complaint in refusal.value.message
 
 
-def test_a_place_that_cannot_be_used_is_told(config: Path) -> None:
+def test_a_place_that_cannot_be_used_is_reported(config: Path) -> None:
     config.mkdir()
     with pytest.raises(Setup, match=r"Cannot read .*: Is a directory"):
         contexts.load()

@@ -41,7 +41,7 @@ def test_certificates(tmp_path: Path) -> None:
     }
 
 
-def test_a_password_without_a_name_is_told() -> None:
+def test_a_password_without_a_name_is_reported() -> None:
     with pytest.raises(Setup, match=r"sasl\.username is not set"):
         target.connection("h:1", None, ["sasl.password=x"])
 

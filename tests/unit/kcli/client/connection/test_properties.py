@@ -15,14 +15,14 @@ def test_the_last_of_a_key_counts(tmp_path: Path) -> None:
     assert properties.load(str(path)) == {"a": "2"}
 
 
-def test_a_file_that_cannot_be_read_is_told(tmp_path: Path) -> None:
+def test_a_file_that_cannot_be_read_is_reported(tmp_path: Path) -> None:
     with pytest.raises(Setup, match=r"Cannot read .*absent: No such file or directory"):
         properties.load(str(tmp_path / "absent"))
     with pytest.raises(Setup, match="Cannot read the file of settings: its name is empty"):
         properties.load("")
 
 
-def test_a_line_that_cannot_be_read_is_told(tmp_path: Path) -> None:
+def test_a_line_that_cannot_be_read_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "x"
     path.write_text("a=1\nssl.truststore.location=C:\\users\\me.pem\n")
     with pytest.raises(Setup, match=r"x:2: Malformed \\uxxxx encoding") as caught:
@@ -46,7 +46,7 @@ def test_a_pipe_has_its_text_for_every_reader() -> None:
     assert found == [{"security.protocol": "SSL"}] * 2
 
 
-def test_an_encoding_that_was_guessed_is_told_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_encoding_that_was_guessed_is_reported_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "x"
     path.write_text("password=größe\n", encoding="utf-8")
     assert [properties.load(str(path)) for _ in range(2)] == [{"password": "größe"}] * 2
@@ -79,19 +79,19 @@ def test_addresses(text: str, expected: list[tuple[str, int]]) -> None:
 
 
 @pytest.mark.parametrize("text", ["a", "a:", ":1", "a:b", "::1:9092", "a:1:2", "a b:1"])
-def test_what_is_no_address_is_told(text: str) -> None:
+def test_what_is_no_address_is_reported(text: str) -> None:
     with pytest.raises(Setup, match=r"Invalid url in bootstrap\.servers: "):
         properties.parse_addresses(text)
 
 
 @pytest.mark.parametrize("text", ["", " , "])
-def test_no_address_is_told(text: str) -> None:
+def test_no_address_is_reported(text: str) -> None:
     with pytest.raises(Setup, match="No resolvable bootstrap urls"):
         properties.parse_addresses(text)
 
 
 @pytest.mark.parametrize("port", [0, 65536])
-def test_what_is_no_port_is_told(port: int) -> None:
+def test_what_is_no_port_is_reported(port: int) -> None:
     with pytest.raises(Setup, match=rf"Invalid port in bootstrap\.servers: a:{port}"):
         properties.parse_addresses(f"a:{port}")
 

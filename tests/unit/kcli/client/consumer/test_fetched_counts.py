@@ -25,16 +25,16 @@ class Written(NamedTuple):
 
 
 def _batch(rng: random.Random, base: int, producer: int, marker: bool, aborted: bool) -> Written:
-    made, sizes = OpenBatch(1000), []
+    batch, sizes = OpenBatch(1000), []
     alike = rng.random() < 0.5
     for number in range(1 if marker else rng.choice([1, 5, 70])):
         key = rng.randbytes(rng.randrange(5)) if not alike and rng.random() < 0.5 else None
         value = rng.randbytes(100 if alike else rng.choice([0, 20, 100, 300]))
         headers = [("h", b"v")] if not alike and rng.random() < 0.1 else []
-        made.add(key, value, headers, 1000 + number // 20)
+        batch.add(key, value, headers, 1000 + number // 20)
         sizes.append((len(key or b"") + len(value), len(record(number, number // 20, key, value, headers))))
     attributes = TRANSACTIONAL * (producer >= 0) | CONTROL * marker
-    closed = made.close(0 if marker else rng.randrange(5) * rng.randrange(2))
+    closed = batch.close(0 if marker else rng.randrange(5) * rng.randrange(2))
     data = bytearray(b"".join(closed.pieces((producer, 0, 0), attributes)))
     data[:8] = base.to_bytes(8, "big")
     return Written(base, sizes, bytes(data), marker, aborted)

@@ -24,76 +24,76 @@ from tests.support.unhurried import Unhurried
 @pytest.mark.parametrize("version", [4, 6, 8, 11, 12, 13, 17])
 def test_every_manner_of_fetch_request(version: int) -> None:
     versions = {"Fetch": (4, version), "Metadata": (4, 13), "ListOffsets": (1, 10)}
-    with LogCluster({"t": 1}, versions=versions) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 1}, versions=versions) as cluster, reader(cluster) as consumer:
         values = filled(cluster)
-        made.fetcher.assign({T0: EARLIEST})
-        assert made.until(T0, 50) == values
+        consumer.fetcher.assign({T0: EARLIEST})
+        assert consumer.until(T0, 50) == values
         assert {v for name, v, _ in cluster.nodes[0].asked if name == "Fetch"} == {version}
 
 
 @pytest.mark.parametrize("start", [0, 1, 4, 5, 23, 49])
 def test_reading_begins_in_the_middle_of_a_batch(start: int) -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         values = filled(cluster)
-        made.fetcher.assign({T0: start})
-        assert made.until(T0, 50) == values[start:]
+        consumer.fetcher.assign({T0: start})
+        assert consumer.until(T0, 50) == values[start:]
 
 
 def test_reading_from_the_latest_offset_sees_what_comes() -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         filled(cluster)
-        made.fetcher.assign({T0: LATEST})
-        while made.fetcher.position(T0) < 0:
-            made.fetcher.poll(10)
+        consumer.fetcher.assign({T0: LATEST})
+        while consumer.fetcher.position(T0) < 0:
+            consumer.fetcher.poll(10)
         with cluster.lock:
             cluster.logs[T0].append(batch([b"new"]))
-        assert made.until(T0, 51) == [b"new"]
+        assert consumer.until(T0, 51) == [b"new"]
 
 
 def test_small_answers_lose_nothing() -> None:
-    with LogCluster({"t": 2}) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as made:
+    with LogCluster({"t": 2}) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as consumer:
         values = filled(cluster)
-        made.fetcher.assign({T0: 0, ("t", 1): 0})
-        assert made.until(T0, 50) == values
+        consumer.fetcher.assign({T0: 0, ("t", 1): 0})
+        assert consumer.until(T0, 50) == values
 
 
 def test_a_quota_costs_a_reader_time_and_nothing_else() -> None:
     settings = {"request.timeout.ms": "50", "fetch.max.wait.ms": "0", "fetch.max.bytes": "1"}
-    with LogCluster({"t": 1}, throttle_ms=60) as cluster, reader(cluster, settings, Unhurried) as made:
+    with LogCluster({"t": 1}, throttle_ms=60) as cluster, reader(cluster, settings, Unhurried) as consumer:
         values = filled(cluster)
-        made.fetcher.assign({T0: EARLIEST})
-        assert made.until(T0, 50) == values
-    assert made.told == []
+        consumer.fetcher.assign({T0: EARLIEST})
+        assert consumer.until(T0, 50) == values
+    assert consumer.notices == []
 
 
 def test_no_partition_starves_when_answers_have_room_for_one() -> None:
     settings = {"max.partition.fetch.bytes": "1", "fetch.max.bytes": "1"}
-    with LogCluster({"t": 3}) as cluster, reader(cluster, settings) as made:
+    with LogCluster({"t": 3}) as cluster, reader(cluster, settings) as consumer:
         filled(cluster)
         keys = list(cluster.logs)
-        made.fetcher.assign(dict.fromkeys(keys, 0))
+        consumer.fetcher.assign(dict.fromkeys(keys, 0))
         for offset in range(5, 55, 5):
-            made.until(keys[0], offset)
-            assert all(abs(made.fetcher.position(key) - offset) <= 10 for key in keys)
+            consumer.until(keys[0], offset)
+            assert all(abs(consumer.fetcher.position(key) - offset) <= 10 for key in keys)
 
 
 def test_an_answer_to_what_was_asked_before_is_not_taken() -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         values = filled(cluster)
-        made.until_known()
-        made.fetcher.assign({T0: 40})
-        made.fetcher._send_requests()
-        made.fetcher.assign({T0: 0})
-        assert made.until(T0, 50) == values
+        consumer.until_known()
+        consumer.fetcher.assign({T0: 40})
+        consumer.fetcher._send_requests()
+        consumer.fetcher.assign({T0: 0})
+        assert consumer.until(T0, 50) == values
 
 
 def test_leaders_may_move_at_any_time() -> None:
-    with LogCluster({"t": 1}, nodes=3) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as made:
+    with LogCluster({"t": 1}, nodes=3) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as consumer:
         values = filled(cluster)
-        made.fetcher.assign({T0: EARLIEST})
+        consumer.fetcher.assign({T0: EARLIEST})
         found: list[bytes | None] = []
         for offset in range(5, 55, 5):
-            found += made.until(T0, offset)
+            found += consumer.until(T0, offset)
             with cluster.lock:
                 cluster.move()
         assert found == values
@@ -101,103 +101,103 @@ def test_leaders_may_move_at_any_time() -> None:
 
 @pytest.mark.parametrize("error", [3, 5, 6, 9, 56, 74, 75, 78, 100, 103])
 def test_passing_errors_are_waited_out(error: int) -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         values = filled(cluster)
         cluster.fetch_error[T0] = [error] * 3
-        made.fetcher.assign({T0: 0})
-        assert made.until(T0, 50) == values
+        consumer.fetcher.assign({T0: 0})
+        assert consumer.until(T0, 50) == values
 
 
 @pytest.mark.parametrize(("reset", "expected"), [("earliest", 20), ("latest", 50)])
 def test_an_offset_that_is_gone_is_reset(reset: str, expected: int) -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": reset}) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": reset}) as consumer:
         values = filled(cluster)
         cluster.log_start[T0] = 20
-        made.fetcher.assign({T0: 3})
-        assert made.until(T0, 50) == values[expected:]
-        assert made.told == [f"Offset 3 of t-0 is out of range; continuing at the {reset} one"]
+        consumer.fetcher.assign({T0: 3})
+        assert consumer.until(T0, 50) == values[expected:]
+        assert consumer.notices == [f"Offset 3 of t-0 is out of range; continuing at the {reset} one"]
 
 
 @pytest.mark.parametrize("start", [BY_DURATION, 999])
 @pytest.mark.parametrize("new", [[], [b"new"]])
 def test_a_reset_by_duration_starts_at_the_first_record_in_it_or_at_the_end(start: int, new: list[bytes]) -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": "by_duration:PT1H"}) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": "by_duration:PT1H"}) as consumer:
         filled(cluster)
         if new:
             cluster.logs[T0].append(batch(new, time.time_ns() // 1_000_000))
-        made.fetcher.assign({T0: start})
+        consumer.fetcher.assign({T0: start})
         values = []
-        while made.fetcher.position(T0) not in (50, 51):
-            values += [record.value for fetched in made.fetcher.poll(10)[0] for record in fetched.records()]
+        while consumer.fetcher.position(T0) not in (50, 51):
+            values += [record.value for fetched in consumer.fetcher.poll(10)[0] for record in fetched.records()]
         cluster.logs[T0].append(batch([b"later"]))
-        assert values + made.until(T0, 51 + len(new)) == [*new, b"later"]
+        assert values + consumer.until(T0, 51 + len(new)) == [*new, b"later"]
 
 
 def test_an_offset_that_is_gone_may_be_an_error() -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": "none"}) as made:
-        made.fetcher.assign({T0: 3})
+    with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": "none"}) as consumer:
+        consumer.fetcher.assign({T0: 3})
         with pytest.raises(Failure) as failure:
-            made.until(T0, 4)
+            consumer.until(T0, 4)
     assert failure.value.message == "Offset 3 of t-0 is out of range, and auto.offset.reset is none"
 
 
-def test_a_topic_that_may_not_be_read_is_told() -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+def test_a_topic_that_may_not_be_read_is_reported() -> None:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         cluster.fetch_error[T0] = [29]
-        made.fetcher.assign({T0: 0})
+        consumer.fetcher.assign({T0: 0})
         with pytest.raises(Refused) as refused:
-            made.until(T0, 4)
+            consumer.until(T0, 4)
     assert refused.value.message == "Not authorized to access topics: [t]"
 
 
 def test_a_corrupt_batch_ends_the_reading() -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         filled(cluster)
         base, data = cluster.logs[T0].batches[3]
         cluster.logs[T0].batches[3] = base, data[:-2] + b"x" + data[-1:]
-        made.fetcher.assign({T0: 0})
+        consumer.fetcher.assign({T0: 0})
         with pytest.raises(Corrupt, match="The batch at offset 15 of t-0 is corrupt"):
-            made.until(T0, 50)
+            consumer.until(T0, 50)
 
 
 def test_messages_from_before_kafka_0_11_are_read_like_all_others() -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         log = cluster.logs[T0]
         log.batches, log.end = [(0, messages(1, 1)), (4, messages(0, 0, 4))], 8
         log.read = lambda offset, max_bytes=0: b"".join(data for base, data in log.batches if base + 3 >= offset)
-        made.fetcher.assign({T0: 2})
-        assert made.until(T0, 8) == [value for _, value, _ in [*GIVEN[2:], *GIVEN]]
+        consumer.fetcher.assign({T0: 2})
+        assert consumer.until(T0, 8) == [value for _, value, _ in [*GIVEN[2:], *GIVEN]]
 
 
 def test_dropped_partitions_are_read_no_more() -> None:
-    with LogCluster({"t": 2}) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 2}) as cluster, reader(cluster) as consumer:
         filled(cluster)
-        made.fetcher.assign({T0: 0, ("t", 1): 0})
-        made.until(T0, 50)
-        made.fetcher.drop([("t", 1)])
+        consumer.fetcher.assign({T0: 0, ("t", 1): 0})
+        consumer.until(T0, 50)
+        consumer.fetcher.drop([("t", 1)])
         with cluster.lock:
             cluster.logs[T0].append(batch([b"more"]))
             cluster.logs["t", 1].append(batch([b"unseen"]))
-        assert made.until(T0, 51) == [b"more"]
+        assert consumer.until(T0, 51) == [b"more"]
 
 
 def test_offsets_are_looked_up() -> None:
-    with LogCluster({"t": 2}, nodes=2) as cluster, reader(cluster) as made:
+    with LogCluster({"t": 2}, nodes=2) as cluster, reader(cluster) as consumer:
         filled(cluster)
         cluster.log_start[T0] = 7
         keys = [T0, ("t", 1)]
-        look_up = made.fetcher.look_up_offsets
+        look_up = consumer.fetcher.look_up_offsets
         assert {key: row.offset for key, row in look_up(dict.fromkeys(keys, EARLIEST)).items()} == {T0: 7, keys[1]: 0}
         assert {key: row.offset for key, row in look_up(dict.fromkeys(keys, LATEST)).items()} == dict.fromkeys(keys, 50)
         assert look_up({T0: 1021})[T0].offset == 21
         assert look_up({T0: 99_999})[T0].offset == -1
 
 
-def test_offsets_of_a_partition_without_a_leader_are_told_after_a_while() -> None:
-    with LogCluster({"t": 1}) as cluster, reader(cluster) as made:
+def test_offsets_of_a_partition_without_a_leader_are_reported_after_a_while() -> None:
+    with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         cluster.leaders[T0] = -1
         with pytest.raises(Failure) as failure:
-            made.fetcher.look_up_offsets({T0: LATEST}, timeout_ms=50)
+            consumer.fetcher.look_up_offsets({T0: LATEST}, timeout_ms=50)
     assert failure.value.message == "The offsets of t-0 could not be looked up within 50 ms."
 
 
@@ -239,63 +239,63 @@ def transactions(cluster: LogCluster) -> None:
 @pytest.mark.parametrize("start", [0, 2])
 def test_isolation(isolation: str, expected: list[bytes], start: int) -> None:
     """Markers are never returned, and with read_committed no records of aborted transactions."""
-    with LogCluster({"t": 1}) as cluster, reader(cluster, {"isolation.level": isolation}) as made:
+    with LogCluster({"t": 1}) as cluster, reader(cluster, {"isolation.level": isolation}) as consumer:
         transactions(cluster)
-        made.fetcher.assign({T0: start})
-        seen = made.until(T0, 8)
-        assert made.fetcher.position(T0) == 8
+        consumer.fetcher.assign({T0: start})
+        seen = consumer.until(T0, 8)
+        assert consumer.fetcher.position(T0) == 8
     assert seen == [value for value in expected if start == 0 or value not in (b"plain", b"a1")]
 
 
 # --- which partitions
 
 
-def subscribed(made: Reader, wanted: TopicSelection, **rest: Any) -> Subscription:
-    return Subscription(made.network, made.fetcher, wanted, lambda keys: dict.fromkeys(keys, EARLIEST), **rest)
+def subscribed(consumer: Reader, wanted: TopicSelection, **rest: Any) -> Subscription:
+    return Subscription(consumer.network, consumer.fetcher, wanted, lambda keys: dict.fromkeys(keys, EARLIEST), **rest)
 
 
-def discovered(made: Reader, found: Subscription, count: int) -> set[TopicPartition]:
+def discovered(consumer: Reader, found: Subscription, count: int) -> set[TopicPartition]:
     while len(found.seen) < count:
         found.discover()
-        made.network.refresh_metadata()
-        made.fetcher.poll(10)
+        consumer.network.refresh_metadata()
+        consumer.fetcher.poll(10)
     return found.seen
 
 
 def test_all_partitions_of_a_topic_are_found() -> None:
-    with LogCluster({"t": 3, "u": 1}) as cluster, reader(cluster) as made:
-        subscription = subscribed(made, TopicSelection("t"))
-        assert discovered(made, subscription, 3) == {("t", 0), ("t", 1), ("t", 2)}
+    with LogCluster({"t": 3, "u": 1}) as cluster, reader(cluster) as consumer:
+        subscription = subscribed(consumer, TopicSelection("t"))
+        assert discovered(consumer, subscription, 3) == {("t", 0), ("t", 1), ("t", 2)}
         assert not subscription.missing
 
 
 def test_one_partition_may_be_wanted() -> None:
-    with LogCluster({"t": 3}) as cluster, reader(cluster) as made:
-        assert discovered(made, subscribed(made, TopicSelection("t", partition=1)), 1) == {("t", 1)}
+    with LogCluster({"t": 3}) as cluster, reader(cluster) as consumer:
+        assert discovered(consumer, subscribed(consumer, TopicSelection("t", partition=1)), 1) == {("t", 1)}
 
 
 @pytest.mark.parametrize(("internal", "expected"), [(False, {"ab", "ac"}), (True, {"ab", "ac", "__ax"})])
 def test_topics_are_found_by_an_expression_that_matches_the_whole_name(internal: bool, expected: set[str]) -> None:
     topics = {"ab": 1, "ac": 1, "abc": 1, "xab": 1, "__ax": 1}
-    with LogCluster(topics) as cluster, reader(cluster) as made:
-        subscription = subscribed(made, TopicSelection(include=re.compile("(__)?a."), internal=internal))
-        assert {topic for topic, _ in discovered(made, subscription, len(expected))} == expected
+    with LogCluster(topics) as cluster, reader(cluster) as consumer:
+        subscription = subscribed(consumer, TopicSelection(include=re.compile("(__)?a."), internal=internal))
+        assert {topic for topic, _ in discovered(consumer, subscription, len(expected))} == expected
 
 
 def test_a_topic_that_appears_later_is_read_from_its_first_record() -> None:
-    with LogCluster({"ab": 1}) as cluster, reader(cluster) as made:
+    with LogCluster({"ab": 1}) as cluster, reader(cluster) as consumer:
         subscription = Subscription(
-            made.network,
-            made.fetcher,
+            consumer.network,
+            consumer.fetcher,
             TopicSelection(include=re.compile("a.")),
             lambda keys: dict.fromkeys(keys, LATEST),
         )
-        discovered(made, subscription, 1)
+        discovered(consumer, subscription, 1)
         with cluster.lock:
             cluster.add_topic("ac", 1)
             values = filled(cluster, topic="ac")
-        discovered(made, subscription, 2)
-        assert made.until(("ac", 0), 50) == values
+        discovered(consumer, subscription, 2)
+        assert consumer.until(("ac", 0), 50) == values
 
 
 @pytest.mark.parametrize(
@@ -305,23 +305,23 @@ def test_a_topic_that_appears_later_is_read_from_its_first_record() -> None:
         (TopicSelection("t", partition=7), "Topic t has no partition 7: its last is 2"),
     ],
 )
-def test_what_is_not_there_is_told(wanted: TopicSelection, words: str) -> None:
-    with LogCluster({"t": 3}) as cluster, reader(cluster) as made:
-        subscription = subscribed(made, wanted)
+def test_what_is_not_there_is_reported(wanted: TopicSelection, words: str) -> None:
+    with LogCluster({"t": 3}) as cluster, reader(cluster) as consumer:
+        subscription = subscribed(consumer, wanted)
         while not subscription.known:
-            made.fetcher.poll(10)
+            consumer.fetcher.poll(10)
             subscription.discover()
         assert subscription.missing
-        assert made.told == [f"{words}; waiting for it"]
-        hasty = subscribed(made, wanted, waits_for_topic=False)
+        assert consumer.notices == [f"{words}; waiting for it"]
+        hasty = subscribed(consumer, wanted, waits_for_topic=False)
         with pytest.raises(Failure) as failure:
-            discovered(made, hasty, 1)
+            discovered(consumer, hasty, 1)
         assert failure.value.message == words
 
 
-def test_an_invalid_topic_is_told() -> None:
-    with LogCluster({}) as cluster, reader(cluster) as made:
-        subscription = subscribed(made, TopicSelection("bad name"))
+def test_an_invalid_topic_is_reported() -> None:
+    with LogCluster({}) as cluster, reader(cluster) as consumer:
+        subscription = subscribed(consumer, TopicSelection("bad name"))
         with pytest.raises(Failure) as failure:
-            discovered(made, subscription, 1)
+            discovered(consumer, subscription, 1)
     assert failure.value.message == "Invalid topics: [bad name]"

@@ -33,17 +33,17 @@ def read(data: bytes, start: int = 0) -> list[Record]:
 @pytest.mark.parametrize("magic", [0, 1])
 def test_messages_are_what_they_were(magic: int, codec: int, gap: int) -> None:
     data = messages(magic, codec, 40, gap=gap) + messages(magic, codec, 60)
-    told = expected(magic, 40, gap=gap) + expected(magic, 60)
-    assert read(data) == told
-    assert read(data, 42) == told[2:]
-    assert read(data[:-1]) == (told[:-1] if codec == NONE else told[:4]), "a broker cut the last one off"
+    wanted = expected(magic, 40, gap=gap) + expected(magic, 60)
+    assert read(data) == wanted
+    assert read(data, 42) == wanted[2:]
+    assert read(data[:-1]) == (wanted[:-1] if codec == NONE else wanted[:4]), "a broker cut the last one off"
 
 
 def test_batches_may_stand_between_them() -> None:
     """A topic's message.format.version may have gone up and down."""
-    made = OpenBatch(NOW)
-    made.add(b"new", None, (("h", b""),), NOW)
-    batch = struct.pack(">q", 4) + b"".join(made.close(0).pieces())[8:]
+    open_batch = OpenBatch(NOW)
+    open_batch.add(b"new", None, (("h", b""),), NOW)
+    batch = struct.pack(">q", 4) + b"".join(open_batch.close(0).pieces())[8:]
     data = messages(1, GZIP) + batch + messages(0, NONE, 5)
     new = Record(4, NOW, b"new", None, (("h", b""),))
     assert read(data) == [*expected(1), new, *expected(0, 5)]
@@ -68,6 +68,6 @@ def test_a_flipped_bit_is_noticed() -> None:
 
 
 @pytest.mark.parametrize("data", [messages(0, NONE)[:27], messages(1, GZIP), messages(0, NONE)])
-def test_whoever_looks_for_the_end_is_told_of_them(data: bytes) -> None:
+def test_a_search_for_the_end_finds_them(data: bytes) -> None:
     with pytest.raises(OldMessageFormat):
         decoding.last_header(memoryview(data))

@@ -20,7 +20,7 @@ def test_a_new_leader_with_all_records_changes_nothing() -> None:
         consumer.fetcher.assign({T0: 0})
         consumer.until(T0, 50)
         cluster.elect_unclean(T0, 50, [batch(NEW)])
-        assert (consumer.until(T0, 90), consumer.told) == (NEW, [])
+        assert (consumer.until(T0, 90), consumer.notices) == (NEW, [])
 
 
 def test_reading_continues_at_the_first_lost_offset() -> None:
@@ -30,7 +30,7 @@ def test_reading_continues_at_the_first_lost_offset() -> None:
         consumer.until(T0, 50)
         cluster.elect_unclean(T0, 20, [batch(NEW)])
         assert consumer.until(T0, 60) == NEW
-        assert consumer.told == [
+        assert consumer.notices == [
             "t-0 has lost its records from offset 20 on, as after an unclean leader election. "
             "Reading of t-0 continues at offset 20."
         ]

@@ -47,8 +47,8 @@ def block(raw: bytes, start: int = 0) -> FetchedBatch:
     return FetchedBatch("t", 0, head, view, start)
 
 
-def raw(made: Batch, producer: tuple[int, int, int] = encoding.NO_PRODUCER) -> bytes:
-    return b"".join(made.pieces(producer))
+def raw(batch: Batch, producer: tuple[int, int, int] = encoding.NO_PRODUCER) -> bytes:
+    return b"".join(batch.pieces(producer))
 
 
 def values_batch(values: list[bytes], *, later: int = 0) -> Batch:
@@ -216,9 +216,9 @@ def test_broken_records_are_corrupt_and_nothing_else(given: list[Row], random: o
 
 
 def test_a_cut_off_batch_at_the_end_is_left_out() -> None:
-    one, two = raw(values_batch([b"a"])), raw(values_batch([b"b"]))
-    for size in range(len(one), len(one) + len(two)):
-        assert [bytes(view) for _, view in decoding.split_batches(memoryview((one + two)[:size]))] == [one]
+    first, second = raw(values_batch([b"a"])), raw(values_batch([b"b"]))
+    for size in range(len(first), len(first) + len(second)):
+        assert [bytes(view) for _, view in decoding.split_batches(memoryview((first + second)[:size]))] == [first]
 
 
 @pytest.mark.parametrize("length", [-1, 0, 48])
@@ -227,7 +227,7 @@ def test_an_impossible_length_is_corrupt(length: int) -> None:
         list(decoding.split_batches(memoryview(struct.pack(">qi", 0, length) + bytes(61))))
 
 
-def test_old_formats_are_told() -> None:
+def test_old_formats_are_recognized() -> None:
     old = bytearray(raw(values_batch([b"a"])))
     old[16] = 1
     with pytest.raises(Corrupt, match="format version 1"):
@@ -266,7 +266,7 @@ def test_a_bomb_is_not_unpacked(codec: int) -> None:
 
 
 @pytest.mark.parametrize("codec", [1, 2, 3, 4, 5])
-def test_what_is_not_compressed_is_told(codec: int) -> None:
+def test_what_is_not_compressed_is_reported(codec: int) -> None:
     with pytest.raises(Failure, match=r"decompressed|unknown codec"):
         decoding.decompress_records(codec, memoryview(b"\x82SNAPPY\0 this is nothing of the kind at all"))
 
@@ -312,7 +312,7 @@ def test_a_batch_that_was_never_open_is_the_same(values: list[bytes], codec: int
     assert encoding.encode_values(values, list(map(len, values)), START_MS, codec, None) == batch.close(codec)
 
 
-def test_neighbours_of_one_mark_are_told_together() -> None:
+def test_neighbours_of_one_mark_are_reported_together() -> None:
     a, b = object(), object()
     marks = [
         MarkedRecords(a, 0, 3),

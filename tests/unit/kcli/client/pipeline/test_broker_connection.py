@@ -173,7 +173,7 @@ def test_nothing_is_sent_to_a_broker_that_reads_no_more() -> None:
 @pytest.mark.parametrize(
     ("key", "version"), [(key, version) for key in VERSIONS for version in {VERSIONS[key][0], THROTTLED_FROM[key]}]
 )
-def test_every_answer_tells_how_long_a_broker_reads_no_more(key: int, version: int) -> None:
+def test_every_answer_reports_how_long_a_broker_reads_no_more(key: int, version: int) -> None:
     """Older brokers delayed their response instead. The versions are those of `shouldClientThrottle` in Kafka's
     clients."""
     request, response = api.request_struct(key, version).make(), api.response_struct(key, version).make()
@@ -189,7 +189,7 @@ def test_every_answer_tells_how_long_a_broker_reads_no_more(key: int, version: i
     assert [type(answer) for answer in found] == [type(response)]
 
 
-def test_a_dropped_link_tells_everybody_who_waits() -> None:
+def test_a_dropped_link_notifies_everybody_who_waits() -> None:
     with linked() as (link, _):
         found = asked(link, 2)
         link.drop()
@@ -205,7 +205,7 @@ def test_the_end_of_the_connection_is_an_error() -> None:
 
 
 @pytest.mark.parametrize("stream", [frame(99, b""), b"HTTP/1.1 400 Bad Request", struct.pack(">i", -1), bytes(4)])
-def test_strangers_are_told(stream: bytes) -> None:
+def test_strangers_are_reported(stream: bytes) -> None:
     with linked() as (link, broker):
         asked(link, 1)
         broker.sendall(stream)
@@ -222,7 +222,7 @@ def test_strangers_are_told(stream: bytes) -> None:
         (b"SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n", "does not speak Kafka's protocol"),
     ],
 )
-def test_who_does_not_answer_as_a_broker_is_told(answer: object, words: str) -> None:
+def test_a_peer_that_does_not_answer_as_a_broker_is_reported(answer: object, words: str) -> None:
     with ScriptedBroker({"ApiVersions": answer}) as broker, pytest.raises(Failure, match=words) as failure:
         open_connection(broker.address, {}, 0.2)
     assert isinstance(failure.value, Unreachable) or isinstance(answer, bytes)
@@ -250,9 +250,9 @@ def identity(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
         pytest.skip("no openssl on this machine to make a certificate with")
     folder = tmp_path_factory.mktemp("tls")
     key, certificate = folder / "key.pem", folder / "certificate.pem"
-    made = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=test"]
+    command = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=test"]
     names = ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", str(key), "-out", str(certificate)]
-    subprocess.run([*made, *names], check=True, capture_output=True)
+    subprocess.run([*command, *names], check=True, capture_output=True)
     return key, certificate
 
 
@@ -291,9 +291,9 @@ class TlsFront:
             ):
                 while True:
                     ready = [front] if front.pending() else select.select([front, back], [], [])[0]
-                    for one, other in ((front, back), (back, front)):
-                        if one in ready:
-                            data = one.recv(50_000)
+                    for source, other in ((front, back), (back, front)):
+                        if source in ready:
+                            data = source.recv(50_000)
                             if not data:
                                 return
                             other.sendall(data)

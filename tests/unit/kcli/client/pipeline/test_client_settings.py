@@ -22,7 +22,7 @@ def test_a_setting_that_is_known_is_read_somewhere() -> None:
     assert unread == known_settings.NO_EFFECT - {"buffer.memory.allocation.strategy", "key.serializer"}
 
 
-def test_a_setting_of_another_client_is_told() -> None:
+def test_a_setting_of_another_client_is_reported() -> None:
     texts = dict.fromkeys(["ssl.truststore.location", "group.id", "linger.ms", "x"], "")
     assert known_settings.consumer_only_settings(texts) == ["group.id"]
     assert known_settings.producer_only_settings(texts) == ["linger.ms"]
@@ -134,7 +134,7 @@ def test_transactions_are_refused_where_nobody_begins_one() -> None:
         ),
     ],
 )
-def test_wrong_settings_are_told_as_kafka_tells_them(texts: dict[str, str], words: str) -> None:
+def test_wrong_settings_are_reported_as_kafka_reports_them(texts: dict[str, str], words: str) -> None:
     with pytest.raises(Failure) as failure:
         ProducerSettings.of(texts)
     assert failure.value.message == words

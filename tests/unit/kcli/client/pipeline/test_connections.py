@@ -22,10 +22,10 @@ LOGIN = {
 }
 
 
-def network(*clusters: LogCluster, told: list[str]) -> Network:
+def network(*clusters: LogCluster, notices: list[str]) -> Network:
     """The settings of a client that knows the first node of each cluster."""
     addresses = tuple(cluster.nodes[0].address for cluster in clusters)
-    return Network(Connection(addresses, QUICK), rng=random.Random(1), notice=told.append)
+    return Network(Connection(addresses, QUICK), rng=random.Random(1), notice=notices.append)
 
 
 @pytest.mark.parametrize("acks", ["all", "1", "0"])
@@ -43,18 +43,18 @@ def test_a_login_that_ends_loses_nothing_and_reorders_nothing(acks: str) -> None
             sender.producer.flush()
             until(lambda: len(cluster.values()) >= sent, 10, "the records")
             assert cluster.values() == [b"%d" % number for number in range(sent)]
-    assert (sender.delivered, sender.failed, sender.told) == (sent, [], [])
+    assert (sender.delivered, sender.failed, sender.notices) == (sent, [], [])
 
 
 def test_a_reader_reads_on_when_its_login_ends() -> None:
-    with LogCluster({"t": 1}, session_ms=1000, slack_s=5) as cluster, reader(cluster, LOGIN) as made:
+    with LogCluster({"t": 1}, session_ms=1000, slack_s=5) as cluster, reader(cluster, LOGIN) as consumer:
         values = filled(cluster)
-        made.fetcher.assign({T0: 0})
-        assert made.until(T0, 50) == values
+        consumer.fetcher.assign({T0: 0})
+        assert consumer.until(T0, 50) == values
         while cluster.nodes[0].connections < 4:
-            made.fetcher.poll(100)
-        assert filled(cluster) == made.until(T0, 100)
-    assert made.told == []
+            consumer.fetcher.poll(100)
+        assert filled(cluster) == consumer.until(T0, 100)
+    assert consumer.notices == []
 
 
 @pytest.mark.parametrize("acks", ["all", "0"])
@@ -70,7 +70,7 @@ def test_what_was_closed_while_nobody_polled_is_seen_before_anything_goes_there(
                 cluster.nodes[0].hang_up()
                 later[0] += 10
         assert cluster.values() == VALUES[:3]
-    assert (sender.delivered, sender.told) == (3, [])
+    assert (sender.delivered, sender.notices) == (3, [])
 
 
 def test_a_broker_that_is_also_the_bootstrap_server_gets_one_new_connection_at_a_time() -> None:
@@ -101,17 +101,17 @@ def test_a_balancer_that_forgot_an_idle_connection_is_no_news() -> None:
                 sender.producer.flush()
                 later[0] += 300
         assert cluster.values() == VALUES[:2]
-    assert (sender.delivered, sender.told) == (2, [])
+    assert (sender.delivered, sender.notices) == (2, [])
 
 
 def test_who_hangs_up_at_the_first_contact_is_tried_again() -> None:
     """As a load balancer does while its brokers are offline."""
-    told: list[str] = []
-    with LogCluster({"t": 1}) as cluster, network(cluster, told=told) as made:
+    notices: list[str] = []
+    with LogCluster({"t": 1}) as cluster, network(cluster, notices=notices) as client:
         cluster.nodes[0].away = 3
-        made.start()
-        assert made.connection_count == 1
-    assert told == [
+        client.start()
+        assert client.connection_count == 1
+    assert notices == [
         f"The broker at {cluster.bootstrap} closed the connection during ApiVersions; trying again\n"
         "Check the port and security.protocol: ZooKeeper rejects Kafka clients, a TLS port those without TLS."
     ]
@@ -130,33 +130,36 @@ def test_a_port_that_hangs_up_at_the_first_request_may_need_a_login() -> None:
 
 
 def test_who_hangs_up_is_passed_over_for_the_next_address() -> None:
-    told: list[str] = []
-    with LogCluster({"t": 1}) as one, LogCluster({"t": 1}) as other, network(one, other, told=told) as made:
-        one.nodes[0].away = 1000
-        made.start()
-        assert made.any_connection().address == other.nodes[0].address  # type: ignore[union-attr]
-    assert told == []
+    notices: list[str] = []
+    with LogCluster({"t": 1}) as first, LogCluster({"t": 1}) as other, network(first, other, notices=notices) as client:
+        first.nodes[0].away = 1000
+        client.start()
+        assert client.any_connection().address == other.nodes[0].address  # type: ignore[union-attr]
+    assert notices == []
 
 
-def test_who_hangs_up_for_ever_is_told() -> None:
+def test_a_peer_that_hangs_up_for_ever_is_reported() -> None:
     now = iter(range(1_000))
     with LogCluster({"t": 1}) as cluster:
         cluster.nodes[0].away = 1000
         connection = Connection((cluster.nodes[0].address,), QUICK)
-        with Network(connection, clock=lambda: next(now)) as made, pytest.raises(HungUp, match="closed the connection"):
-            made.start()
+        with (
+            Network(connection, clock=lambda: next(now)) as client,
+            pytest.raises(HungUp, match="closed the connection"),
+        ):
+            client.start()
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 3])
 @pytest.mark.parametrize("place", [0, 1, 2])
 def test_when_all_brokers_are_gone_each_address_has_its_turn(nodes: int, place: int) -> None:
     """KIP-899: whatever their numbers are."""
-    told: list[str] = []
+    notices: list[str] = []
     with LogCluster({"new": 1}) as living:
         with LogCluster({"old": 1}, nodes=nodes) as gone:
             addresses = [gone.nodes[0].address] * 3
             addresses[place] = living.nodes[0].address
-            network = Network(Connection(tuple(addresses), QUICK), rng=random.Random(1), notice=told.append)
+            network = Network(Connection(tuple(addresses), QUICK), rng=random.Random(1), notice=notices.append)
             network._add_connection(-1, network._open_connection(gone.nodes[0].address, 1000))
             network.keep_metadata_of(None)
             while "old" not in network.topology.topics:
@@ -168,26 +171,30 @@ def test_when_all_brokers_are_gone_each_address_has_its_turn(nodes: int, place: 
 
 def test_a_cluster_that_has_moved_is_asked_for_where_the_user_said() -> None:
     """KIP-1102."""
-    told: list[str] = []
-    with LogCluster({"old": 1}) as before, LogCluster({"new": 1}) as after, network(before, after, told=told) as made:
-        made.start()
-        made.keep_metadata_of(None)
-        while "old" not in made.topology.topics:
-            made.poll(100)
+    notices: list[str] = []
+    with (
+        LogCluster({"old": 1}) as before,
+        LogCluster({"new": 1}) as after,
+        network(before, after, notices=notices) as client,
+    ):
+        client.start()
+        client.keep_metadata_of(None)
+        while "old" not in client.topology.topics:
+            client.poll(100)
         before.moved = True
-        made.refresh_metadata()
-        while "new" not in made.topology.topics:
-            made.poll(100)
-        assert made.topology.nodes[0] == after.nodes[0].address
-    assert told == []
+        client.refresh_metadata()
+        while "new" not in client.topology.topics:
+            client.poll(100)
+        assert client.topology.nodes[0] == after.nodes[0].address
+    assert notices == []
 
 
 def test_requests_keep_to_their_largest_size() -> None:
     settings = {"max_request_size": "1000", "batch_size": "400", "linger_ms": "60000"}
-    with LogCluster({"t": 8}) as cluster, sender(cluster, **settings) as made:
+    with LogCluster({"t": 8}) as cluster, sender(cluster, **settings) as producer:
         for index, value in enumerate(VALUES):
-            made.producer.send("t", None, value, partition=index % 8)
-        made.producer.flush()
+            producer.producer.send("t", None, value, partition=index % 8)
+        producer.producer.flush()
         asked = [request for name, _, request in cluster.nodes[0].asked if name == "Produce"]
         sizes = [
             sum(len(row.records) for topic in request.topic_data for row in topic.partition_data) for request in asked

@@ -16,10 +16,12 @@ def nearby(settings: Mapping[str, str] | None = None) -> Iterator[tuple[LogClust
     """A reader in a rack, of a partition with a replica there."""
     with LogCluster({"t": 1}, nodes=2) as cluster:
         cluster.near[T0] = NEAR
-        with reader(cluster, {"client.rack": "here", "max.partition.fetch.bytes": "1"} | dict(settings or {})) as made:
-            made.until_known()
-            made.fetcher.assign({T0: 0})
-            yield cluster, made
+        with reader(
+            cluster, {"client.rack": "here", "max.partition.fetch.bytes": "1"} | dict(settings or {})
+        ) as consumer:
+            consumer.until_known()
+            consumer.fetcher.assign({T0: 0})
+            yield cluster, consumer
 
 
 def fetches(cluster: LogCluster, node: int) -> list[str]:
@@ -28,9 +30,9 @@ def fetches(cluster: LogCluster, node: int) -> list[str]:
 
 
 def test_a_reader_in_a_rack_reads_from_the_replica_there() -> None:
-    with nearby() as (cluster, made):
+    with nearby() as (cluster, consumer):
         values = filled(cluster)
-        assert made.until(T0, 50) == values
+        assert consumer.until(T0, 50) == values
         assert fetches(cluster, LEADER) == ["here"]
         assert len(fetches(cluster, NEAR)) >= 10
 
@@ -38,30 +40,30 @@ def test_a_reader_in_a_rack_reads_from_the_replica_there() -> None:
 @pytest.mark.parametrize("error", [1, 3, 6, 9, 78])
 def test_whatever_is_wrong_there_the_leader_is_asked_again(error: int) -> None:
     """A follower may not have the offset yet, so no offset is reset."""
-    with nearby() as (cluster, made):
+    with nearby() as (cluster, consumer):
         values = filled(cluster)
-        records = made.until(T0, 25)
+        records = consumer.until(T0, 25)
         with cluster.lock:
             cluster.fetch_error[T0] = [error]
-        assert records + made.until(T0, 50) == values
+        assert records + consumer.until(T0, 50) == values
         assert fetches(cluster, LEADER) == ["here", "here"]
-        assert made.told == []
+        assert consumer.notices == []
 
 
 def test_the_leader_is_asked_again_after_a_while() -> None:
-    with nearby({"metadata.max.age.ms": "20"}) as (cluster, made):
+    with nearby({"metadata.max.age.ms": "20"}) as (cluster, consumer):
         filled(cluster)
-        made.until(T0, 50)
+        consumer.until(T0, 50)
         while len(fetches(cluster, LEADER)) < 3:
-            made.fetcher.poll(10)
+            consumer.fetcher.poll(10)
 
 
 def test_a_replica_that_cannot_be_reached_keeps_nobody_from_reading() -> None:
     with LogCluster({}) as gone:
         pass
-    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster, {"client.rack": "here"}) as made:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster, {"client.rack": "here"}) as consumer:
         cluster.near[T0], cluster.advertised[NEAR] = NEAR, gone.nodes[0].address
         values = filled(cluster)
-        made.fetcher.assign({T0: 0})
-        assert made.until(T0, 50) == values
+        consumer.fetcher.assign({T0: 0})
+        assert consumer.until(T0, 50) == values
         assert set(fetches(cluster, LEADER)) == {"here", ""}

@@ -14,20 +14,20 @@ def test_an_address_that_was_never_reached_is_laid_at_its_brokers_door() -> None
     with ScriptedBroker({}) as gone:
         pass
     brokers = (metadata.MetadataResponseBroker(7, *gone.address),)
-    told: list[str] = []
+    notices: list[str] = []
     with ScriptedBroker({"Metadata": metadata.MetadataResponse(brokers=brokers)}) as first:
         where = "{}:{}".format(*first.address)
-        with Network(Connection((first.address,), {}), notice=told.append) as network:
+        with Network(Connection((first.address,), {}), notice=notices.append) as network:
             network.start()
             network.keep_metadata_of([])
-            while not told:
+            while not notices:
                 network.connection_to(7)
                 network.poll(100)
-    assert told[0] == (
+    assert notices[0] == (
         f"No broker answers at 127.0.0.1:{gone.address[1]} "
         f"(the address of broker 7, as the broker at {where} reports it); trying again"
     )
-    assert "advertised.listeners" in told[1]
+    assert "advertised.listeners" in notices[1]
 
 
 def test_old_metadata_wakes_nobody_while_a_quota_holds_the_question() -> None:

@@ -32,7 +32,7 @@ def test_a_full_pipe_takes_no_more_and_holds_whole_lines(pipe: tuple[int, int]) 
     assert outlet.write(data[out:], 0) > 0
 
 
-def test_a_reader_that_is_gone_is_told_when_nothing_more_is_taken(pipe: tuple[int, int]) -> None:
+def test_a_reader_that_is_gone_is_noticed_when_nothing_more_is_taken(pipe: tuple[int, int]) -> None:
     outlet = NonblockingOutput(pipe[1])
     assert not outlet.is_closed
     os.close(pipe[0])

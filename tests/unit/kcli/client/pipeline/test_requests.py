@@ -198,7 +198,7 @@ def test_versions_are_chosen_from_both_sides() -> None:
     assert TOPIC_IDS in versions(FETCH)
 
 
-def test_a_broker_without_a_common_version_is_told() -> None:
+def test_a_broker_without_a_common_version_is_reported() -> None:
     link = object.__new__(BrokerConnection)
     link.address, link._versions, link._common_versions = ("h", 1), {FETCH: (0, 3)}, {}
     for key in (FETCH, PRODUCE):
@@ -208,5 +208,5 @@ def test_a_broker_without_a_common_version_is_told() -> None:
 
 def test_expected_messages_have_fields_for_all_that_is_sent() -> None:
     """New fields in a newer schema must be handled in the code."""
-    counts = {one: len(dataclasses.fields(one)) for one in (ProduceRequest, FetchRequest, ListOffsetsRequest)}
+    counts = {kind: len(dataclasses.fields(kind)) for kind in (ProduceRequest, FetchRequest, ListOffsetsRequest)}
     assert counts == {ProduceRequest: 4, FetchRequest: 12, ListOffsetsRequest: 4}

@@ -25,7 +25,7 @@ def test_a_hangup_that_was_ignored_at_the_start_stays_ignored() -> None:
         signal.signal(signal.SIGHUP, before)
 
 
-def test_a_terminal_that_tells_of_its_end_twice_tears_nothing_up() -> None:
+def test_a_terminal_that_reports_its_end_twice_tears_nothing_up() -> None:
     """The shell ignores the signal, and then the system does."""
     tidied = False
 

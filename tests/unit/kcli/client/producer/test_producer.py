@@ -27,17 +27,17 @@ NO_TIMERS = {"connections.max.idle.ms": "-1", "metadata.max.age.ms": "3600000"}
 
 def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Sender:
     """Send VALUES to `t`, and wait for the answers."""
-    with sender(cluster, network, **settings) as made:
-        made.producer.send_values("t", VALUES)
-        made.producer.flush()
-        assert not made.producer.has_pending
-    return made
+    with sender(cluster, network, **settings) as producer:
+        producer.producer.send_values("t", VALUES)
+        producer.producer.flush()
+        assert not producer.producer.has_pending
+    return producer
 
 
 def test_sending_no_values_does_not_ask_for_the_topic() -> None:
-    with LogCluster({"t": 1}) as cluster, sender(cluster, max_block_ms="50") as made:
-        made.producer.send_values("missing", [])
-        assert "missing" not in made.network.topology.topics
+    with LogCluster({"t": 1}) as cluster, sender(cluster, max_block_ms="50") as producer:
+        producer.producer.send_values("missing", [])
+        assert "missing" not in producer.network.topology.topics
 
 
 @pytest.mark.parametrize("acks", ["all", "1", "0"])
@@ -47,7 +47,7 @@ def test_values_arrive_in_order(acks: str) -> None:
         # Without acknowledgements nobody knows when they have arrived.
         until(lambda: len(cluster.values()) >= len(VALUES), 10, "the records")
         assert cluster.values() == VALUES
-    assert (producer.delivered, producer.failed, producer.told) == (400, [], [])
+    assert (producer.delivered, producer.failed, producer.notices) == (400, [], [])
 
 
 @pytest.mark.parametrize(
@@ -90,7 +90,7 @@ def test_a_broker_that_falls_silent_is_left_after_the_request_time_out() -> None
         producer = sent(cluster, request_timeout_ms="1500", max_in_flight_requests_per_connection="1")
         assert cluster.values() == VALUES
     assert (producer.delivered, producer.failed) == (400, [])
-    assert producer.told == [f"The broker at {cluster.bootstrap} does not answer; trying again"]
+    assert producer.notices == [f"The broker at {cluster.bootstrap} does not answer; trying again"]
 
 
 @pytest.mark.parametrize("acks", ["all", "1", "0"])
@@ -102,7 +102,7 @@ def test_a_quota_costs_time_and_nothing_else(acks: str, partitions: int) -> None
         producer = sent(cluster, Unhurried, acks=acks, batch_size="1000", **settings)
         until(lambda: len(cluster.values()) >= len(VALUES), 10, "the records")
         assert sorted(cluster.values(), key=VALUES.index) == VALUES  # type: ignore[arg-type]
-    assert (producer.delivered, producer.failed, producer.told) == (400, [], [])
+    assert (producer.delivered, producer.failed, producer.notices) == (400, [], [])
 
 
 def test_a_quota_slows_down_who_sends_rather_than_let_records_grow_old() -> None:
@@ -124,12 +124,12 @@ def test_where_no_record_fits_into_a_batch_each_has_one_of_its_own(size: str) ->
 
 
 def test_a_leader_with_a_long_queue_gets_less_than_its_half() -> None:
-    with LogCluster({"t": 2}, nodes=2, troubles=[STALL]) as cluster, sender(cluster) as made:
+    with LogCluster({"t": 2}, nodes=2, troubles=[STALL]) as cluster, sender(cluster) as producer:
         for value in VALUES[:200]:
-            made.producer.send("t", None, value, partition=0)
+            producer.producer.send("t", None, value, partition=0)
         for value in VALUES[200:]:
-            made.producer.send_values("t", [value])
-        until(lambda: not made.producer.poll(1) and made.delivered > 125, 10, "the records of the other leader")
+            producer.producer.send_values("t", [value])
+        until(lambda: not producer.producer.poll(1) and producer.delivered > 125, 10, "the records of the other leader")
 
 
 @pytest.mark.parametrize("acks", ["all", "1"])
@@ -151,10 +151,10 @@ def test_who_hurries_leaves_little_behind_but_does_not_wait_for_long(
             assert (sender.producer.held_bytes > AMPLE_BYTES) == bool(troubles)
 
 
-def test_a_lost_connection_is_told_once() -> None:
+def test_a_lost_connection_is_reported_once() -> None:
     with LogCluster({"t": 1}, troubles=[None, DROP]) as cluster:
         producer = sent(cluster)
-    assert producer.told == [f"Lost the connection to the broker at {cluster.bootstrap}; trying again"]
+    assert producer.notices == [f"Lost the connection to the broker at {cluster.bootstrap}; trying again"]
 
 
 def test_without_idempotence_a_lost_answer_doubles() -> None:
@@ -191,10 +191,10 @@ def test_a_refused_batch_is_reported_and_the_rest_arrives() -> None:
 
 
 def test_retries_end() -> None:
-    with LogCluster({"t": 1}, troubles=[19] * 4) as cluster, sender(cluster, retries="3") as made:
-        made.producer.send("t", b"k", b"v")
-        made.producer.flush()
-    assert made.failed == [
+    with LogCluster({"t": 1}, troubles=[19] * 4) as cluster, sender(cluster, retries="3") as producer:
+        producer.producer.send("t", b"k", b"v")
+        producer.producer.flush()
+    assert producer.failed == [
         FailedRecords(
             "t", 0, [(b"k", b"v", "Messages are rejected since there are fewer in-sync replicas than required.")], 19
         )
@@ -209,21 +209,21 @@ def test_batches_that_are_too_large_are_halved() -> None:
 
 
 def test_a_record_that_is_too_large_for_the_broker_fails_alone() -> None:
-    with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="1000") as made:
+    with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="1000") as producer:
         for value in (b"a", b"x" * 200, b"b"):
-            made.producer.send("t", None, value)
-        made.producer.flush()
+            producer.producer.send("t", None, value)
+        producer.producer.flush()
         assert sorted(cluster.values()) == [b"a", b"b"]  # type: ignore[type-var]
-    assert [value for _, value, _ in made.failed[0].records] == [b"x" * 200]
+    assert [value for _, value, _ in producer.failed[0].records] == [b"x" * 200]
 
 
 @pytest.mark.parametrize("limit", ["max.request.size", "buffer.memory"])
 def test_a_record_that_no_request_or_buffer_has_room_for_is_not_even_sent(limit: str) -> None:
-    with LogCluster({"t": 1}) as cluster, sender(cluster, **{limit: "1000"}) as made:
-        made.producer.send_values("t", [b"a", b"x" * 1000, b"b"])
-        made.producer.flush()
+    with LogCluster({"t": 1}) as cluster, sender(cluster, **{limit: "1000"}) as producer:
+        producer.producer.send_values("t", [b"a", b"x" * 1000, b"b"])
+        producer.producer.flush()
         assert cluster.values() == [b"a", b"b"]
-    assert made.reasons == [
+    assert producer.reasons == [
         "The message is 1086 bytes when serialized which is larger than 1000, which is the value of the "
         f"{limit} configuration."
     ]
@@ -231,10 +231,10 @@ def test_a_record_that_no_request_or_buffer_has_room_for_is_not_even_sent(limit:
 
 def test_keys_choose_their_partitions() -> None:
     keys = [b"k%d" % number for number in range(30)]
-    with LogCluster({"t": 3}) as cluster, sender(cluster) as made:
+    with LogCluster({"t": 3}) as cluster, sender(cluster) as producer:
         for key in keys:
-            made.producer.send("t", key, key)
-        made.producer.flush()
+            producer.producer.send("t", key, key)
+        producer.producer.flush()
         for index in range(3):
             assert cluster.logs["t", index].values() == [key for key in keys if partition_for_key(key, 3) == index]
 
@@ -265,48 +265,48 @@ def test_records_go_round_whatever_their_keys() -> None:
 
 
 def test_a_partition_may_be_chosen() -> None:
-    with LogCluster({"t": 4}) as cluster, sender(cluster) as made:
-        made.producer.send("t", b"key", b"v", [("h", b"x")], partition=2)
-        made.producer.flush()
+    with LogCluster({"t": 4}) as cluster, sender(cluster) as producer:
+        producer.producer.send("t", b"key", b"v", [("h", b"x")], partition=2)
+        producer.producer.flush()
         assert cluster.logs["t", 2].values() == [b"v"]
 
 
 @pytest.mark.parametrize(
-    ("topic", "told"),
+    ("topic", "notices"),
     [
         ("orders", []),
         ("ordrs", ["Topic ordrs did not exist and was created. Did you mean orders?"]),
         ("new", ["Topic new did not exist and was created."]),
     ],
 )
-def test_a_topic_may_be_created_by_the_first_record_and_that_is_told(topic: str, told: list[str]) -> None:
-    with LogCluster({"orders": 1}, auto_create=True) as cluster, sender(cluster) as made:
-        made.producer.send(topic, None, b"v")
-        made.producer.flush()
+def test_a_topic_may_be_created_by_the_first_record_and_that_is_reported(topic: str, notices: list[str]) -> None:
+    with LogCluster({"orders": 1}, auto_create=True) as cluster, sender(cluster) as producer:
+        producer.producer.send(topic, None, b"v")
+        producer.producer.flush()
         assert cluster.values(topic) == [b"v"]
-    assert made.told == told
+    assert producer.notices == notices
 
 
-def test_an_unknown_topic_is_waited_for_and_then_told() -> None:
-    with LogCluster({}) as cluster, sender(cluster, max_block_ms="50") as made, pytest.raises(Failure) as failure:
-        made.producer.send("none", None, b"v")
+def test_an_unknown_topic_is_waited_for_and_then_reported() -> None:
+    with LogCluster({}) as cluster, sender(cluster, max_block_ms="50") as producer, pytest.raises(Failure) as failure:
+        producer.producer.send("none", None, b"v")
     assert failure.value.message == "Topic none not present in metadata after 50 ms."
 
 
-def test_an_invalid_topic_is_told_at_once() -> None:
-    with LogCluster({}) as cluster, sender(cluster) as made, pytest.raises(Refused) as refused:
-        made.producer.send("bad name", None, b"v")
+def test_an_invalid_topic_is_reported_at_once() -> None:
+    with LogCluster({}) as cluster, sender(cluster) as producer, pytest.raises(Refused) as refused:
+        producer.producer.send("bad name", None, b"v")
     assert refused.value.message == "Invalid topics: [bad name]"
 
 
 def test_what_is_never_answered_expires() -> None:
     settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
-    with LogCluster({"t": 1}, troubles=[DROP] * 100_000) as cluster, sender(cluster, **settings) as made:
-        made.producer.send("t", None, b"v")
-        made.producer.flush()
-    assert len(made.reasons) == 1
-    assert made.reasons[0].startswith("Expiring 1 record(s) for t-0:")
-    assert made.reasons[0].endswith("ms has passed since batch creation")
+    with LogCluster({"t": 1}, troubles=[DROP] * 100_000) as cluster, sender(cluster, **settings) as producer:
+        producer.producer.send("t", None, b"v")
+        producer.producer.flush()
+    assert len(producer.reasons) == 1
+    assert producer.reasons[0].startswith("Expiring 1 record(s) for t-0:")
+    assert producer.reasons[0].endswith("ms has passed since batch creation")
 
 
 def test_what_waits_for_a_leader_that_is_gone_expires() -> None:
@@ -314,29 +314,29 @@ def test_what_waits_for_a_leader_that_is_gone_expires() -> None:
     settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
     with LogCluster({"s": 1, "t": 1}, nodes=2) as cluster:
         cluster.advertised[1] = HOST, free_port()
-        with sender(cluster, **settings) as made:
+        with sender(cluster, **settings) as producer:
             for value in VALUES:
-                made.producer.send("t", None, value)
-            made.producer.flush()
-            assert not made.producer.has_pending
-    assert (made.delivered, len(made.reasons)) == (0, len(VALUES))
+                producer.producer.send("t", None, value)
+            producer.producer.flush()
+            assert not producer.producer.has_pending
+    assert (producer.delivered, len(producer.reasons)) == (0, len(VALUES))
 
 
 def test_nobody_waits_for_a_batch_that_expires_just_before_the_wait() -> None:
     skipped_s = 0.0
     with LogCluster({"t": 1}) as cluster:
         settings = NO_TIMERS | {"linger.ms": "0", "retry.backoff.ms": "600000", "retry.backoff.max.ms": "600000"}
-        made = Sender(cluster, settings, partial(Network, clock=lambda: time.monotonic() + skipped_s))
-        with made.network:
-            made.producer.send("t", None, b"first")
-            made.producer.flush()
+        producer = Sender(cluster, settings, partial(Network, clock=lambda: time.monotonic() + skipped_s))
+        with producer.network:
+            producer.producer.send("t", None, b"first")
+            producer.producer.flush()
             cluster.troubles.append(NOT_ENOUGH_REPLICAS)
-            made.producer.send("t", None, b"second")
-            while cluster.troubles or made.network.in_flight:
-                made.producer.poll(FOREVER_MS)
+            producer.producer.send("t", None, b"second")
+            while cluster.troubles or producer.network.in_flight:
+                producer.producer.poll(FOREVER_MS)
             skipped_s = 121  # the batch waits for its next attempt, and delivery.timeout.ms has passed
-            made.producer.flush()
-    assert [reason.partition(":")[0] for reason in made.reasons] == ["Expiring 1 record(s) for t-0"]
+            producer.producer.flush()
+    assert [reason.partition(":")[0] for reason in producer.reasons] == ["Expiring 1 record(s) for t-0"]
 
 
 @pytest.mark.parametrize("linger_ms", range(25, 125, 10))
@@ -357,10 +357,10 @@ def test_the_buffer_has_a_limit() -> None:
     settings = {"buffer_memory": "1000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
     with (
         LogCluster({"t": 1}, troubles=[DROP] * 1000) as cluster,
-        sender(cluster, **settings) as made,
+        sender(cluster, **settings) as producer,
         pytest.raises(Failure, match="Failed to allocate 200 bytes within the configured max blocking time 50 ms"),
     ):
-        made.producer.send_values("t", VALUES)
+        producer.producer.send_values("t", VALUES)
 
 
 def test_a_small_buffer_is_enough() -> None:
@@ -389,14 +389,14 @@ def test_nobody_listens() -> None:
 
 def test_marks_come_back_with_their_records() -> None:
     """Also when a batch had to be split, and when records of one call went into several batches."""
-    with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="400") as made:
-        made.producer.send_values("t", VALUES[:100], mark="bulk")
-        made.producer.send("t", b"k", b"v", mark="one", index=5)
-        made.producer.flush()
+    with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="400") as producer:
+        producer.producer.send_values("t", VALUES[:100], mark="bulk")
+        producer.producer.send("t", b"k", b"v", mark="one", index=5)
+        producer.producer.flush()
         assert cluster.values() == [*VALUES[:100], b"v"]
-    bulk = (range(first, first + count) for mark, first, count in made.marks if mark == "bulk")
+    bulk = (range(first, first + count) for mark, first, count in producer.marks if mark == "bulk")
     assert sorted(chain(*bulk)) == list(range(100))
-    assert [row for row in made.marks if row.mark == "one"] == [("one", 5, 1)]
+    assert [row for row in producer.marks if row.mark == "one"] == [("one", 5, 1)]
 
 
 @pytest.mark.parametrize(("rack", "partitions"), [("b", {1, 3}), ("elsewhere", {0, 1, 2, 3})])

@@ -17,24 +17,24 @@ def named_brokers(broker: ScriptedBroker) -> list[tuple[str | None, int]]:
 
 
 def test_only_addresses_of_the_metadata_are_checked() -> None:
-    with LogCluster({"t": 2}, nodes=2, checks_clients=True) as cluster, sender(cluster) as made:
-        made.producer.send("t", None, b"a", partition=1)
-        made.producer.flush()
+    with LogCluster({"t": 2}, nodes=2, checks_clients=True) as cluster, sender(cluster) as producer:
+        producer.producer.send("t", None, b"a", partition=1)
+        producer.producer.flush()
     assert [named_brokers(node) for node in cluster.nodes] == [[], [("c", 1)]]
-    assert (made.delivered, made.told) == (1, [])
+    assert (producer.delivered, producer.notices) == (1, [])
 
 
 def test_a_producer_returns_to_its_bootstrap_servers_and_writes_nothing_to_another_cluster() -> None:
     with LogCluster({"t": 2}, nodes=2) as cluster, LogCluster({"t": 2}, checks_clients=True) as other:
         cluster.advertised[1] = other.nodes[0].address
-        with sender(cluster) as made:
-            made.producer.send("t", None, b"a", partition=1)
+        with sender(cluster) as producer:
+            producer.producer.send("t", None, b"a", partition=1)
             while cluster.nodes[0].connections < 2:
-                made.producer.poll(100)
+                producer.producer.poll(100)
             cluster.advertised[1] = cluster.nodes[1].address
-            made.producer.flush()
+            producer.producer.flush()
     assert (cluster.values(), other.produce_requests) == ([b"a"], 0)
-    assert made.told == [
+    assert producer.notices == [
         f"The broker at {other.bootstrap} is not broker 1 of the cluster c; trying again",
         "If this lasts, correct advertised.listeners of broker 1, or what forwards that address.",
     ]

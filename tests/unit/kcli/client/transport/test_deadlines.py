@@ -69,5 +69,5 @@ def test_an_answer_that_drips_is_given_up_at_the_deadline(
 @pytest.mark.parametrize(
     ("seconds", "words"), [(29.6622, "30 s"), (10, "10 s"), (2.5, "2.5 s"), (0.3, "0.3 s"), (9.96, "10 s")]
 )
-def test_waits_are_told_in_round_numbers(seconds: float, words: str) -> None:
+def test_waits_are_reported_in_round_numbers(seconds: float, words: str) -> None:
     assert in_seconds(seconds) == words

@@ -45,7 +45,7 @@ def test_what_comes_too_late_is_closed() -> None:
     assert late.closed.wait(10)
 
 
-def test_all_failures_are_told_and_others_are_raised() -> None:
+def test_all_failures_are_reported_and_others_are_raised() -> None:
     failures = parallel.first_success([failing(Unreachable("a")), failing(Unreachable("b"))], pytest.fail)
     assert isinstance(failures, list)
     assert [failure.message for failure in failures] == ["a", "b"]

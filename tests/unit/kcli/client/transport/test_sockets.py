@@ -108,7 +108,7 @@ def test_a_session_says_when_it_ends() -> None:
     assert session.lifetime_ms == 60_000
 
 
-def test_a_password_that_is_refused_is_told_as_the_broker_tells_it() -> None:
+def test_a_password_that_is_refused_is_reported_as_the_broker_reports_it() -> None:
     refusal = struct.pack(">hh5siq", 58, 5, b"wrong", 0, 0)
     with (
         broker(VERSIONS, WELCOME, refusal) as (port, _),
@@ -117,7 +117,7 @@ def test_a_password_that_is_refused_is_told_as_the_broker_tells_it() -> None:
         connect(("localhost", port), plain(), 5)
 
 
-def test_a_mechanism_that_is_refused_is_told_with_those_that_are_not() -> None:
+def test_a_mechanism_that_is_refused_is_reported_with_those_that_are_not() -> None:
     refusal = struct.pack(">hih5sh4s", 33, 2, 5, b"SCRAM", 4, b"NULL")
     with (
         broker(VERSIONS, refusal) as (port, _),
@@ -147,7 +147,7 @@ def test_a_balancer_without_brokers_hangs_up_on_tls() -> None:
         thread.join()
 
 
-def test_a_broker_that_is_silent_during_the_handshake_is_told() -> None:
+def test_a_broker_that_is_silent_during_the_handshake_is_reported() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         with pytest.raises(Unreachable, match="did not answer the SASL handshake in time"):
@@ -265,7 +265,7 @@ def test_a_client_shows_its_certificate(identity: tuple[Path, Path], tmp_path: P
             assert receive(opened, 13, Deadline(5)).endswith(b"hello")
 
 
-def test_a_client_without_a_certificate_is_told_so(identity: tuple[Path, Path]) -> None:
+def test_a_client_without_a_certificate_gets_that_message(identity: tuple[Path, Path]) -> None:
     """With TLS 1.3 the refusal comes after the handshake, when the connection seems to work."""
     key, certificate = identity
     settings = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)}
@@ -283,13 +283,13 @@ def test_a_client_without_a_certificate_is_told_so(identity: tuple[Path, Path]) 
 def test_an_address_of_a_name_that_swallows_packets_costs_a_moment(monkeypatch: pytest.MonkeyPatch) -> None:
     with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_server(("127.0.0.1", 0)) as free:
         waiting = [socket.socket() for _ in range(3)]  # a queue that is full drops what comes
-        for one in waiting:
-            one.setblocking(False)
-            one.connect_ex(full.getsockname())
+        for connection in waiting:
+            connection.setblocking(False)
+            connection.connect_ex(full.getsockname())
         places = [(socket.AF_INET, socket.SOCK_STREAM, 6, "", each.getsockname()) for each in (full, free)]
         monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: places)
         monkeypatch.setattr(sockets, "ADDRESS_TIMEOUT_S", 0.05)
         with connect(("brokers", 9092), {}, 100) as opened:
             assert (opened.getpeername(), opened.gettimeout()) == (free.getsockname(), 100)
-        for one in waiting:
-            one.close()
+        for connection in waiting:
+            connection.close()

@@ -170,9 +170,12 @@ def test_json_matches_its_schema(kcli: Kcli) -> None:
     out, _, code = kcli.consume("--from-beginning --until latest --output json")
     validator = jsonschema.Draft202012Validator(json.loads((SCHEMAS / "console-consumer.schema.json").read_text()))
     documents = [json.loads(line) for line in out.splitlines()]
-    for one in documents:
-        validator.validate(one)
-    assert [(one["offset"], one.get("key"), one["value"]) for one in documents] == [(0, "k", "v"), (1, None, None)]
+    for document in documents:
+        validator.validate(document)
+    assert [(document["offset"], document.get("key"), document["value"]) for document in documents] == [
+        (0, "k", "v"),
+        (1, None, None),
+    ]
     assert (documents[1]["key_base64"], code) == ("/w==", 0)
 
 
@@ -224,8 +227,8 @@ def test_a_read_error_is_printed_before_the_total(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(1))
     kcli.cluster.fetch_error["t", 0] = [29]
     out, err, code = kcli.consume("--from-beginning --until latest")
-    told = "Not authorized to access topics: [t]\nProcessed a total of 0 messages\n"
-    assert (out, err, code) == (b"", told, 1)
+    message = "Not authorized to access topics: [t]\nProcessed a total of 0 messages\n"
+    assert (out, err, code) == (b"", message, 1)
 
 
 def test_topics_that_match_an_expression_are_read(kcli: Kcli) -> None:

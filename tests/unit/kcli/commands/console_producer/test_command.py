@@ -103,8 +103,8 @@ def test_a_failed_send_is_reported_with_exit_code_1(kcli: Kcli) -> None:
 def test_many_failures_are_summarized(kcli: Kcli) -> None:
     kcli.cluster.troubles = [87]
     out, err, code = kcli.produce("--output json", b"".join(b"%d\n" % number for number in range(100)))
-    *told, last = err.splitlines()
-    assert (len(told), last, code) == (MAX_REPORTED, "100 of 100 records could not be sent.", 1)
+    *notices, last = err.splitlines()
+    assert (len(notices), last, code) == (MAX_REPORTED, "100 of 100 records could not be sent.", 1)
     data = json.loads(out)
     jsonschema.Draft202012Validator(json.loads((SCHEMAS / "console-producer.schema.json").read_text())).validate(data)
 
@@ -202,9 +202,9 @@ def test_unsent_records_are_counted_at_the_end(kcli: Kcli, number: int) -> None:
         process.stdin.flush()
         until(lambda: kcli.cluster.produce_requests > 0, SECONDS, "the lines to be read")
         process.send_signal(number)
-        told = b""
-        while b"2 records are still to be sent: " not in told:
-            told += process.stderr.readline()
+        errors = b""
+        while b"2 records are still to be sent: " not in errors:
+            errors += process.stderr.readline()
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 1
         assert process.stderr.read().endswith(b"2 records were not sent, as far as any broker has confirmed.\n")

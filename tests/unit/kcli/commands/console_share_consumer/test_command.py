@@ -84,8 +84,8 @@ def test_unprintable_records_are_rejected_or_stop_the_run() -> None:
     number = {"value.deserializer": "IntegerDeserializer"}
     out, said = Slow(100), list[tuple[int, int]]()
     printed = printer(out, said, **number)
-    (told,) = printed.print_records(rows(b"\0\0\0\1", b"x", b"\0\0\0\2"), rejects=True)
-    assert "t-0 at offset 1" in told
+    (notice,) = printed.print_records(rows(b"\0\0\0\1", b"x", b"\0\0\0\2"), rejects=True)
+    assert "t-0 at offset 1" in notice
     printed.write_some()
     assert (out.text, sorted(said)) == (b"1\n2\n", [(0, ACCEPT), (1, REJECT), (2, ACCEPT)])
     said.clear()
@@ -116,5 +116,5 @@ def test_brokers_without_share_groups_are_reported_immediately(
         there.append(MetadataResponseBroker(node_id=0, host=host, port=port))
         line = ["console-share-consumer", "--topic", "t", "--bootstrap-server", f"{host}:{port}"]
         _, _, code = run(line, None, tmp_path)
-    told = ["This cluster has no share groups: its brokers do not know them.", "Apache Kafka 4.2 and newer do."]
-    assert (capfd.readouterr().err.splitlines(), code) == ([*told, "Processed a total of 0 messages"], 1)
+    message = ["This cluster has no share groups: its brokers do not know them.", "Apache Kafka 4.2 and newer do."]
+    assert (capfd.readouterr().err.splitlines(), code) == ([*message, "Processed a total of 0 messages"], 1)

@@ -32,7 +32,7 @@ class Terminal(io.StringIO):
         return True
 
 
-def told(line: str, world: World, home: Path) -> tuple[str, str, int]:
+def run_command(line: str, world: World, home: Path) -> tuple[str, str, int]:
     return run(["consumer-groups", *line.split()], world, home)
 
 
@@ -52,7 +52,7 @@ def told(line: str, world: World, home: Path) -> tuple[str, str, int]:
 )
 def test_json_matches_its_schema(lines: list[str], world: World, tmp_path: Path) -> None:
     for line in lines:
-        out, _, _ = told(f"{line} --output json", world, tmp_path)
+        out, _, _ = run_command(f"{line} --output json", world, tmp_path)
         jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 
 
@@ -69,7 +69,7 @@ def test_json_matches_its_schema(lines: list[str], world: World, tmp_path: Path)
     ],
 )
 def test_few_requests_are_sent(line: str, asked: list[str], world: World, tmp_path: Path) -> None:
-    told(line, world, tmp_path)
+    run_command(line, world, tmp_path)
     assert world.asked == asked
 
 
@@ -77,7 +77,7 @@ def test_on_a_terminal_a_reset_shows_a_preview_and_asks(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdin", Terminal("n\n"))
-    _, err, code = told(f"{RESET} --execute", world, tmp_path)
+    _, err, code = run_command(f"{RESET} --execute", world, tmp_path)
     assert err == (
         "app  t-0: 5 -> 3, repeats 2 record(s)\n"
         "app  t-1: none -> 3, had no committed offset\n"
@@ -91,7 +91,7 @@ def test_on_a_terminal_a_reset_shows_a_preview_and_asks(
 def test_a_long_plan_is_cut_and_summed_up(world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     world.add("wide", [world.topics["t"].partitions[0]._replace(id=index) for index in range(1000)])
     monkeypatch.setattr("sys.stdin", Terminal("n\n"))
-    _, err, _ = told("--reset-offsets --group app --topic wide --to-earliest --dry-run", world, tmp_path)
+    _, err, _ = run_command("--reset-offsets --group app --topic wide --to-earliest --dry-run", world, tmp_path)
     lines = err.splitlines()
     assert len(lines) == 40
     assert lines[-2:] == ["and 962 more", "1000 partition(s): 0 record(s) would be skipped, 0 read again."]
@@ -101,18 +101,18 @@ def test_on_a_terminal_the_undo_command_is_printed(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdin", Terminal("y\n"))
-    _, err, _ = told(f"{RESET} --execute", world, tmp_path)
+    _, err, _ = run_command(f"{RESET} --execute", world, tmp_path)
     way_back = r"To undo this: kcli consumer-groups undo (\S+) --bootstrap-server localhost:9092\n"
     (entry,) = re.findall(way_back, err)
     assert world.committed["app"] == {("t", 0): CommittedOffset(3), ("t", 1): CommittedOffset(3)}
-    assert told(f"undo {entry} --yes", world, tmp_path)[2] == 0
+    assert run_command(f"undo {entry} --yes", world, tmp_path)[2] == 0
     assert world.committed["app"] == {("t", 0): CommittedOffset(5, 2, "note")}
 
 
 def test_undo_restores_the_offsets_of_a_deleted_group(world: World, tmp_path: Path) -> None:
-    told("--delete --group app --group busy", world, tmp_path)
+    run_command("--delete --group app --group busy", world, tmp_path)
     assert "app" not in world.groups
-    assert told("undo", world, tmp_path) == (
+    assert run_command("undo", world, tmp_path) == (
         "Offsets are as they were before delete:\napp  t-0: none -> 5\n",
         "",
         0,
@@ -122,46 +122,46 @@ def test_undo_restores_the_offsets_of_a_deleted_group(world: World, tmp_path: Pa
 
 def test_failed_changes_are_not_recorded(world: World, tmp_path: Path) -> None:
     world.refusals["alter_group_offsets"] = 16
-    _, err, code = told(f"{RESET} --execute", world, tmp_path)
+    _, err, code = run_command(f"{RESET} --execute", world, tmp_path)
     assert (err, code) == (
         "app  t-0, t-1: This is not the correct coordinator\n",
         1,
     )
-    assert told("history", world, tmp_path)[0] == "Nothing was changed from here.\n"
+    assert run_command("history", world, tmp_path)[0] == "Nothing was changed from here.\n"
 
 
 def test_the_journal_of_another_cluster_is_not_used(world: World, tmp_path: Path) -> None:
-    told(f"{RESET} --execute", world, tmp_path)
+    run_command(f"{RESET} --execute", world, tmp_path)
     (path,) = (tmp_path / "kcli-kafka/journal/consumer-groups").iterdir()
     path.write_text(path.read_text().replace('"world"', '"other"'))
-    assert "has no change of offsets of the cluster world" in told("undo", world, tmp_path)[1]
-    assert f"The change {path.stem} is of the cluster other" in told(f"undo {path.stem}", world, tmp_path)[1]
+    assert "has no change of offsets of the cluster world" in run_command("undo", world, tmp_path)[1]
+    assert f"The change {path.stem} is of the cluster other" in run_command(f"undo {path.stem}", world, tmp_path)[1]
 
 
 def test_an_unreadable_journal_is_reported_with_its_path(world: World, tmp_path: Path) -> None:
-    told(f"{RESET} --execute", world, tmp_path)
+    run_command(f"{RESET} --execute", world, tmp_path)
     (path,) = (tmp_path / "kcli-kafka/journal/consumer-groups").iterdir()
     path.write_text("{}")
-    assert str(path) in told("undo", world, tmp_path)[1]
-    told(f"{RESET} --execute", world, tmp_path)
-    out, err, code = told("history", world, tmp_path)
+    assert str(path) in run_command("undo", world, tmp_path)[1]
+    run_command(f"{RESET} --execute", world, tmp_path)
+    out, err, code = run_command("history", world, tmp_path)
     assert (out.count("reset-offsets of app"), code) == (1, 1)
     assert str(path) in err
-    assert told("undo", world, tmp_path)[2] == 0
+    assert run_command("undo", world, tmp_path)[2] == 0
 
 
 def test_undo_does_not_change_a_group_with_members(world: World, tmp_path: Path) -> None:
-    told(f"{RESET} --execute", world, tmp_path)
+    run_command(f"{RESET} --execute", world, tmp_path)
     world.members["app"] = world.members["busy"]
     world.groups["app"] = world.groups["app"]._replace(state="Stable")
-    _, err, code = told("undo", world, tmp_path)
+    _, err, code = run_command("undo", world, tmp_path)
     assert code == 1
     assert "Offsets can only be changed if the group 'app' is inactive, but the current state is Stable." in err
 
 
 def test_an_unwritable_journal_does_not_prevent_changes(world: World, tmp_path: Path) -> None:
     (tmp_path / "kcli-kafka").write_text("a file in the way")
-    _, err, code = told(f"{RESET} --execute", world, tmp_path)
+    _, err, code = run_command(f"{RESET} --execute", world, tmp_path)
     assert (code, world.committed["app"]["t", 0]) == (0, CommittedOffset(3))
     assert "cannot be written: Not a directory." in err
 
@@ -170,10 +170,10 @@ def test_names_are_escaped_on_a_terminal_but_not_in_a_pipe(world: World, tmp_pat
     """Not on standard error either."""
     name = "\x1b[31mprod\x1b[0m"
     world.groups[name] = world.groups["app"]._replace(id=name)
-    assert told("--list", world, tmp_path)[0].splitlines() == ["\x1b[31mprod\x1b[0m", "app", "busy"]
+    assert run_command("--list", world, tmp_path)[0].splitlines() == ["\x1b[31mprod\x1b[0m", "app", "busy"]
     screen = Terminal()
     with mock.patch("tests.support.world.io.StringIO", side_effect=[screen, screen]):
-        told(f"--describe --group {name}", world, tmp_path)
+        run_command(f"--describe --group {name}", world, tmp_path)
     assert "Consumer group '\\x1b[31mprod\\x1b[0m' has no active members." in screen.getvalue()
     assert "\x1b" not in screen.getvalue()
 
@@ -182,7 +182,7 @@ def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_
     world.committed["busy"] = {("t", 0): CommittedOffset(5)}
     monkeypatch.setattr("sys.stdin", Terminal(""))
     line = "--reset-offsets --group busy --topic t:0 --shift-by 1"
-    out, err, code = told(f"{line} --dry-run", world, tmp_path)
+    out, err, code = run_command(f"{line} --dry-run", world, tmp_path)
     assert err == (
         "If the members were stopped now:\n"
         "busy  t-0: 5 -> 6, skips 1 record(s)\n"
@@ -192,5 +192,5 @@ def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_
         out.strip()
         == "Error: Assignments can only be reset if the group 'busy' is inactive, but the current state is Stable."
     )
-    assert told(f"{line} --execute", world, tmp_path) == (out, "", code)
+    assert run_command(f"{line} --execute", world, tmp_path) == (out, "", code)
     assert (code, world.committed["busy"]) == (1, {("t", 0): CommittedOffset(5)})

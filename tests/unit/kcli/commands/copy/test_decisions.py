@@ -135,7 +135,7 @@ def test_an_internal_topic_is_no_target() -> None:
         plan.target_names(["consumer_offsets"], None, "__")
 
 
-def test_topics_of_two_clusters_with_one_id_are_told_apart_by_their_own_ids() -> None:
+def test_topics_of_two_clusters_with_one_id_are_distinguished_by_their_own_ids() -> None:
     plan.refuse_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "2", ())})
     with pytest.raises(Setup, match="Topic a would be copied onto itself"):
         plan.refuse_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "1", ())})

@@ -32,7 +32,7 @@ def test_one_time_prints_a_header_and_a_row(ask: Ask) -> None:
 
 
 @pytest.mark.parametrize(
-    ("report_format", "told"),
+    ("report_format", "expected"),
     [
         ("properties", f"time=T\n{LEADERS}:Value=0\n"),
         ("csv", f'time,"T"\n{LEADERS}:Value,"0"\n'),
@@ -40,9 +40,9 @@ def test_one_time_prints_a_header_and_a_row(ask: Ask) -> None:
         ("xml", f'"time","{LEADERS}:Value"\nT,0\n'),
     ],
 )
-def test_every_output_format_matches_kafkas(ask: Ask, report_format: str, told: str) -> None:
+def test_every_output_format_matches_kafkas(ask: Ask, report_format: str, expected: str) -> None:
     options = ("--object-name", LEADERS, "--reporting-interval", "-1", "--report-format", report_format)
-    assert ask(*options) == (told, "", 0)
+    assert ask(*options) == (expected, "", 0)
 
 
 def test_a_pattern_matches_several_objects(ask: Ask) -> None:
@@ -52,14 +52,14 @@ def test_a_pattern_matches_several_objects(ask: Ask) -> None:
 
 
 def test_missing_objects_are_reported(ask: Ask) -> None:
-    told = "No matched attributes for the queried objects [kafka.server:type=Nothing].\n"
-    assert ask("--object-name", "kafka.server:type=Nothing", "--one-time") == ("", told, 1)
+    message = "No matched attributes for the queried objects [kafka.server:type=Nothing].\n"
+    assert ask("--object-name", "kafka.server:type=Nothing", "--one-time") == ("", message, 1)
     assert ask("--object-name", LEADERS, "--attributes", "Nothing", "--one-time") == ("", "", 0)
 
 
 def test_an_invalid_object_name_is_an_error(ask: Ask) -> None:
-    _, told, code = ask("--object-name", "not a name", "--one-time")
-    assert (told.splitlines()[0], code) == ("Key properties cannot be empty", 1)
+    _, err, code = ask("--object-name", "not a name", "--one-time")
+    assert (err.splitlines()[0], code) == ("Key properties cannot be empty", 1)
 
 
 def test_an_address_without_http_gets_advice_about_java(tmp_path: Path) -> None:

@@ -75,7 +75,7 @@ def test_a_controller_is_parsed_from_its_properties() -> None:
     ],
 )
 def test_properties_of_other_nodes_are_errors(change: dict[str, str | None], words: str) -> None:
-    told = {name: value for name, value in (NEW | change).items() if value is not None}
+    arguments = {name: value for name, value in (NEW | change).items() if value is not None}
     with pytest.raises(Failure) as refused:
-        plan.added(told)
+        plan.added(arguments)
     assert refused.value.message == words

@@ -47,5 +47,5 @@ def test_undo_restores_partitions_that_had_been_read(tmp_path: Path) -> None:
     script(WORLD + "\ntopic new 1:1:1\nlog new 0 0 3")
     for call in ("--reset-offsets --group held --topic pays --topic new --to-latest --execute", "undo"):
         assert run(["share-groups", *call.split()], script.world, tmp_path)[2] == 0
-    begins = {one: start and start.offset for one, start in script.world.begins["held"].items()}
+    begins = {partition: start and start.offset for partition, start in script.world.begins["held"].items()}
     assert begins == {("pays", 0): 2, ("new", 0): 3}

@@ -23,7 +23,7 @@ def world(tmp_path: Path) -> World:
     return script.world
 
 
-def told(line: str, world: World, home: Path) -> Any:
+def run_command(line: str, world: World, home: Path) -> Any:
     out, err, code = run(["transactions", *line.split(), "--output", "json"], world, home)
     assert (err, code) == ("", 0)
     data = json.loads(out)
@@ -43,12 +43,12 @@ def told(line: str, world: World, home: Path) -> Any:
     ],
 )
 def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> None:
-    told(line, world, tmp_path)
+    run_command(line, world, tmp_path)
 
 
 def test_transactions_unknown_to_their_coordinator_are_hanging(world: World, tmp_path: Path) -> None:
     """The coordinator knows 8; 9 has a transaction, but not in this partition; 10 is unknown; 11 has none."""
-    transactions = told("find-hanging --topic bank", world, tmp_path)["transactions"]
+    transactions = run_command("find-hanging --topic bank", world, tmp_path)["transactions"]
     assert [(row["partition"], row["producerId"], row["startOffset"]) for row in transactions] == [
         (0, 9, 20),
         (1, 10, 3),
@@ -57,12 +57,12 @@ def test_transactions_unknown_to_their_coordinator_are_hanging(world: World, tmp
 
 
 def test_brokers_are_asked_only_about_their_partitions(world: World, tmp_path: Path) -> None:
-    assert told("find-hanging --broker-id 2", world, tmp_path)["transactions"] == []
-    assert told("find-hanging --broker-id 1", world, tmp_path)["transactions"] != []
+    assert run_command("find-hanging --broker-id 2", world, tmp_path)["transactions"] == []
+    assert run_command("find-hanging --broker-id 1", world, tmp_path)["transactions"] != []
 
 
 def test_the_abort_marker_belongs_to_the_open_transaction(world: World, tmp_path: Path) -> None:
     """A coordinator's epoch that is not known counts as 0."""
-    told("abort --topic bank --partition 0 --start-offset 12", world, tmp_path)
-    told("abort --topic bank --partition 1 --start-offset 3", world, tmp_path)
+    run_command("abort --topic bank --partition 0 --start-offset 12", world, tmp_path)
+    run_command("abort --topic bank --partition 1 --start-offset 3", world, tmp_path)
     assert world.markers == [(("bank", 0), 8, 0, 0), (("bank", 1), 10, 0, 4)]

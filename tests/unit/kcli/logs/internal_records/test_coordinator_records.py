@@ -25,13 +25,13 @@ def rows() -> list[tuple[str, list[str]]]:
 
 
 @pytest.mark.parametrize(("schema", "row"), rows(), ids=lambda each: each[0] if isinstance(each, list) else "")
-def test_a_record_is_told_as_kafka_tells_it(schema: str, row: list[str]) -> None:
+def test_a_record_is_printed_as_kafka_prints_it(schema: str, row: list[str]) -> None:
     key, value, key_json, value_json = row
     record = coordinator_records.read_coordinator_record(schema, bytes.fromhex(key), bytes.fromhex(value))
     assert record is not None
     assert (record.number, record.version) == (int(key[:4], 16), int(value[:4], 16))
-    for told, json_text in ((record.key, key_json), (record.value, value_json)):
-        assert json.dumps(told, separators=(",", ":"), ensure_ascii=False) == json_text
+    for decoded, json_text in ((record.key, key_json), (record.value, value_json)):
+        assert json.dumps(decoded, separators=(",", ":"), ensure_ascii=False) == json_text
 
 
 def test_what_is_no_such_record() -> None:

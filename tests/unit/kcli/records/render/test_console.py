@@ -114,10 +114,10 @@ def test_bytes_of_the_wrong_length_are_refused(name: str, words: str) -> None:
 
 
 def test_an_unknown_deserializer_is_reported_and_ignored() -> None:
-    told: list[str] = []
-    text = Text({"value.deserializer": "no.such.Class"}, told.append)
+    notices: list[str] = []
+    text = Text({"value.deserializer": "no.such.Class"}, notices.append)
     assert text.records("t", 0, False, [PLAIN]) == b"value\n"
-    assert told == ["Unable to instantiate a deserializer from no.such.Class; the bytes are printed as they are"]
+    assert notices == ["Unable to instantiate a deserializer from no.such.Class; the bytes are printed as they are"]
 
 
 @pytest.mark.parametrize(
@@ -211,8 +211,8 @@ TOLD = (
     ],
 )
 def test_records_of_coordinators_are_printed_as_by_kafka(name: str, expected: str) -> None:
-    made = formatter(name, {}, print, coordinator_records.read_coordinator_record)
-    assert made.records("__consumer_offsets", 0, False, [COMMIT, GROUP, BARE, FUTURE]).decode() == expected
+    printer = formatter(name, {}, print, coordinator_records.read_coordinator_record)
+    assert printer.records("__consumer_offsets", 0, False, [COMMIT, GROUP, BARE, FUTURE]).decode() == expected
 
 
 def test_other_records_are_refused_by_the_formatters_of_coordinators() -> None:

@@ -65,10 +65,10 @@ class Life(World):
         super().__init__(settings)
         self.isr = (1, 2) if followers else (1,)
         self.min_isr = min_isr
-        self.told: list[Any] = []
+        self.effects: list[Any] = []
         limits = CoordinatorSettings(load_bytes=100, commit_timeout_ms=5000)
         self.shards: CoordinatorRuntime[Sum] = CoordinatorRuntime(
-            "a", lambda _: Sum(), self.clock, limits, 1, lambda _, effect: self.told.append(effect)
+            "a", lambda _: Sum(), self.clock, limits, 1, lambda _, effect: self.effects.append(effect)
         )
         self.epoch = 0
 
@@ -211,13 +211,13 @@ async def test_a_parked_request_is_answered_by_a_later_decision_at_its_commit() 
     await asyncio.sleep(0)
     adding = asyncio.create_task(shard.decide(lambda core, _: core.add(5, Answer(1, "yes"), "an effect of its own")))
     await asyncio.sleep(1)
-    assert (parked.done(), life.told) == (False, [])
+    assert (parked.done(), life.effects) == (False, [])
     life.follower_has(1)
-    assert (await adding, await parked, life.told) == (5, "yes", ["an effect of its own"])
+    assert (await adding, await parked, life.effects) == (5, "yes", ["an effect of its own"])
     assert await shard.decide_or_park(lambda core, _, token: Decision((), f"at once, {token}")) == "at once, 2"
 
 
-async def test_who_waits_is_told_when_another_broker_leads() -> None:
+async def test_a_waiting_request_is_answered_when_another_broker_leads() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     adding = asyncio.create_task(refused(shard.decide(lambda core, _: core.add(5))))

@@ -150,7 +150,7 @@ def test_a_controller_that_was_found_may_take_longer_than_one_is_looked_for() ->
     run(world, main)
 
 
-def test_who_asks_for_ever_is_told_when_the_node_stops() -> None:
+def test_a_request_without_a_deadline_ends_when_the_node_stops() -> None:
     """The error is not "no controller": clients would retry that, and a closed channel would answer at once
     each time.
     """

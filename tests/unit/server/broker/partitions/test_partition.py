@@ -202,7 +202,7 @@ async def test_one_failed_log_does_not_keep_others_from_being_written() -> None:
     assert (bad.partition.log.failed, p.leo) == (True, 1)
 
 
-async def test_a_coordinators_append_is_written_at_once_and_tells_of_failure() -> None:
+async def test_a_coordinators_append_is_written_at_once_and_reports_a_failure() -> None:
     world = World()
     p = world.become()
     p.append(world.batch(), all_replicas=True, origin=AppendOrigin.CLIENT)

@@ -80,7 +80,7 @@ def test_commits_wake_by_offset_whatever_order_they_came_in() -> None:
     assert len(commits) == 0
 
 
-async def test_acks_are_done_when_every_partition_has_told() -> None:
+async def test_acks_are_done_when_every_partition_has_answered() -> None:
     a, b = OffsetWaiters(), OffsetWaiters()
     acks = ReplicationWait([(a, 10), (b, 20), (b, 21)], 500)
     a.advance(10)
@@ -135,7 +135,7 @@ async def test_acks_without_time_are_done_at_once() -> None:
     assert (now(), len(commits)) == (0, 0)
 
 
-async def test_a_partition_that_gives_up_tells() -> None:
+async def test_a_partition_that_gives_up_reports_it() -> None:
     commits = OffsetWaiters()
     acks = ReplicationWait([(commits, 1)], 500)
     commits.release_all()

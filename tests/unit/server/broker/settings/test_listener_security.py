@@ -30,7 +30,7 @@ listener.name.sasl_plaintext.plain.sasl.jaas.config=X required username="a" pass
 
 
 @pytest.mark.parametrize(
-    ("name", "address", "more", "told"),
+    ("name", "address", "more", "warns"),
     [
         ("PLAINTEXT", ":9092", "", True),
         ("PLAINTEXT", "0.0.0.0:9092", "", True),
@@ -44,8 +44,8 @@ listener.name.sasl_plaintext.plain.sasl.jaas.config=X required username="a" pass
         ("SASL_PLAINTEXT", ":9092", "", False),
     ],
 )
-def test_a_listener_without_a_log_in_is_told(
-    name: str, address: str, more: str, told: bool, tmp_path: Path, caplog: pytest.LogCaptureFixture
+def test_a_listener_without_a_log_in_is_reported(
+    name: str, address: str, more: str, warns: bool, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     ours = certificate_authority.create("ours")
     (tmp_path / "trust.pem").write_text(ours.certificate)
@@ -53,7 +53,7 @@ def test_a_listener_without_a_log_in_is_told(
     text = PROPERTIES.format(name, address, name, name, tmp_path / "node.pem", tmp_path / "trust.pem") + more
     ListenerSecurity(config.load(text, "server.properties"), MemoryNetwork(Random(0)).host("node"))
     line = f"anybody who reaches {name}://{address} may use it anonymously: it requires neither log-in nor certificate"
-    assert caplog.messages == [line] * told
+    assert caplog.messages == [line] * warns
 
 
 def test_brokers_log_in_to_one_another_by_a_mechanism_that_they_take() -> None:

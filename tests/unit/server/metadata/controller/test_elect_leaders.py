@@ -39,7 +39,7 @@ def elect(
     return [record for record in decision.records if isinstance(record, PartitionChangeRecord)], rows
 
 
-def one(before: Image, type_: int) -> tuple[list[PartitionChangeRecord], tuple[int, str | None]]:
+def elect_single(before: Image, type_: int) -> tuple[list[PartitionChangeRecord], tuple[int, str | None]]:
     records, rows = elect(before, type_, (NAME, [0]))
     ((_, (row,)),) = rows
     return records, (row.error_code, row.error_message)
@@ -47,42 +47,42 @@ def one(before: Image, type_: int) -> tuple[list[PartitionChangeRecord], tuple[i
 
 def test_the_preferred_replica_leads_again() -> None:
     before = image(partition((ZERO, ONE, TWO), leader=ONE))
-    assert one(before, PREFERRED) == ([changed(leader=ZERO)], DONE)
+    assert elect_single(before, PREFERRED) == ([changed(leader=ZERO)], DONE)
 
 
 def test_a_current_leader_needs_no_election() -> None:
     before = image(partition((ZERO, ONE, TWO)))
-    assert one(before, PREFERRED) == ([], NOT_NEEDED)
-    assert one(before, UNCLEAN) == ([], NOT_NEEDED)
+    assert elect_single(before, PREFERRED) == ([], NOT_NEEDED)
+    assert elect_single(before, UNCLEAN) == ([], NOT_NEEDED)
 
 
 def test_an_unclean_election_needs_a_leaderless_partition() -> None:
-    assert one(image(partition((ZERO, ONE, TWO), leader=ONE)), UNCLEAN) == ([], NOT_NEEDED)
+    assert elect_single(image(partition((ZERO, ONE, TWO), leader=ONE)), UNCLEAN) == ([], NOT_NEEDED)
 
 
 def test_the_preferred_replica_must_be_in_sync_and_online() -> None:
     out_of_sync = image(partition((ZERO, ONE, TWO), (ONE, TWO)))
     down = image(partition((ZERO, ONE, TWO), (ONE, TWO)), down=[ZERO])
-    assert one(out_of_sync, PREFERRED) == ([], NO_PREFERRED)
-    assert one(down, PREFERRED) == ([], NO_PREFERRED)
+    assert elect_single(out_of_sync, PREFERRED) == ([], NO_PREFERRED)
+    assert elect_single(down, PREFERRED) == ([], NO_PREFERRED)
 
 
 def test_an_unclean_election_chooses_any_online_replica() -> None:
     before = image(partition((ZERO, ONE), (), leader=NO_LEADER, eligible_leader_replicas=(ZERO,)), down=[ZERO])
-    records, answer = one(before, UNCLEAN)
+    records, answer = elect_single(before, UNCLEAN)
     assert answer == DONE
     assert records == [changed(isr=(ONE,), leader=ONE, leader_recovery_state=RECOVERING, eligible_leader_replicas=())]
 
 
 def test_an_unclean_election_prefers_an_eligible_replica() -> None:
     before = image(partition((ZERO, ONE, TWO), (), leader=NO_LEADER, eligible_leader_replicas=(TWO,)))
-    records, answer = one(before, UNCLEAN)
+    records, answer = elect_single(before, UNCLEAN)
     assert (answer, records) == (DONE, [changed(isr=(TWO,), leader=TWO, eligible_leader_replicas=())])
 
 
 def test_an_unclean_election_without_online_replicas_fails() -> None:
     before = image(partition((ZERO, ONE), (), leader=NO_LEADER, eligible_leader_replicas=(ZERO,)), down=[ZERO, ONE])
-    assert one(before, UNCLEAN) == ([], NOBODY)
+    assert elect_single(before, UNCLEAN) == ([], NOBODY)
 
 
 GONE = DirectoryId(UUID(int=999))  # a directory that the broker has no more
@@ -92,8 +92,8 @@ GONE = DirectoryId(UUID(int=999))  # a directory that the broker has no more
 def test_the_only_replica_restarts_empty_only_after_an_unclean_election(elr: bool) -> None:
     isr = () if elr else (ZERO,)
     before = image(partition((ZERO,), isr, leader=NO_LEADER, directories=(GONE,)), elr=elr)
-    assert one(before, PREFERRED) == ([], NO_PREFERRED)
-    records, answer = one(before, UNCLEAN)
+    assert elect_single(before, PREFERRED) == ([], NO_PREFERRED)
+    records, answer = elect_single(before, UNCLEAN)
     now = after(before, records)
     assert (answer, now.leader, now.isr, now.directories) == (DONE, ZERO, (ZERO,), (UNASSIGNED_DIR,))
 
@@ -112,7 +112,7 @@ def test_topics_with_unclean_elections_restart_empty_unless_the_directory_may_re
 def test_a_preferred_election_can_elect_an_eligible_replica_that_is_back() -> None:
     """As in Kafka, any new leader counts as a success, even if the preferred replica is still offline."""
     before = image(partition((ZERO, ONE), (), leader=NO_LEADER, eligible_leader_replicas=(ONE,)), down=[ZERO])
-    assert one(before, PREFERRED)[1] == DONE
+    assert elect_single(before, PREFERRED)[1] == DONE
 
 
 def test_a_preferred_election_is_never_unclean() -> None:
@@ -122,7 +122,7 @@ def test_a_preferred_election_is_never_unclean() -> None:
         elr=False,
         configs={"unclean.leader.election.enable": "true"},
     )
-    assert one(before, PREFERRED) == ([], NO_PREFERRED)
+    assert elect_single(before, PREFERRED) == ([], NO_PREFERRED)
 
 
 def test_unknown_topics_and_partitions_are_reported() -> None:

@@ -145,8 +145,8 @@ def test_the_directory_is_assigned_if_there_is_only_one() -> None:
     controller = RandomController(0)
     controller.add_brokers(0)
     controller.add_brokers(1, dirs=2)
-    one, two = (controller.image.brokers[NodeId(broker)] for broker in (0, 1))
-    assert new_directory(controller.image, one.broker_id) == one.directories[0]
-    assert new_directory(controller.image, two.broker_id) == UNASSIGNED_DIR
-    controller.append((change(two.broker_id, two.epoch, cordoned_log_dirs=two.directories[:1]),))
-    assert new_directory(controller.image, two.broker_id) == two.directories[1]
+    first, second = (controller.image.brokers[NodeId(broker)] for broker in (0, 1))
+    assert new_directory(controller.image, first.broker_id) == first.directories[0]
+    assert new_directory(controller.image, second.broker_id) == UNASSIGNED_DIR
+    controller.append((change(second.broker_id, second.epoch, cordoned_log_dirs=second.directories[:1]),))
+    assert new_directory(controller.image, second.broker_id) == second.directories[1]

@@ -212,8 +212,8 @@ def test_leaving_goes_on_when_the_offsets_belong_to_another_member() -> None:
     member = stable()
     member.mark_read({T0: 12})
     member.leave(10)
-    told, left = member.on_commit(11, {T0: 25}, {T0: 12})
-    assert isinstance(told, Notify)
+    effects, left = member.on_commit(11, {T0: 25}, {T0: 12})
+    assert isinstance(effects, Notify)
     assert left == LeaveGroup(ME)
 
 
@@ -277,28 +277,28 @@ def test_where_reading_begins_is_committed_though_nothing_has_come() -> None:
     assert member.leave(10) == [CommitOffsets(ME, {T0: 0})]
 
 
-def test_offsets_that_a_transaction_holds_are_waited_for_and_that_is_told_once() -> None:
+def test_offsets_that_a_transaction_holds_are_waited_for_and_that_is_reported_once() -> None:
     """KIP-447: UNSTABLE_OFFSET_COMMIT."""
-    member, told = joining(), list[Effect]()
+    member, effects = joining(), list[Effect]()
     member.on_joined(0, JoinResult(0, ME, False, ()))
     member.on_synced(0, 0, encode_assignment([T0]))
     now = 0.0
     while now < 10_000:
-        told += [
+        effects += [
             effect for effect in member.on_committed_offsets(now, 88, {T0: -1}) if isinstance(effect, ExplainDelay)
         ]
         now = member.next_ms
         if Heartbeat(ME) in member.on_time(now):
             member.on_heartbeat(now, 0)
-    assert told == [ExplainDelay(88, None)]
+    assert effects == [ExplainDelay(88, None)]
     assert member.on_committed_offsets(now, 0, {T0: 5}) == [StartReading({T0: 5})]
 
 
 def test_a_group_without_a_coordinator_says_why_after_a_while() -> None:
     member = ClassicMember(SETTINGS, ["t"])
-    told, now = list[Effect](), 0.0
+    effects, now = list[Effect](), 0.0
     while now < 10_000:
         assert member.on_time(now) == [FindCoordinator()]
-        told += member.on_coordinator(now, 15, -1, "because")
+        effects += member.on_coordinator(now, 15, -1, "because")
         now = member.next_ms
-    assert told == [ExplainDelay(15, "because")]
+    assert effects == [ExplainDelay(15, "because")]

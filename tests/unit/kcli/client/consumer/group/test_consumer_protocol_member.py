@@ -51,7 +51,7 @@ def test_a_partition_without_an_offset_begins_as_the_setting_says() -> None:
     assert member.on_committed_offsets(0, 0, {T0: 5, T1: -1})[0] == StartReading({T0: 5, T1: EARLIEST})
 
 
-def test_it_reports_in_the_interval_that_it_was_told() -> None:
+def test_it_reports_in_the_interval_that_it_was_given() -> None:
     member = joined()
     assert member.next_ms == BEAT_MS
     assert member.on_time(BEAT_MS) == [report(1, T0, T1)]
@@ -98,8 +98,8 @@ def test_a_member_that_is_shut_out_joins_anew_under_its_name() -> None:
         member = joined()
         member.mark_read({T0: 12})
         member.on_time(BEAT_MS)
-        told, revoked, again = member.on_consumer_heartbeat(BEAT_MS, error, None, 0, 0, None)
-        assert isinstance(told, Notify)
+        effects, revoked, again = member.on_consumer_heartbeat(BEAT_MS, error, None, 0, 0, None)
+        assert isinstance(effects, Notify)
         assert revoked == StopReading(frozenset({T0, T1}))
         assert again == report(0)
         assert member.uncommitted == {}
@@ -130,7 +130,7 @@ def test_one_that_never_joined_just_goes() -> None:
     assert member.has_left
 
 
-def test_a_coordinator_that_moves_is_looked_for_and_told_all_again() -> None:
+def test_a_coordinator_that_moves_is_looked_for_and_sent_all_again() -> None:
     member = joined()
     member.on_time(BEAT_MS)
     assert member.on_consumer_heartbeat(BEAT_MS, 16, None, 0, 0, None) == []
@@ -139,7 +139,7 @@ def test_a_coordinator_that_moves_is_looked_for_and_told_all_again() -> None:
     assert member.on_time(2 * BEAT_MS) == [report(1, T0, T1)]
 
 
-def test_a_refusal_is_told_in_the_brokers_words() -> None:
+def test_a_refusal_is_reported_in_the_brokers_words() -> None:
     member = joined()
     member.on_time(BEAT_MS)
     (effect,) = member.on_consumer_heartbeat(BEAT_MS, 112, "ServerAssignor x is not supported.", 0, 0, None)

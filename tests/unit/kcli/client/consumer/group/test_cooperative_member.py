@@ -69,8 +69,8 @@ def test_what_is_new_is_read_beside_the_rest() -> None:
 def test_one_that_is_expelled_has_lost_everything() -> None:
     member = stable()
     assert member.on_time(3000) == [Heartbeat(at(1))]
-    told, revoked, join = member.on_heartbeat(3000, 25)
-    assert isinstance(told, Notify)
+    effects, revoked, join = member.on_heartbeat(3000, 25)
+    assert isinstance(effects, Notify)
     assert (revoked, join) == (StopReading(frozenset({T0, T1})), JoinGroup("", ("t",), frozenset(), 1))
 
 

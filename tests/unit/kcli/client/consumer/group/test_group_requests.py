@@ -53,8 +53,8 @@ def test_offsets_are_asked_for_and_committed_by_topic() -> None:
     assert group_requests.offset_fetch_request(SETTINGS, list(OFFSETS)) == OffsetFetchRequest(
         "g", topics, require_stable=True
     )
-    one, both = [[OffsetCommitRequestPartition(*row) for row in rows] for rows in ([(0, 9)], [(0, 3), (1, 7)])]
-    rows = [OffsetCommitRequestTopic("a", partitions=one), OffsetCommitRequestTopic("b", partitions=both)]
+    single, both = [[OffsetCommitRequestPartition(*row) for row in rows] for rows in ([(0, 9)], [(0, 3), (1, 7)])]
+    rows = [OffsetCommitRequestTopic("a", partitions=single), OffsetCommitRequestTopic("b", partitions=both)]
     assert group_requests.offset_commit_request(SETTINGS, ME, OFFSETS) == OffsetCommitRequest(
         "g", 5, "me", "i", -1, rows
     )
@@ -62,9 +62,9 @@ def test_offsets_are_asked_for_and_committed_by_topic() -> None:
     assert group_requests.commit_errors(OffsetCommitResponse(topics=answer)) == {("a", 0): 27}
 
 
-@pytest.mark.parametrize(("whole", "one", "expected"), [(0, 0, 0), (16, 0, 16), (0, 88, 88)])
-def test_committed_offsets_are_understood(whole: int, one: int, expected: int) -> None:
-    rows = (OffsetFetchResponsePartition(0, 9, 2, "", 0), OffsetFetchResponsePartition(1, -1, -1, None, one))
+@pytest.mark.parametrize(("whole", "single", "expected"), [(0, 0, 0), (16, 0, 16), (0, 88, 88)])
+def test_committed_offsets_are_understood(whole: int, single: int, expected: int) -> None:
+    rows = (OffsetFetchResponsePartition(0, 9, 2, "", 0), OffsetFetchResponsePartition(1, -1, -1, None, single))
     response = OffsetFetchResponse(topics=(OffsetFetchResponseTopic("a", rows),), error_code=whole)
     assert group_requests.read_committed_offsets(response) == (expected, {("a", 0): 9, ("a", 1): -1})
 

@@ -33,7 +33,7 @@ def test_what_members_tell_each_other_comes_back(assignor: str, expected: Member
 
 @pytest.mark.parametrize("assignor", ["range", "roundrobin", "sticky", "cooperative-sticky"])
 @pytest.mark.parametrize("rack", [None, "here"])
-def test_a_member_tells_where_it_is(assignor: str, rack: str | None) -> None:
+def test_a_member_reports_where_it_is(assignor: str, rack: str | None) -> None:
     """KIP-881; the server's codec reads it."""
     subscription = encode_subscription(TOLD, assignor, rack)
     cooperative = assignor == "cooperative-sticky"

@@ -58,8 +58,8 @@ def test_it_says_goodbye_and_waits_for_the_answer() -> None:
 def test_it_joins_again_where_the_group_went_on_without_it() -> None:
     member = joined()
     assert member.on_time(BEAT_MS) == [ShareHeartbeat(1)]
-    (told,) = member.on_heartbeat(BEAT_MS, FENCED_EPOCH, None, 0, 0, None)
-    assert isinstance(told, Notify)
+    (effect,) = member.on_heartbeat(BEAT_MS, FENCED_EPOCH, None, 0, 0, None)
+    assert isinstance(effect, Notify)
     assert member.target == frozenset()
     assert member.on_time(member.next_ms) == [ShareHeartbeat(0)]
 
@@ -84,8 +84,8 @@ def test_it_says_why_a_group_does_not_begin_and_gives_up_what_cannot_be() -> Non
     member.on_time(0)
     assert member.on_coordinator(0, LOADING, -1, None) == []
     member.on_time(member.next_ms)
-    (told,) = member.on_coordinator(EXPLAIN_MS, LOADING, -1, None)
-    assert isinstance(told, Notify)
+    (effect,) = member.on_coordinator(EXPLAIN_MS, LOADING, -1, None)
+    assert isinstance(effect, Notify)
     member.on_time(member.next_ms)
     (end,) = member.on_coordinator(9000, NOT_AUTHORIZED, -1, None)
     assert isinstance(end, Fail)

@@ -30,7 +30,7 @@ def test_the_coordinator_says_what_to_read() -> None:
 
 
 def test_fetch() -> None:
-    one, two = marked(fetching, fetching.FetchPartition)
+    first, second = marked(fetching, fetching.FetchPartition)
     expected = fetching.ShareFetchRequest(
         group_id="g",
         member_id="me",
@@ -41,20 +41,20 @@ def test_fetch() -> None:
         max_records=7,
         batch_size=7,
         share_acquire_mode=1,
-        topics=[fetching.FetchTopic(A, [one, fetching.FetchPartition(3, [])]), fetching.FetchTopic(B, [two])],
+        topics=[fetching.FetchTopic(A, [first, fetching.FetchPartition(3, [])]), fetching.FetchTopic(B, [second])],
         forgotten_topics_data=[fetching.ForgottenTopic(B, (9,))],
     )
     assert share_requests.fetch_request(SETTINGS, "me", ShareFetch(5, ((A, 3),), ((B, 9),), MARKS)) == expected
 
 
 def test_acknowledge() -> None:
-    one, two = marked(acknowledging, acknowledging.AcknowledgePartition)
+    first, second = marked(acknowledging, acknowledging.AcknowledgePartition)
     expected = acknowledging.ShareAcknowledgeRequest(
         group_id="g",
         member_id="me",
         share_session_epoch=6,
         is_renew_ack=True,
-        topics=[acknowledging.AcknowledgeTopic(A, [one]), acknowledging.AcknowledgeTopic(B, [two])],
+        topics=[acknowledging.AcknowledgeTopic(A, [first]), acknowledging.AcknowledgeTopic(B, [second])],
     )
     assert share_requests.acknowledge_request(SETTINGS, "me", ShareAcknowledge(6, MARKS, renewal=True)) == expected
     rows = (acknowledging.PartitionData(0), acknowledging.PartitionData(1, 121, "late"))

@@ -37,46 +37,46 @@ def open_(*, implicit: bool) -> Transaction:
 
 def written(*, implicit: bool) -> Transaction:
     """A transaction with records in T0."""
-    one = open_(implicit=implicit)
-    if not one.may_write(T0):
-        assert one.on_time(0) == [AddPartitions(ME, (T0,))]
-        assert one.on_partitions_added(0, {T0: 0}) == []
-    assert one.may_write(T0)
-    return one
+    transaction = open_(implicit=implicit)
+    if not transaction.may_write(T0):
+        assert transaction.on_time(0) == [AddPartitions(ME, (T0,))]
+        assert transaction.on_partitions_added(0, {T0: 0}) == []
+    assert transaction.may_write(T0)
+    return transaction
 
 
 def test_in_the_old_way_partitions_are_announced_before_they_are_written() -> None:
-    one = open_(implicit=False)
-    assert (one.may_write(T1), one.may_write(T0)) == (False, False)
-    assert one.on_time(0) == [AddPartitions(ME, (T0, T1))]
-    assert one.on_time(10) == []
-    assert not one.may_write(T0)
-    assert one.on_partitions_added(10, {T0: 0, T1: 0}) == []
-    assert (one.may_write(T1), one.may_write(T0)) == (True, True)
-    one.commit()
-    assert one.on_time(10) == [EndTransaction(ME, committed=True)]
-    assert one.on_transaction_ended(20, 0, ProducerEpoch()) == []
-    assert (one.phase, one.producer) == (Phase.READY, ME)
-    one.begin()
-    assert not one.may_write(T0), "each transaction announces anew"
+    transaction = open_(implicit=False)
+    assert (transaction.may_write(T1), transaction.may_write(T0)) == (False, False)
+    assert transaction.on_time(0) == [AddPartitions(ME, (T0, T1))]
+    assert transaction.on_time(10) == []
+    assert not transaction.may_write(T0)
+    assert transaction.on_partitions_added(10, {T0: 0, T1: 0}) == []
+    assert (transaction.may_write(T1), transaction.may_write(T0)) == (True, True)
+    transaction.commit()
+    assert transaction.on_time(10) == [EndTransaction(ME, committed=True)]
+    assert transaction.on_transaction_ended(20, 0, ProducerEpoch()) == []
+    assert (transaction.phase, transaction.producer) == (Phase.READY, ME)
+    transaction.begin()
+    assert not transaction.may_write(T0), "each transaction announces anew"
 
 
 def test_in_the_new_way_the_end_gives_the_next_epoch() -> None:
-    one = open_(implicit=True)
-    assert one.may_write(T0)
-    assert one.is_settled
-    one.commit()
-    assert one.on_time(0) == [EndTransaction(ME, committed=True)]
-    assert not one.is_settled
-    one.on_transaction_ended(20, 0, NEXT)
-    assert (one.phase, one.producer) == (Phase.READY, NEXT)
+    transaction = open_(implicit=True)
+    assert transaction.may_write(T0)
+    assert transaction.is_settled
+    transaction.commit()
+    assert transaction.on_time(0) == [EndTransaction(ME, committed=True)]
+    assert not transaction.is_settled
+    transaction.on_transaction_ended(20, 0, NEXT)
+    assert (transaction.phase, transaction.producer) == (Phase.READY, NEXT)
 
 
 @pytest.mark.parametrize("implicit", [True, False])
 def test_a_transaction_without_anything_needs_no_end(implicit: bool) -> None:
-    one = open_(implicit=implicit)
-    one.commit()
-    assert (one.on_time(0), one.phase) == ([], Phase.READY)
+    transaction = open_(implicit=implicit)
+    transaction.commit()
+    assert (transaction.on_time(0), transaction.phase) == ([], Phase.READY)
 
 
 def test_a_coordinator_that_moves_is_looked_for_and_asked_again() -> None:
@@ -96,12 +96,12 @@ def test_a_coordinator_that_moves_is_looked_for_and_asked_again() -> None:
 
 
 def test_the_first_partition_waits_but_little_for_the_end_of_the_last_transaction() -> None:
-    one = open_(implicit=False)
-    one.may_write(T0)
-    assert one.on_time(0) == [AddPartitions(ME, (T0,))]
-    assert one.on_partitions_added(0, {T0: 51}) == []
-    assert one.next_ms == 20
-    assert one.on_time(20) == [AddPartitions(ME, (T0,))]
+    transaction = open_(implicit=False)
+    transaction.may_write(T0)
+    assert transaction.on_time(0) == [AddPartitions(ME, (T0,))]
+    assert transaction.on_partitions_added(0, {T0: 51}) == []
+    assert transaction.next_ms == 20
+    assert transaction.on_time(20) == [AddPartitions(ME, (T0,))]
 
 
 @pytest.mark.parametrize("implicit", [True, False])
@@ -146,44 +146,44 @@ def test_a_fenced_producer_is_dead(error: int) -> None:
 
 
 def test_a_topic_that_is_denied_costs_the_transaction() -> None:
-    one = open_(implicit=False)
-    one.may_write(T0)
-    one.may_write(T1)
-    one.on_time(0)
-    assert one.on_partitions_added(0, {T0: 55, T1: 29}) == []
-    assert one.phase is Phase.OPEN
-    assert isinstance(one.failure, Refused)
-    assert one.failure.code == 29
-    one.abort()
-    assert (one.on_time(0), one.phase) == ([], Phase.READY)
+    transaction = open_(implicit=False)
+    transaction.may_write(T0)
+    transaction.may_write(T1)
+    transaction.on_time(0)
+    assert transaction.on_partitions_added(0, {T0: 55, T1: 29}) == []
+    assert transaction.phase is Phase.OPEN
+    assert isinstance(transaction.failure, Refused)
+    assert transaction.failure.code == 29
+    transaction.abort()
+    assert (transaction.on_time(0), transaction.phase) == ([], Phase.READY)
 
 
 def test_an_abort_does_not_overtake_what_is_under_way() -> None:
-    one = open_(implicit=False)
-    one.may_write(T0)
-    assert one.on_time(0) == [AddPartitions(ME, (T0,))]
-    one.abort()
-    assert one.on_time(0) == []
-    assert one.on_partitions_added(5, {T0: 0}) == [EndTransaction(ME, committed=False)]
+    transaction = open_(implicit=False)
+    transaction.may_write(T0)
+    assert transaction.on_time(0) == [AddPartitions(ME, (T0,))]
+    transaction.abort()
+    assert transaction.on_time(0) == []
+    assert transaction.on_partitions_added(5, {T0: 0}) == [EndTransaction(ME, committed=False)]
 
 
 def test_what_was_not_announced_after_all_needs_no_end() -> None:
-    one = open_(implicit=False)
-    one.may_write(T0)
-    one.on_time(0)
-    one.abort()
-    assert one.on_partitions_added(5, {T0: 51}) == []
-    assert one.phase is Phase.READY
+    transaction = open_(implicit=False)
+    transaction.may_write(T0)
+    transaction.on_time(0)
+    transaction.abort()
+    assert transaction.on_partitions_added(5, {T0: 51}) == []
+    assert transaction.phase is Phase.READY
 
 
 def test_what_may_have_been_announced_is_ended() -> None:
-    one = open_(implicit=False)
-    one.may_write(T0)
-    one.on_time(0)
-    one.abort()
-    one.on_no_response(5)
-    assert one.on_time(105) == [FindCoordinator("x")]
-    assert one.on_coordinator(105, 0, NODE) == [EndTransaction(ME, committed=False)]
+    transaction = open_(implicit=False)
+    transaction.may_write(T0)
+    transaction.on_time(0)
+    transaction.abort()
+    transaction.on_no_response(5)
+    assert transaction.on_time(105) == [FindCoordinator("x")]
+    assert transaction.on_coordinator(105, 0, NODE) == [EndTransaction(ME, committed=False)]
 
 
 def test_a_producer_that_the_coordinator_has_forgotten_begins_anew() -> None:
@@ -195,7 +195,7 @@ def test_a_producer_that_the_coordinator_has_forgotten_begins_anew() -> None:
     assert (transaction.phase, transaction.producer) == (Phase.READY, ProducerEpoch(8, 0))
 
 
-def test_a_time_out_that_is_too_long_is_told() -> None:
+def test_a_time_out_that_is_too_long_is_reported() -> None:
     transaction = Transaction(SETTINGS)
     transaction.on_time(0)
     transaction.on_coordinator(0, 0, NODE)

@@ -28,7 +28,7 @@ def test_a_zombie_process_counts_as_ended() -> None:
     assert not processes.has_ended(os.getpid())
 
 
-def test_listens_tells_which_process_has_a_port() -> None:
+def test_listens_finds_out_which_process_has_a_port() -> None:
     with socket.create_server(("", 0)) as listener, subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
         port = listener.getsockname()[1]
         assert processes.listens(os.getpid(), port)
