@@ -5,6 +5,7 @@ import inspect
 import os
 import signal
 from collections.abc import Iterator
+from contextlib import closing
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -13,7 +14,10 @@ from tests.sim.loop import simulate
 from tests.support import kafka
 from tests.support.broker import Broker
 from tests.support.calls import Calls
+from tests.support.forks import ForkServer
 from tests.support.nodes import Node
+
+GC_THRESHOLDS = 20_000, 10, 10
 
 # On a busy machine the first example alone may take seconds.
 settings.register_profile("kcli", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -39,8 +43,16 @@ def pytest_xdist_auto_num_workers() -> int:
     return cores + 1
 
 
-def pytest_collection_finish() -> None:
-    gc.freeze()  # or else each full collection would examine all modules and thousands of tests
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Iterator[None]:
+    """Keep the garbage collector away from the modules and the thousands of tests, which stay to the end."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.set_threshold(*GC_THRESHOLDS)
+        gc.enable()
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -59,6 +71,15 @@ def own_state_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def forked_brokers() -> Iterator[None]:
+    """Let a `Broker` be formatted and started without importing its modules again, which is most of a start."""
+    with closing(ForkServer("kcli")) as kcli, closing(ForkServer("kcli_server")) as server:
+        Broker.fork_servers = {"kcli": kcli, "kcli_server": server}
+        yield
+        Broker.fork_servers = {}
 
 
 @pytest.fixture

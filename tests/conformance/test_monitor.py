@@ -237,7 +237,7 @@ def test_a_page_of_another_origin_can_change_nothing(browser: Browser, monitor: 
         return (await Promise.allSettled(results)).map((result) => result.status);
     }"""
     with ThreadingHTTPServer((HOST, 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)) as other:
-        threading.Thread(target=other.serve_forever, daemon=True).start()
+        threading.Thread(target=other.serve_forever, args=(0.01,), daemon=True).start()
         with browser.new_page() as page:
             page.goto(f"http://{HOST}:{other.server_port}/")
             assert page.evaluate(send, [f"{home}api/run", key]) == ["rejected", "rejected"]

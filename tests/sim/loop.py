@@ -203,6 +203,11 @@ class SimLoop(asyncio.SelectorEventLoop):
         """The unfinished tasks of live processes, oldest first."""
         return [task for task, owner in self._tasks if not task.done() and (owner is None or owner.alive)]
 
+    def waits_for_the_dead(self, task: asyncio.Task[Any]) -> bool:
+        """Whether a task awaits one of a killed process. Then it never ends, not even if it is cancelled."""
+        awaited = task._fut_waiter  # type: ignore[attr-defined]
+        return any(other is awaited and owner and not owner.alive for other, owner in self._tasks)
+
     def _failed(self, loop: Any, context: dict[str, Any]) -> None:
         error = context.get("exception")
         if not isinstance(error, Killed):
@@ -237,14 +242,14 @@ def simulate(main: Coroutine[Any, Any, T], rng: Random | None = None) -> T:
             error.add_note(f"before that: {failure}")
         raise
     finally:
-        gc.enable()
         loop.bury()
         loop.close()
+        gc.enable()
 
 
 def _settle(loop: SimLoop) -> None:
     """Cancel the remaining tasks of live processes, and wait for them."""
-    living = loop.living()
+    living = [task for task in loop.living() if not loop.waits_for_the_dead(task)]
     for task in living:
         task.cancel()
     if living:

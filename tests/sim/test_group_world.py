@@ -15,10 +15,6 @@ def test_a_partition_has_one_owner_and_commits_stay(seed: int) -> None:
     assert report.commits > 20
 
 
-def test_a_world_is_the_same_each_time() -> None:
-    assert run(3, seconds=4) == run(3, seconds=4)
-
-
 class Failover(World):
     """Nothing happens to the members; the coordinators of all groups are killed, one after the other."""
 

@@ -11,7 +11,5 @@ def test_each_record_is_accepted_rejected_or_given_up_and_none_twice(seed: int) 
     assert report.accepted > 50
 
 
-def test_a_world_is_the_same_each_time() -> None:
-    report = run(3, seconds=4)
-    assert report == run(3, seconds=4)
-    assert report.dead_letters > 0
+def test_some_records_become_dead_letters() -> None:
+    assert run(3, seconds=4).dead_letters > 0

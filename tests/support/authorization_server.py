@@ -76,7 +76,7 @@ def authorization_server(key_store: str | None = None) -> Iterator[Authorization
             context.load_cert_chain(key_store)
             server.socket = context.wrap_socket(server.socket, server_side=True)
         running.url = f"{'https' if key_store else 'http'}://127.0.0.1:{server.server_port}/token"
-        thread = Thread(target=server.serve_forever)
+        thread = Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
         yield running
         server.shutdown()

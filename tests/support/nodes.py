@@ -9,11 +9,13 @@ import contextlib
 import os
 import signal
 import subprocess
+import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 from types import TracebackType
-from typing import IO, Self
+from typing import Self
 
+from tests.support.forks import ForkedProcess
 from tests.support.waiting import answers, free_port, until
 
 CLUSTER_ID = "8oKgTfwXTvOPGWGdX6gbcQ"
@@ -43,8 +45,7 @@ class Node:
         self.port, self.controller_port = free_port(), free_port()
         self.bootstrap = f"{HOST}:{self.port}"
         self.properties = self._defaults() | dict(properties or {})
-        self.process: subprocess.Popen[bytes] | None = None
-        self._log: IO[bytes] | None = None
+        self.process: subprocess.Popen[bytes] | ForkedProcess | None = None
         self.folder.mkdir(parents=True, exist_ok=True)
 
     @classmethod
@@ -65,6 +66,13 @@ class Node:
 
     def environment(self) -> dict[str, str]:
         return dict(os.environ)
+
+    def spawn(self, command: list[str], log: Path) -> "subprocess.Popen[bytes] | ForkedProcess":
+        """Start a process in the node's folder. Its output is appended to `log`."""
+        with log.open("ab") as output:
+            return subprocess.Popen(
+                command, cwd=self.folder, env=self.environment(), stdin=subprocess.DEVNULL, stdout=output, stderr=output
+            )
 
     # -- what a test does with one
 
@@ -88,23 +96,14 @@ class Node:
 
     def format(self) -> None:
         self.write_config()
-        result = subprocess.run(
-            self.format_command(), cwd=self.folder, env=self.environment(), capture_output=True, text=True, check=False
-        )
-        assert result.returncode == 0, f"format failed:\n{result.stdout}{result.stderr}"
+        with tempfile.NamedTemporaryFile() as output:
+            code = self.spawn(self.format_command(), Path(output.name)).wait()
+            assert code == 0, f"format failed:\n{output.read().decode(errors='replace')}"
 
     def launch(self) -> None:
         """Start the process and do not wait."""
         self.write_config()
-        self._log = (self.folder / "server.log").open("ab")
-        self.process = subprocess.Popen(
-            self.start_command(),
-            cwd=self.folder,
-            env=self.environment(),
-            stdin=subprocess.DEVNULL,
-            stdout=self._log,
-            stderr=self._log,
-        )
+        self.process = self.spawn(self.start_command(), self.folder / "server.log")
 
     def start(self) -> None:
         self.launch()
@@ -144,11 +143,7 @@ class Node:
 
     def wait_exit(self, seconds: float = STOP_S) -> int:
         assert self.process, "not running"
-        try:
-            return self.process.wait(seconds)
-        finally:
-            if self._log:
-                self._log.close()
+        return self.process.wait(seconds)
 
     def _end(self, how: signal.Signals) -> int:
         if self.process is None:

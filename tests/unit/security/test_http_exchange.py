@@ -64,7 +64,7 @@ def test_a_response_that_is_too_long_is_refused() -> None:
             pass
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Talker) as server:
-        Thread(target=server.serve_forever).start()
+        Thread(target=server.serve_forever, args=(0.01,)).start()
         with pytest.raises(RequestFailed, match="more than 1 MiB"):
             send_request(Request(f"http://127.0.0.1:{server.server_port}/"), 60)
         server.shutdown()

@@ -18,6 +18,8 @@ def settled() -> Iterator[GarbageCollection]:
     gc.set_threshold(*threshold)
     gc.callbacks[:] = callbacks
     gc.unfreeze()
+    gc.collect()
+    gc.freeze()
 
 
 def looked_at(thing: object) -> bool:

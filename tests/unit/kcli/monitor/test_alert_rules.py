@@ -213,7 +213,7 @@ class WebhookHandler(BaseHTTPRequestHandler):
 def webhook() -> Iterator[ThreadingHTTPServer]:
     with ThreadingHTTPServer(("127.0.0.1", 0), WebhookHandler) as server:
         server.taken, server.ended, server.url = [], threading.Event(), f"http://127.0.0.1:{server.server_port}"
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         yield server
         server.ended.set()
         server.shutdown()

@@ -28,7 +28,7 @@ def http_server(status: int, body: bytes) -> Iterator[int]:
             """Print nothing."""
 
     with HTTPServer(("127.0.0.1", 0), Answer) as server:
-        thread = Thread(target=server.serve_forever)
+        thread = Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
         try:
             yield server.server_port
