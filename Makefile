@@ -1,5 +1,5 @@
 # Two commands on a fresh machine: `make demo` shows the main job, `make test` the tests. What takes longer is asked for by name.
-.PHONY: demo test lint fmt sim sim-mutants chaos conformance browser hosts containers bench cluster rewrite
+.PHONY: demo test quick pytest lint fmt sim sim-mutants chaos conformance browser hosts containers bench cluster rewrite
 # Python's own work takes up to 1.4 times as long in one built without --enable-optimizations, as pyenv does it: then it
 # is the system's, if that is there and new enough. 'make PYTHON=...' chooses another.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -9,6 +9,10 @@ PYTHON ?= $(or $(shell python3 -c '$(QUICK)' 2>/dev/null || /usr/bin/python3 -c 
 BIN := .venv/bin
 CODECS := server/kcli_protocol/precompiled_codecs.py
 READY := $(BIN)/.installed $(CODECS)
+# Without bytecode, each worker and each process of a test would compile the tests and all changed sources again.
+unexport PYTHONDONTWRITEBYTECODE
+LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
+QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/chaos
 
 $(BIN)/.installed: pyproject.toml constraints.txt
 	$(PYTHON) -c 'import sys; sys.exit("kcli needs Python 3.11 or newer: make PYTHON=python3.12") if sys.version_info < (3, 11) else None'
@@ -25,7 +29,9 @@ $(CODECS): $(filter-out $(CODECS),$(wildcard server/kcli_protocol/*.py server/kc
 demo: $(READY)         ; @PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python -m tests.support.demo
 lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && $(BIN)/mypy && $(BIN)/lint-imports
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
-test: $(READY) lint    ; $(BIN)/pytest -n auto --dist worksteal -rs
+test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
+quick: $(READY)        ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="$(QUICK_TESTS)"
+pytest: $(READY)       ; $(BIN)/pytest -n auto --dist worksteal $(PYTEST_OPTIONS)
 sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) $(if $(WORLD),--world $(WORLD)) $(if $(SEED),--seed $(SEED) --trace)
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
 chaos: $(READY)        ; $(BIN)/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
