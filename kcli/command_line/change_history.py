@@ -15,42 +15,55 @@ from kcli.errors import Failure
 from kcli.files.journal import UNDO, Entry, EntryType, Journal, entry_data
 from kcli.report import Report
 
+NOTHING_CHANGED = "Nothing was changed.\n"
+DRY_RUN_HELP = "Show what would change, and change nothing."
+
 
 def unreadable_entries(damaged: Sequence[Failure]) -> tuple[str, ...]:
     """The lines of `history` about entries that cannot be read."""
     return tuple(line for failure in damaged for line in failure.lines)
 
 
-NOTHING_CHANGED = "Nothing was changed.\n"
-
-
 def undo_command(
-    tool: str, dry_run_help: str = "Show what would change, and change nothing."
-) -> Callable[[Callable[..., Report]], click.Command]:
-    """Make a function the command `kcli TOOL undo`. It gets `admin`, `entry`, `dry_run` and `yes`."""
+    journal: Journal[EntryType], *, dry_run_help: str | None = DRY_RUN_HELP, cls: type[options.Tool] = options.Tool
+) -> Callable[[options.Body], click.Command]:
+    """Make a function the command `undo` of the journal's tool. It gets `entry`, `dry_run` and `yes`.
 
-    def decorate(undo: Callable[..., Report]) -> click.Command:
-        function = options.connection(options.output(undo))
-        click.option("--yes", is_flag=True, help="Do not ask; a script is never asked.")(function)
-        click.option("--dry-run", is_flag=True, help=dry_run_help)(function)
-        click.argument("entry", metavar="[ID]", required=False)(function)
-        examples = f"kcli {tool} undo\nkcli {tool} undo 20261222-101500 --dry-run"
-        return click.command(cls=options.Tool, examples=examples)(function)
+    dry_run_help  the help of --dry-run; None if the command does not have this option
+    """
+    declared: list[options.Decorator] = [click.argument("entry", metavar="[ID]", required=False)]
+    examples = f"kcli {journal.command} undo\nkcli {journal.command} undo 20261222-101500"
+    if dry_run_help is not None:
+        declared.append(click.option("--dry-run", is_flag=True, help=dry_run_help))
+        examples += " --dry-run"
+    declared.append(click.option("--yes", is_flag=True, help="Do not ask; a script is never asked."))
+    return lambda undo: click.command(cls=cls, examples=examples)(options.together(*declared)(undo))
 
-    return decorate
 
-
-def list_changes(
+def history_command(
     journal: Journal[EntryType],
+    help_text: str,
     line_of: Callable[[EntryType], str],
     data_of: Callable[[EntryType], dict[str, object]] = entry_data,
-    **fields: object,
-) -> Report:
-    """List the changes in a journal, a line each. fields: more fields of the data"""
-    changes, damaged = journal.entries()
-    text = "".join(f"{line_of(change)}\n" for change in changes)
-    data = {**fields, "changes": [data_of(change) for change in changes]}
-    return Report(text or "Nothing was changed from here.\n", data, unreadable_entries(damaged))
+    *,
+    names_action: bool = False,
+    cls: type[options.Tool] = options.Tool,
+) -> click.Command:
+    """The command `history` of the journal's tool, which prints a line for each change.
+
+    names_action  whether the data begin with the field `action`, like the other data of the tool
+    """
+
+    @click.command(cls=cls, help=help_text, examples=f"kcli {journal.command} history")
+    @options.output
+    def history() -> Report:
+        changes, damaged = journal.entries()
+        text = "".join(f"{line_of(change)}\n" for change in changes)
+        action = {"action": "history"} if names_action else {}
+        data = {**action, "changes": [data_of(change) for change in changes]}
+        return Report(text or "Nothing was changed from here.\n", data, unreadable_entries(damaged))
+
+    return history
 
 
 class HistoryState(NamedTuple):
@@ -97,7 +110,7 @@ def explain_undone(
 
 
 def history_state(entries: Sequence[Entry]) -> HistoryState:
-    """Which changes of one cluster are in effect. entries: the newest last
+    """Which changes of one cluster are in effect. The entries are in the order in which they were made.
 
     Undoing an undo restores the change. Entries of older versions lack the change that they undo: it is the one before.
     """

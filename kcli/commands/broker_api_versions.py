@@ -24,9 +24,12 @@ EXAMPLES = """
 class _Tool(options.Tool):
     """Without arguments, Kafka's tool prints its purpose. This one does so only if no cluster answers."""
 
-    def make_context(self, *given: Any, **extra: Any) -> click.Context:
-        no_arguments = not given[1]  # the arguments, which the call below consumes
-        context = super().make_context(*given, **extra)
+    def make_context(
+        self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
+    ) -> click.Context:
+        # Making the context consumes the arguments.
+        no_arguments = not args
+        context = super().make_context(info_name, args, parent, **extra)
         context.meta[NO_ARGUMENTS] = no_arguments
         return context
 

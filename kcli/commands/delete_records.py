@@ -5,7 +5,7 @@ would be deleted, and a user at a terminal is asked first. The exit code is 1 if
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -32,9 +32,19 @@ EXAMPLES = """
     kcli delete-records --topic orders --before latest
     kcli delete-records --topic orders --partition 0 --before-offset 100
 """
-MAX_NAMED = 5  # mistyped topics
+MAX_SUGGESTIONS = 5
 POLICY = "cleanup.policy"
 WITHOUT_FILE = ("topic", "before", "before-offset", "partition")
+
+
+class OffsetOptions(NamedTuple):
+    """The options that name the first records to keep: a file, or a topic with a time or an offset."""
+
+    offset_json_file: str | None
+    topic: str | None
+    before: str | None
+    before_offset: int | None
+    partition: int | None
 
 
 def check_options(given: Given) -> None:
@@ -66,9 +76,12 @@ def check_options(given: Given) -> None:
 @click.option("--yes", is_flag=True, help="Do not ask. A script is asked only for internal topics.")
 @options.connection
 @options.output
-def command(admin: Admin, offset_json_file: str, topic: str | None, dry_run: bool, yes: bool, **given: Any) -> Report:
+@options.gathered(typed=OffsetOptions)
+def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Report:
     """Delete the records of partitions before an offset."""
-    offsets = _offsets_in_file(offset_json_file) if topic is None else _offsets_in_topic(admin, topic, **given)
+    offsets = (
+        _offsets_in_topic(admin, typed) if typed.offset_json_file is None else _offsets_in_file(typed.offset_json_file)
+    )
     losses = internal_topics.warnings(name for name, _ in offsets)
     if dry_run:
         deletions, failed = _preview(admin, offsets)
@@ -86,7 +99,7 @@ def command(admin: Admin, offset_json_file: str, topic: str | None, dry_run: boo
         confirmation.require_confirmation(losses, "Delete the records?", yes=yes, subject=subject)
     elif not yes and confirmation.is_interactive():
         deletions, failed = _preview(admin, offsets)
-        if any(deletion.until > deletion.start for deletion in deletions) or (topic and failed):
+        if any(deletion.until > deletion.start for deletion in deletions) or (typed.topic and failed):
             # Of a topic that the user may not describe, no records are deleted, and its id cannot be asked for.
             hidden = {key for key, refused in failed.items() if refused.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED}
             subject = confirmation.Subject(admin, {name for name, _ in offsets.keys() - hidden})
@@ -104,16 +117,17 @@ def _offsets_in_file(path: str) -> dict[TopicPartition, int]:
     return plan.offsets_in_document(document)
 
 
-def _offsets_in_topic(
-    admin: Admin, name: str, *, before: str, before_offset: int | None, partition: int | None
-) -> dict[TopicPartition, int]:
+def _offsets_in_topic(admin: Admin, typed: OffsetOptions) -> dict[TopicPartition, int]:
     """The offsets that the options name for the partitions of a topic. Raises Failure."""
     from kcli.records.ranges.options import parse_time
 
+    name, before, before_offset, partition = typed.topic, typed.before, typed.before_offset, typed.partition
+    assert name is not None
     if before_offset is not None and before_offset < 0:
         raise Setup(f"--before-offset {before_offset} is not an offset", "To delete all records: --before latest")
     if before_offset is not None:
         return dict.fromkeys(_partitions(admin, name, partition), before_offset)
+    assert before is not None
     is_latest = before.lower() == "latest"
     time_ms = LATEST if is_latest else parse_time(before, changes=True, offset_option="--before-offset")
     return _offsets_at(admin, _partitions(admin, name, partition), time_ms)
@@ -152,10 +166,11 @@ def _advice(admin: Admin, failed: Mapping[TopicPartition, Refused]) -> tuple[str
 def _compacted_topics(admin: Admin, names: Collection[str]) -> tuple[str, ...]:
     """The topics from which brokers delete records by key only."""
     answers = admin.describe_configs([ConfigResource("topic", name) for name in sorted(names)], [POLICY])
+    # Users without the right to see settings may still delete records.
     policies = {
         resource.name: next((setting.value or "" for setting in answer if setting.name == POLICY), "delete")
         for resource, answer in answers.items()
-        if not isinstance(answer, Refused)  # users without the right to see settings may still delete records
+        if not isinstance(answer, Refused)
     }
     # A topic with an empty policy keeps all records until they are deleted on request.
     return tuple(name for name, policy in policies.items() if policy == "compact")
@@ -165,7 +180,7 @@ def _suggest_topics(admin: Admin, failed: Mapping[TopicPartition, Refused]) -> t
     """Suggestions for topics that do not exist."""
     unknown = {topic for (topic, _), refused in failed.items() if refused.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
     existing = {topic.name for topic in admin.list_topics()} if unknown else set[str]()
-    mistyped = sorted(unknown - existing)[:MAX_NAMED]
+    mistyped = sorted(unknown - existing)[:MAX_SUGGESTIONS]
     return tuple(filter(None, (did_you_mean(topic, sorted(existing)) for topic in mistyped)))
 
 

@@ -4,7 +4,7 @@ import os
 import re
 import sys
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 import click
 
@@ -33,13 +33,36 @@ BOOTSTRAP = "bootstrap.checkpoint"
 CHECKPOINT = re.compile(r"(\d{20})-(\d{10})\.checkpoint")
 EXTENSIONS = (".log", ".checkpoint", ".index", ".timeindex", ".txnindex", ".snapshot")
 KINDS = f"{', '.join(EXTENSIONS[:-1])} and {EXTENSIONS[-1]}"
-DECODERS = {
-    "offsets-decoder": "Show the records of __consumer_offsets as JSON.",
-    "transaction-log-decoder": "Show the records of __transaction_state as JSON.",
-    "cluster-metadata-decoder": "Show the records of the metadata log as JSON.",
-    "remote-log-metadata-decoder": "Show the records of __remote_log_metadata.",
-    "share-group-state-decoder": "Show the records of __share_group_state as JSON.",
-}
+
+
+class DumpRequest(NamedTuple):
+    """The options of `kcli dump-log`. Numbers are texts, because Kafka's tool parses them only when it needs them."""
+
+    print_data_log: bool
+    deep_iteration: bool
+    skip_record_metadata: bool
+    max_bytes: str | None
+    verify_index_only: bool
+    index_sanity_check: bool
+    max_message_size: str | None
+    key_decoder_class: str | None
+    value_decoder_class: str | None
+    offsets_decoder: bool
+    transaction_log_decoder: bool
+    cluster_metadata_decoder: bool
+    remote_log_metadata_decoder: bool
+    share_group_state_decoder: bool
+
+    def decoder(self) -> str | None:
+        """The name of the decoder that was given; of several, the one that Kafka's tool prefers."""
+        flags = {
+            "offsets-decoder": self.offsets_decoder,
+            "transaction-log-decoder": self.transaction_log_decoder,
+            "cluster-metadata-decoder": self.cluster_metadata_decoder,
+            "remote-log-metadata-decoder": self.remote_log_metadata_decoder,
+            "share-group-state-decoder": self.share_group_state_decoder,
+        }
+        return next((name for name, is_set in flags.items() if is_set), None)
 
 
 def check_options(given: options.Given) -> None:
@@ -81,7 +104,13 @@ def check_options(given: options.Given) -> None:
     default="text",
     help="text: Kafka's format; json: one object per line, for each record or entry. Default: text.",
 )
-def command(files: str, output: str, **given: Any) -> int:
+@click.option("--offsets-decoder", is_flag=True, help="Show the records of __consumer_offsets as JSON.")
+@click.option("--transaction-log-decoder", is_flag=True, help="Show the records of __transaction_state as JSON.")
+@click.option("--cluster-metadata-decoder", is_flag=True, help="Show the records of the metadata log as JSON.")
+@click.option("--remote-log-metadata-decoder", is_flag=True, help="Show the records of __remote_log_metadata.")
+@click.option("--share-group-state-decoder", is_flag=True, help="Show the records of __share_group_state as JSON.")
+@options.gathered(request=DumpRequest)
+def command(files: str, output: str, request: DumpRequest) -> int:
     """Show the contents of a partition's files: batches, records, indexes, producer snapshots.
 
     Files are only read; a broker may be writing to them.
@@ -92,17 +121,13 @@ def command(files: str, output: str, **given: Any) -> int:
     try:
         for path in _paths(files):
             add_line(f"Dumping {path}", {})
-            failed |= not _dump(path, given, findings, add_line)
+            failed |= not _dump(path, request, findings, add_line)
     finally:
         sys.stdout.buffer.flush()
     _warn(*findings.lines())
     if any(_extension(path) not in EXTENSIONS for path in _paths(files)):
         _warn(f"Only {KINDS} files can be dumped.")
     return FAILED if failed or findings.of_indexes else SUCCESS
-
-
-for _name, _help in DECODERS.items():
-    command.params.insert(-2, click.Option([f"--{_name}"], is_flag=True, help=_help))
 
 
 def _print_text(line: str, data: Mapping[str, Any]) -> None:
@@ -139,15 +164,15 @@ def _extension(path: str) -> str:
     return os.path.splitext(f"_{os.path.basename(path)}")[1]
 
 
-def _dump(path: str, given: Mapping[str, Any], findings: IndexFindings, add_line: AddLine) -> bool:
+def _dump(path: str, request: DumpRequest, findings: IndexFindings, add_line: AddLine) -> bool:
     """Dump one file. Returns False for a corrupt producer snapshot. Raises Failure."""
     name = os.path.basename(path)
-    mode = index_dumps.DumpMode(given["index_sanity_check"], given["verify_index_only"])
+    mode = index_dumps.DumpMode(request.index_sanity_check, request.verify_index_only)
     match _extension(path):
         case ".log" | ".checkpoint":
-            _dump_log(path, given, findings, add_line)
+            _dump_log(path, request, findings, add_line)
         case ".index":
-            size = _number(given, "max-message-size", MAX_MESSAGE_BYTES)
+            size = _number("max-message-size", request.max_message_size, MAX_MESSAGE_BYTES)
             index_dumps.dump_offset_index(path, _base(name), mode, size, add_line, findings)
         case ".timeindex":
             index_dumps.dump_time_index(path, _base(name), mode, add_line, findings)
@@ -164,9 +189,9 @@ def _dump(path: str, given: Mapping[str, Any], findings: IndexFindings, add_line
     return True
 
 
-def _dump_log(path: str, given: Mapping[str, Any], findings: IndexFindings, add_line: AddLine) -> None:
-    name, text_options = os.path.basename(path), _text_options(given)
-    limit = _number(given, "max-bytes", ALL_BYTES)
+def _dump_log(path: str, request: DumpRequest, findings: IndexFindings, add_line: AddLine) -> None:
+    name, text_options = os.path.basename(path), _text_options(request)
+    limit = _number("max-bytes", request.max_bytes, ALL_BYTES)
     add_line(_range_of_name(path), {})
     with open_file(path) as file:
         if limit < 0:
@@ -216,25 +241,24 @@ def _base(name: str) -> int:
         raise Setup(f'For input string: "{digits}"', "The name of a segment's file is its first offset.") from error
 
 
-def _text_options(given: Mapping[str, Any]) -> segment_text.TextOptions:
+def _text_options(request: DumpRequest) -> segment_text.TextOptions:
     """How to print a log. Raises Failure."""
-    decoder = next((name for name in DECODERS if given[name.replace("-", "_")]), None)
-    classes = given["key_decoder_class"], given["value_decoder_class"]
-    shows_contents = given["print_data_log"] or decoder or any(classes)
+    decoder = request.decoder()
+    classes = request.key_decoder_class, request.value_decoder_class
+    shows_contents = request.print_data_log or decoder or any(classes)
     if decoder:
         contents = content_formats.DECODERS[decoder]()
     else:
         contents = content_formats.format_by_classes(*(class_name or content_formats.STRING for class_name in classes))
     return segment_text.TextOptions(
-        bool(shows_contents or given["deep_iteration"]),
-        not given["skip_record_metadata"],
+        bool(shows_contents or request.deep_iteration),
+        not request.skip_record_metadata,
         contents if shows_contents else None,
     )
 
 
-def _number(given: Mapping[str, Any], name: str, default: int) -> int:
+def _number(name: str, value: str | None, default: int) -> int:
     """The value of an option that Kafka's tool parses only when it needs it. Raises Failure."""
-    value = given[name.replace("-", "_")]
     if value is None:
         return default
     try:

@@ -1,7 +1,5 @@
 """kcli groups: list the groups of a cluster, of every type (bin/kafka-groups.sh)."""
 
-from typing import Any
-
 import click
 
 from kcli.client.admin import Admin
@@ -37,7 +35,7 @@ def check_options(given: Given) -> None:
     examples=EXAMPLES,
     purpose="This tool helps to list groups of all types.",
 )
-@click.option("--list", "list_", is_flag=True, help="List the groups.")
+@click.option("--list", is_flag=True, expose_value=False, help="List the groups.")
 @click.option("--group-type", metavar="TYPE", help="Only groups of this type: classic, consumer, share, streams.")
 @click.option("--protocol", metavar="TEXT", help="Only groups of this protocol type.")
 @click.option(
@@ -48,7 +46,7 @@ def check_options(given: Given) -> None:
 @options.connection
 @options.output
 def command(
-    admin: Admin, group_type: str | None, protocol: str | None, consumer: bool, share: bool, streams: bool, **_: Any
+    admin: Admin, group_type: str | None, protocol: str | None, consumer: bool, share: bool, streams: bool
 ) -> Report:
     """List the groups of a cluster."""
     if group_type is not None and group_type.capitalize() not in plan.TYPES:

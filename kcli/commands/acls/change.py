@@ -2,8 +2,6 @@
 
 from collections.abc import Sequence
 
-import click
-
 from kcli.access import authorizer
 from kcli.client.admin import Admin
 from kcli.client.model.acls import Acl, AclRemoval, ResourcePattern
@@ -90,19 +88,17 @@ def _change(admin: Admin, what: str, added: Sequence[Acl], removed: Sequence[Acl
         raise refusals[0]
 
 
-@click.command(cls=options.Tool, examples="kcli acls history")
-@options.output
-def history() -> Report:
-    """List the ACLs that were added and removed from here."""
-    return change_history.list_changes(JOURNAL, _line)
-
-
 def _line(change: Change) -> str:
     acls = render.history(plan.of_data(change.former), plan.of_data(change.new or ()))
     return f"{change.id}  {'undo: ' if change.what == UNDO else ''}{acls}"
 
 
-@change_history.undo_command("acls", "Show which ACLs would be added and removed, and change nothing.")
+history = change_history.history_command(JOURNAL, "List the ACLs that were added and removed from here.", _line)
+
+
+@change_history.undo_command(JOURNAL, dry_run_help="Show which ACLs would be added and removed, and change nothing.")
+@options.connection
+@options.output
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Add what a change removed, and remove what it added: by default the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)

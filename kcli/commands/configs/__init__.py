@@ -30,7 +30,8 @@ EXAMPLES = """
     kcli configs undo
 """
 ACTIONS = {"describe": "Show settings.", "alter": "Change settings."}
-ENTITIES, LINE = "kcli.configs.entities", "kcli.configs.line"  # keys in click's context
+# These are keys in click's context.
+ENTITIES, LINE = "kcli.configs.entities", "kcli.configs.line"
 
 
 class _Tool(options.ToolWithSubcommands):
@@ -115,16 +116,28 @@ def check_options(given: Given) -> None:
 )
 @options.connection(controllers=True)
 @options.output
-def command(admin: Admin, controllers: bool, action: str, every: bool, **given: Any) -> Report:
+def command(
+    admin: Admin,
+    controllers: bool,
+    action: str,
+    every: bool,
+    add_config: str | None,
+    add_config_file: str | None,
+    delete_config: tuple[str, ...],
+    dry_run: bool,
+    yes: bool,
+    **_entity_options: object,
+) -> Report:
     """Describe and change the settings of topics, brokers, groups, users and clients."""
+    # The order of the options that name entities matters, so `check_options` has parsed them as they were typed.
     entities: ConfigEntities = click.get_current_context().meta[ENTITIES]
     _check_addresses(entities)
     if action == "describe":
         return describe.describe(admin, entities, every=every, controllers=controllers)
-    new = alter.new_values(given["add_config"], given["add_config_file"])
+    new = alter.new_values(add_config, add_config_file)
     plan.check_names(new)
-    deleted = plan.parse_names(",".join(given["delete_config"]))
-    return alter.alter(admin, entities, new, deleted, dry_run=given["dry_run"], yes=given["yes"])
+    deleted = plan.parse_names(",".join(delete_config))
+    return alter.alter(admin, entities, new, deleted, dry_run=dry_run, yes=yes)
 
 
 def _check_addresses(entities: ConfigEntities) -> None:

@@ -20,19 +20,19 @@ from kcli.text.spelling import did_you_mean
 SECRET = "secrets, which cannot be undone"
 
 
-@click.command(cls=options.Tool, examples="kcli configs history")
-@options.output
-def history() -> Report:
-    """List the changes of settings that were made from here, with the values before and after."""
-    return change_history.list_changes(JOURNAL, _line)
-
-
 def _line(change: Change) -> str:
     entity, values = _entity_names(change.types, change.names), render.history(change.former, change.new)
     return f"{change.id}  {change.what} {entity}: {values or SECRET}"
 
 
-@change_history.undo_command("configs")
+history = change_history.history_command(
+    JOURNAL, "List the changes of settings that were made from here, with the values before and after.", _line
+)
+
+
+@change_history.undo_command(JOURNAL)
+@options.connection
+@options.output
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Restore the values before a change: by default before the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)

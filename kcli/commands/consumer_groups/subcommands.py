@@ -19,17 +19,16 @@ from kcli.groups.render import resets as render
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
+history = change_history.history_command(
+    JOURNAL,
+    "List the changes of offsets that were made from here.",
+    render.journal_entry,
+    render.change_data,
+    names_action=True,
+)
 
-@click.command(cls=options.Tool, examples="kcli consumer-groups history")
-@options.output
-def history() -> Report:
-    """List the changes of offsets that were made from here."""
-    return change_history.list_changes(JOURNAL, render.journal_entry, render.change_data, action="history")
 
-
-@click.command(cls=options.Tool, examples="kcli consumer-groups undo\nkcli consumer-groups undo 20261120-171901")
-@click.argument("entry", metavar="[ID]", required=False)
-@click.option("--yes", is_flag=True, help="Do not ask; a script is never asked.")
+@change_history.undo_command(JOURNAL, dry_run_help=None)
 @options.output
 @own_connection
 def undo(admin: Admin, entry: str | None, yes: bool) -> Report:

@@ -8,7 +8,7 @@ import base64
 import binascii
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -34,6 +34,19 @@ ACTIONS = {
     "describe": "Describe tokens.",
 }
 NOTHING_CHANGED = "Nothing was changed.\n"
+
+
+class TokensRequest(NamedTuple):
+    """The options of `kcli delegation-tokens`. The periods are in milliseconds."""
+
+    max_life_time_period: int | None
+    renewer_principal: tuple[str, ...]
+    owner_principal: tuple[str, ...]
+    hmac: str | None
+    token_id: str | None
+    renew_time_period: int | None
+    expiry_time_period: int | None
+    dry_run: bool
 
 
 def check_options(given: Given) -> None:
@@ -85,22 +98,25 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
 @click.option("--dry-run", is_flag=True, help="Show what would be done, and change nothing.")
 @options.connection
 @options.output
-def command(admin: Admin, action: str, **given: Any) -> Report:
+@options.gathered(request=TokensRequest)
+def command(admin: Admin, action: str, request: TokensRequest) -> Report:
     """Create, renew, expire, describe delegation tokens, which are temporary passwords.
 
     Brokers give them only to authenticated clients.
     """
-    owners = [parse_principal(text) for text in given["owner_principal"] if text]
+    owners = [parse_principal(text) for text in request.owner_principal if text]
     if action == "create":
-        renewers = [parse_principal(text) for text in given["renewer_principal"] if text]
-        return _create(admin, owners, renewers, given["max_life_time_period"], dry_run=given["dry_run"])
+        renewers = [parse_principal(text) for text in request.renewer_principal if text]
+        assert request.max_life_time_period is not None
+        return _create(admin, owners, renewers, request.max_life_time_period, dry_run=request.dry_run)
     if action == "describe":
         owner_text = f"owners: {render.names(owners)}" if owners else "current user."
         options.print_notice(f"Calling describe token operation for {owner_text}")
         tokens = admin.describe_delegation_tokens(owners or None)
         return Report(render.described(tokens, _format_time), {"tokens": list(map(render.data, tokens))})
-    period = given["renew_time_period" if action == "renew" else "expiry_time_period"]
-    return _change_expiry(admin, action, given["hmac"], given["token_id"], period, dry_run=given["dry_run"])
+    period = request.renew_time_period if action == "renew" else request.expiry_time_period
+    assert period is not None
+    return _change_expiry(admin, action, request.hmac, request.token_id, period, dry_run=request.dry_run)
 
 
 def _create(admin: Admin, owners: list[str], renewers: list[str], lifetime_ms: int, *, dry_run: bool) -> Report:

@@ -5,7 +5,7 @@ Beyond Kafka: the former levels are written to a journal before each change, and
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
-from typing import Any
+from typing import Any, NamedTuple
 
 import click
 
@@ -27,6 +27,7 @@ EXAMPLES = """
     kcli features disable --feature share.version
     kcli features undo
 """
+DRY_RUN_HELP = "Let the brokers check the change, and change nothing."
 JOURNAL = journal.journal_of_changes("features")
 
 
@@ -64,7 +65,7 @@ def command() -> None:
 @click.option("--node-id", type=options.INT, metavar="ID", help="Query this node. Default: any.")
 @argparse4j.connection
 @options.output
-def describe(admin: Admin, node_id: int | None, **_: Any) -> Report:
+def describe(admin: Admin, controllers: bool, node_id: int | None) -> Report:
     """Show the supported levels of features, and the enabled ones."""
     features = admin.describe_features(node_id)
     return Report(render.description(features, _level_name), render.description_data(features, _level_name))
@@ -79,6 +80,14 @@ def _level_name(feature: Feature, level: int) -> str:
     return features.release_name(level) or f"UNKNOWN {level}"
 
 
+class LevelOptions(NamedTuple):
+    """The options of upgrade and downgrade that name levels."""
+
+    feature: tuple[str, ...]
+    metadata: str | None
+    release_version: str | None
+
+
 # The options that upgrade and downgrade share.
 _levels = options.together(
     click.option("--feature", metavar="NAME=LEVEL", multiple=True, help="The level of a feature; repeatable."),
@@ -86,7 +95,7 @@ _levels = options.together(
     click.option(
         "--release-version", metavar="X.Y[-IVn]", help="All features, with the levels of a new cluster of this release."
     ),
-    click.option("--dry-run", is_flag=True, help="Let the brokers check the change, and change nothing."),
+    click.option("--dry-run", is_flag=True, help=DRY_RUN_HELP),
 )
 
 
@@ -94,9 +103,10 @@ _levels = options.together(
 @_levels
 @argparse4j.connection
 @options.output
-def upgrade(admin: Admin, dry_run: bool, controllers: bool, **given: Any) -> Report:
+@options.gathered(levels=LevelOptions)
+def upgrade(admin: Admin, controllers: bool, levels: LevelOptions, dry_run: bool) -> Report:
     """Enable features, or raise their levels."""
-    return _change(admin, "upgrade", "upgrade", _requested_levels("upgrade", **given), dry_run=dry_run)
+    return _change(admin, "upgrade", "upgrade", _requested_levels("upgrade", levels), dry_run=dry_run)
 
 
 @command.command(examples="kcli features downgrade --feature transaction.version=1")
@@ -104,47 +114,46 @@ def upgrade(admin: Admin, dry_run: bool, controllers: bool, **given: Any) -> Rep
 @click.option("--unsafe", is_flag=True, help="Allow this even if metadata may be lost.")
 @argparse4j.connection
 @options.output
-def downgrade(admin: Admin, dry_run: bool, unsafe: bool, controllers: bool, **given: Any) -> Report:
+@options.gathered(levels=LevelOptions)
+def downgrade(admin: Admin, controllers: bool, levels: LevelOptions, dry_run: bool, unsafe: bool) -> Report:
     """Lower the levels of features."""
     mode = "unsafe" if unsafe else "downgrade"
-    return _change(admin, "downgrade", mode, _requested_levels("downgrade", **given), dry_run=dry_run)
+    return _change(admin, "downgrade", mode, _requested_levels("downgrade", levels), dry_run=dry_run)
 
 
 @command.command(examples="kcli features disable --feature share.version")
 @click.option("--feature", metavar="NAME", multiple=True, help="The feature; repeatable.")
 @click.option("--unsafe", is_flag=True, help="Allow this even if metadata may be lost.")
-@click.option("--dry-run", is_flag=True, help="Let the brokers check the change, and change nothing.")
+@click.option("--dry-run", is_flag=True, help=DRY_RUN_HELP)
 @argparse4j.connection
 @options.output
-def disable(admin: Admin, feature: Sequence[str], unsafe: bool, dry_run: bool, **_: Any) -> Report:
+def disable(admin: Admin, controllers: bool, feature: Sequence[str], unsafe: bool, dry_run: bool) -> Report:
     """Disable features."""
     levels = plan.requested_levels("disable", [(name, 0) for name in feature])
     return _change(admin, "disable", "unsafe" if unsafe else "downgrade", levels, dry_run=dry_run)
 
 
-def _requested_levels(
-    action: str, release_version: str | None, metadata: str | None, feature: Sequence[str]
-) -> dict[str, int]:
-    """The level of each feature that the options ask for. Raises Failure."""
+def _requested_levels(action: str, levels: LevelOptions) -> dict[str, int]:
+    """The level of each feature that the options name. Raises Failure."""
     from kcli.server_files import features
 
-    if release_version is not None:
-        if metadata is not None or feature:
+    if levels.release_version is not None:
+        if levels.metadata is not None or levels.feature:
             raise Failure("Can not specify `release-version` with other feature flags.")
         return plan.requested_levels(
-            action, plan.release_levels(features.release_levels(release_version), upgrade=action == "upgrade")
+            action, plan.release_levels(features.release_levels(levels.release_version), upgrade=action == "upgrade")
         )
     rows = []
-    if metadata is not None:
+    if levels.metadata is not None:
         options.print_notice(render.DEPRECATED)
-        rows.append((plan.METADATA_VERSION, features.release_levels(metadata)[0].level))
-    return plan.requested_levels(action, [*rows, *map(plan.parse_level, feature)])
+        rows.append((plan.METADATA_VERSION, features.release_levels(levels.metadata)[0].level))
+    return plan.requested_levels(action, [*rows, *map(plan.parse_level, levels.feature)])
 
 
 def _change(
     admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, dry_run: bool, undoes: str | None = None
 ) -> Report:
-    """Set the levels of features. `mode` is upgrade, downgrade or unsafe."""
+    """Set the levels, and record the former ones in the journal. `mode` is "upgrade", "downgrade" or "unsafe"."""
     features = admin.describe_features().features
     current = {feature.name: feature.level for feature in features}
     former = {name: current[name] for name in levels if name in current}
@@ -154,7 +163,8 @@ def _change(
         what = UNDO if undoes else action
         with nullcontext() if dry_run else JOURNAL.keeping(admin.cluster_id(), what, **recorded):
             answers = admin.update_features(levels, mode, validate_only=dry_run)
-            if all(answers.values()):  # nothing has changed: this removes the entry from the journal
+            # If nothing has changed, the refusal removes the entry from the journal.
+            if all(answers.values()):
                 raise next(filter(None, answers.values()))
     except Refused:
         if not answers:
@@ -175,24 +185,19 @@ def _needed_release(levels: Mapping[str, int], features: Sequence[Feature]) -> s
     return release and f"Apache Kafka {release} or newer is needed on all nodes for this."
 
 
-@command.command(examples="kcli features history")
-@options.output
-def history() -> Report:
-    """List the changes of features that were made from here."""
-    return change_history.list_changes(JOURNAL, _line)
-
-
 def _line(change: Change) -> str:
     return f"{change.id}  {change.what}: {render.recorded(change.former, change.new or {})}"
 
 
-@command.command(examples="kcli features undo --dry-run")
-@click.argument("entry", metavar="[ID]", required=False)
-@click.option("--dry-run", is_flag=True, help="Let the brokers check the change, and change nothing.")
-@click.option("--yes", is_flag=True, help="Do not ask; a script is never asked.")
+history = change_history.history_command(
+    JOURNAL, "List the changes of features that were made from here.", _line, cls=argparse4j.Tool
+)
+
+
+@change_history.undo_command(JOURNAL, dry_run_help=DRY_RUN_HELP, cls=argparse4j.Tool)
 @argparse4j.connection
 @options.output
-def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool, **_: Any) -> Report:
+def undo(admin: Admin, controllers: bool, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Restore the levels before a change: by default before the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
@@ -210,6 +215,10 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool, **_: Any) ->
     text = "".join(report.text for report in reports) or "The levels are already those before that change.\n"
     failures = tuple(line for report in reports for line in report.failures)
     return Report(text, {"steps": [report.data for report in reports]}, failures)
+
+
+command.add_command(history)
+command.add_command(undo)
 
 
 @command.command("version-mapping", examples="kcli features version-mapping --release-version 4.0")

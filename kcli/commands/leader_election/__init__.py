@@ -6,7 +6,7 @@ reports the partitions for which an election would fail.
 
 import sys
 import time
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -36,6 +36,15 @@ FAILURES: dict[int, str] = {
 }
 TIMEOUTS = {"default.api.timeout.ms": "30000", "request.timeout.ms": "15000"}
 PAUSE_MS = 1000
+
+
+class PartitionOptions(NamedTuple):
+    """The options that name the partitions."""
+
+    all_topic_partitions: bool
+    topic: str | None
+    partition: int | None
+    path_to_json_file: str | None
 
 
 def check_options(given: Given) -> None:
@@ -95,9 +104,18 @@ def check_options(given: Given) -> None:
 @click.option("--yes", is_flag=True, help="Do not ask before an unclean election; a script is never asked.")
 @options.connection(defaults=TIMEOUTS, old_config="admin.config")
 @options.output
-def command(admin: Admin, election_type: str, dry_run: bool, batch_size: int | None, yes: bool, **given: Any) -> Report:
+@options.gathered(partitions=PartitionOptions)
+def command(
+    admin: Admin,
+    election_type: str,
+    partitions: PartitionOptions,
+    dry_run: bool,
+    batch_size: int | None,
+    batch_pause_ms: int,
+    yes: bool,
+) -> Report:
     """Elect leaders: the preferred ones, or any available ones."""
-    keys = _requested_partitions(given)
+    keys = _requested_partitions(partitions)
     must_ask = election_type == plan.UNCLEAN and not (yes or dry_run) and sys.stdin.isatty()
     if not (dry_run or must_ask or batch_size):
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
@@ -117,7 +135,7 @@ def command(admin: Admin, election_type: str, dry_run: bool, batch_size: int | N
     answers = dict[TopicPartition, Refused | None]()
     for number, batch in enumerate(plan.batches(preview.turns, batch_size)):
         if number:
-            time.sleep(given["batch_pause_ms"] / 1000)
+            time.sleep(batch_pause_ms / 1000)
         answers |= _elect(admin, election_type, batch)
     return _report(admin, election_type, answers, preview)
 
@@ -128,14 +146,15 @@ def _preview(admin: Admin, election_type: str, keys: tuple[TopicPartition, ...] 
     return plan.preview(election_type, admin.describe_topics(names), keys, alive)
 
 
-def _requested_partitions(given: dict[str, Any]) -> tuple[TopicPartition, ...] | None:
-    """The partitions on the command line or in the file; None: all."""
-    if given["topic"] is not None:
-        return ((given["topic"], given["partition"]),)
-    if given["all_topic_partitions"]:
+def _requested_partitions(partitions: PartitionOptions) -> tuple[TopicPartition, ...] | None:
+    """The partitions on the command line or in the file; None stands for all partitions."""
+    if partitions.topic is not None and partitions.partition is not None:
+        return ((partitions.topic, partitions.partition),)
+    if partitions.all_topic_partitions:
         return None
+    assert partitions.path_to_json_file is not None
     document = documents.load(
-        given["path_to_json_file"],
+        partitions.path_to_json_file,
         "leader-election",
         empty="Replica election data is empty",
         lacking={"partitions": 'Replica election data is missing "partitions" field'},
@@ -151,7 +170,8 @@ def _elect(admin: Admin, election_type: str, keys: tuple[TopicPartition, ...] | 
     except Refused as refused:
         if refused.code not in FAILURES:
             raise
-        options.print_notice(FAILURES[refused.code])  # Kafka prints it on both streams
+        # Kafka prints it on both streams.
+        options.print_notice(FAILURES[refused.code])
         raise Failure(FAILURES[refused.code]) from refused
 
 

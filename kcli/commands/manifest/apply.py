@@ -67,13 +67,22 @@ def diff(connection: Connection, paths: tuple[str, ...]) -> Report:
 @with_pace_options
 @options.connection(opened=False)
 @options.output
-def apply(connection: Connection, paths: tuple[str, ...], apply_options: ApplyOptions, **flags: bool) -> Report:
+def apply(
+    connection: Connection,
+    paths: tuple[str, ...],
+    apply_options: ApplyOptions,
+    dry_run: bool,
+    yes: bool,
+    prune: bool,
+    set_passwords: bool,
+) -> Report:
     """Show what has to change, ask, and change it. After an interruption the same command continues.
 
     Later files override earlier ones; a folder stands for the YAML files in it. Nothing is deleted without --prune.
     --throttle and the options after it are for topics whose number of replicas changes.
     """
-    manifest, mode = files.load(paths), Mode(**flags, moves=apply_options)
+    manifest = files.load(paths)
+    mode = Mode(dry_run=dry_run, yes=yes, prune=prune, set_passwords=set_passwords, moves=apply_options)
     if mode.prune and not manifest.scope:
         advice = 'Name what the files are responsible for: manages: {topics: ["orders.*"], users: [billing]}'
         advice = manifest.gaps[0].message if manifest.gaps else advice

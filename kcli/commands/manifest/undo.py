@@ -29,13 +29,6 @@ EXAMPLES = """
 """
 
 
-@click.command(cls=options.Tool, connects=False, examples="kcli manifest history")
-@options.output
-def history() -> Report:
-    """List the runs of apply and undo that were made from here."""
-    return change_history.list_changes(JOURNAL, _line, _data, action="history")
-
-
 def _line(run: Run) -> str:
     what = f"undo {run.undoes}" if run.what == UNDO else " ".join((run.what, *map(os.path.basename, run.files)))
     unfinished = "" if run.outcome == DONE else " (not finished)"
@@ -55,6 +48,11 @@ def _data(run: Run) -> dict[str, object]:
     }
 
 
+history = change_history.history_command(
+    JOURNAL, "List the runs of apply and undo that were made from here.", _line, _data, names_action=True
+)
+
+
 @click.command(cls=options.Tool, examples=EXAMPLES)
 @click.argument("entry", metavar="[ID]", required=False)
 @dry_run_option
@@ -63,12 +61,14 @@ def _data(run: Run) -> dict[str, object]:
 @with_pace_options
 @options.connection(opened=False)
 @options.output
-def undo(connection: Connection, entry: str | None, apply_options: ApplyOptions, **flags: bool) -> Report:
+def undo(
+    connection: Connection, entry: str | None, apply_options: ApplyOptions, dry_run: bool, yes: bool, prune: bool
+) -> Report:
     """Restore what the last run has changed, or the one with this id; and say what cannot be restored.
 
     What others have changed since stays as it is.
     """
-    mode = Mode(**flags, moves=apply_options)
+    mode = Mode(dry_run=dry_run, yes=yes, prune=prune, moves=apply_options)
     with options.open_admin(connection) as admin:
         target = applying.target_of(admin, connection)
         run = _run_to_undo(entry, target.cluster_id)
@@ -78,13 +78,14 @@ def undo(connection: Connection, entry: str | None, apply_options: ApplyOptions,
         options.print_notice(f"To be undone: {_line(run)}")
         plan = applying.validated(admin, lambda: _plan(target, run, mode))
         report = applying.carry_out(target, Job(Task(UNDO, run.id, undoes=run.id), plan, {}, {}), mode)
-        if run.outcome == RUNNING and not (mode.dry_run or report.failures):  # it was killed
+        # A run that is still recorded as running was killed, and has left its throttles.
+        if run.outcome == RUNNING and not (mode.dry_run or report.failures):
             replicas.clear_throttles(admin, moved_topics(run.record))
         return report
 
 
 def _run_to_undo(entry: str | None, cluster_id: str | None) -> Run | None:
-    """An undo that has not reached its end is continued."""
+    """The run that `undo` reverts. An undo that has not reached its end is continued."""
     last = JOURNAL.find(entry, cluster_id)
     if entry is None and last.what == UNDO and last.outcome != DONE:
         return JOURNAL.find(last.undoes, cluster_id)

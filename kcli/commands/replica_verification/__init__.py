@@ -7,7 +7,7 @@ after N reports. The exit code is 1 if replicas differ.
 import re
 import time
 from collections.abc import Collection, Iterator, Mapping
-from typing import Any
+from typing import NamedTuple
 
 import click
 
@@ -30,9 +30,22 @@ EXAMPLES = """
 """
 PURPOSE = "Validate that all replicas for a set of topics have the same data."
 NO_TOPICS = "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic."
-MAX_FETCH_BYTES = 64 << 20  # from a broker at a time
+# The most that is read from one broker at a time.
+MAX_FETCH_BYTES = 64 << 20
 Offsets = dict[TopicPartition, int]
 Replicas = Mapping[TopicPartition, tuple[int, ...]]
+
+
+class VerificationRequest(NamedTuple):
+    """The options of `kcli replica-verification`. `since` is the value of --time."""
+
+    topics_include: str
+    since: int | None
+    fetch_size: int
+    max_wait_ms: int
+    report_interval_ms: int
+    once: bool
+    rounds: int | None
 
 
 def check_options(given: Given) -> None:
@@ -67,49 +80,52 @@ def check_options(given: Given) -> None:
 @click.option("--command-config", metavar="FILE", help="Client properties file.")
 @click.option("--command-property", metavar="KEY=VALUE", multiple=True, help="One client property; repeatable.")
 @options.output
+@options.gathered(request=VerificationRequest)
 def command(
-    bootstrap_server: str | None, command_config: str | None, command_property: tuple[str, ...], **given: Any
+    bootstrap_server: str | None,
+    command_config: str | None,
+    command_property: tuple[str, ...],
+    request: VerificationRequest,
 ) -> Report:
     """Compare the replicas of partitions: the offsets and checksums of their batches."""
     connection = options.connect_to(bootstrap_server, command_config, command_property)
     with options.open_admin(connection) as admin:
-        return _verify(admin, **given)
+        return _verify(admin, request)
 
 
-def _verify(
-    admin: Admin,
-    topics_include: str,
-    since: int | None,
-    fetch_size: int,
-    max_wait_ms: int,
-    report_interval_ms: int,
-    once: bool,
-    rounds: int | None,
-) -> Report:
-    replicas = _replicas(admin, topics_include)
-    offsets = _offsets(admin, replicas, (EARLIEST if once else LATEST) if since is None else since)
+def _verify(admin: Admin, request: VerificationRequest) -> Report:
+    replicas = _replicas(admin, request.topics_include)
+    offsets = _offsets(
+        admin, replicas, (EARLIEST if request.once else LATEST) if request.since is None else request.since
+    )
     ends = _offsets(admin, replicas, LATEST)
     differences, last_report_s, reports = list[BatchDifference](), time.monotonic(), 0
     _print_line(render.STARTED)
     while True:
         before = dict(offsets)
         new_differences = _compare(
-            admin, replicas, offsets, ends, max_bytes=fetch_size, wait_ms=0 if once else max_wait_ms
+            admin,
+            replicas,
+            offsets,
+            ends,
+            max_bytes=request.fetch_size,
+            wait_ms=0 if request.once else request.max_wait_ms,
         )
         for difference in new_differences:
             differences.append(difference)
             _print_line(render.difference(difference))
         lag = plan.lag(offsets, ends)
         has_diverged = any(difference.of_offsets for difference in differences)
-        is_done = has_diverged or (once and lag.records <= 0)
-        is_report_due = time.monotonic() - last_report_s >= report_interval_ms / 1000
+        is_done = has_diverged or (request.once and lag.records <= 0)
+        is_report_due = time.monotonic() - last_report_s >= request.report_interval_ms / 1000
         if (is_done and not has_diverged) or is_report_due:
             last_report_s, reports = time.monotonic(), reports + 1
             _print_line(render.lag(lag, len(offsets)))
-        if is_done or reports == rounds:
+        if is_done or reports == request.rounds:
             return Report("", render.data(len(offsets), lag, differences), failed=bool(differences))
-        if once and before == offsets:
-            time.sleep(max_wait_ms / 1000)  # a follower has not fetched the last records yet
+        if request.once and before == offsets:
+            # A follower has not fetched the last records yet.
+            time.sleep(request.max_wait_ms / 1000)
 
 
 def _replicas(admin: Admin, expression: str) -> dict[TopicPartition, tuple[int, ...]]:
@@ -148,8 +164,8 @@ def _compare(
 ) -> Iterator[BatchDifference]:
     """Read and compare a piece of each replica, and update `offsets` and `ends`."""
     size = max(1, MAX_FETCH_BYTES // max(1, max_bytes))
-    every = list(offsets)
-    for keys in (every[start : start + size] for start in range(0, len(every), size)):
+    partitions = list(offsets)
+    for keys in (partitions[start : start + size] for start in range(0, len(partitions), size)):
         pieces: dict[TopicPartition, list[ReplicaBatches]] = {key: [] for key in keys}
         for broker in sorted({broker for key in keys for broker in replicas[key]}):
             to_read = {key: offsets[key] for key in keys if broker in replicas[key]}
@@ -157,7 +173,8 @@ def _compare(
                 if isinstance(answer, Refused):
                     raise Failure(f"{render.name(key)} on broker {broker}: {answer.message}", answer.advice)
                 pieces[key].append(_batches(broker, answer))
-            wait_ms = 0  # only the first broker waits for new records
+            # Only the first broker waits for new records.
+            wait_ms = 0
         for key, rows in pieces.items():
             comparison = plan.compare(key, rows)
             ends[key] = max(ends[key], *(row.high_watermark for row in rows))

@@ -44,19 +44,19 @@ def registry_or_folder(body: Callable[..., object]) -> options.Body:
 
 def _with_registry(body: Callable[..., object], find: Callable[[Connection], Readable]) -> options.Body:
     @functools.wraps(body)
-    def with_client(connection: Connection, **given: object) -> object:
+    def with_client(connection: Connection, **arguments: object) -> object:
         client = find(connection)
         cluster_names.remember(cluster_names.cluster_name(suggestions.cluster_options(), client.url))
-        return body(registry=client, **given)
+        return body(registry=client, **arguments)
 
     with_connection = options.connection(opened=False)(with_client)
 
     @functools.wraps(with_connection)
-    def with_address(schema_registry: str | None, command_property: Sequence[str], **given: object) -> object:
+    def with_address(schema_registry: str | None, command_property: Sequence[str], **arguments: object) -> object:
         if schema_registry is not None and not schema_registry.strip():
             raise Usage("--schema-registry names no registry", "Is it a variable that is not set?")
         address = [] if schema_registry is None else [f"{URL}={schema_registry}"]
-        return with_connection(command_property=[*command_property, *address], **given)
+        return with_connection(command_property=[*command_property, *address], **arguments)
 
     help_text = f"The registry. Default: {URL} of the properties, the context's, a local cluster's."
     return click.option("--schema-registry", metavar="URL", help=help_text)(with_address)
@@ -86,10 +86,12 @@ def schema_file(*, required: bool = True) -> options.Decorator:
 
     def decorate(body: Callable[..., object]) -> options.Body:
         @functools.wraps(body)
-        def with_file(file: str | None, schema_type: str | None, reference: Sequence[str], **given: object) -> object:
+        def with_file(
+            file: str | None, schema_type: str | None, reference: Sequence[str], **arguments: object
+        ) -> object:
             if file is None and (schema_type or reference):
                 raise Usage("--type and --reference go with a FILE")
-            return body(file=None if file is None else SchemaFile(file, schema_type, reference), **given)
+            return body(file=None if file is None else SchemaFile(file, schema_type, reference), **arguments)
 
         return options.together(
             click.argument("file", required=required, type=click.Path(allow_dash=True, readable=False)),

@@ -1,7 +1,5 @@
 """kcli share-groups history, undo: list and undo changes."""
 
-import click
-
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.command_line import change_history, confirmation, options
@@ -14,17 +12,16 @@ from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets
 from kcli.report import Report
 
+history = change_history.history_command(
+    JOURNAL,
+    "List the changes of share groups that were made from here.",
+    render.change,
+    render.change_data,
+    names_action=True,
+)
 
-@click.command(cls=options.Tool, examples="kcli share-groups history")
-@options.output
-def history() -> Report:
-    """List the changes of share groups that were made from here."""
-    return change_history.list_changes(JOURNAL, render.change, render.change_data, action="history")
 
-
-@click.command(cls=options.Tool, examples="kcli share-groups undo\nkcli share-groups undo 20261222-101500")
-@click.argument("entry", metavar="[ID]", required=False)
-@click.option("--yes", is_flag=True, help="Do not ask; a script is never asked.")
+@change_history.undo_command(JOURNAL, dry_run_help=None)
 @options.output
 @own_connection
 def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
@@ -34,7 +31,8 @@ def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
         return Report(change_history.NOTHING_CHANGED, {"action": "undo", "id": None, "offsets": []})
     former: dict[str, dict[TopicPartition, int]] = {}
     for row in change.former:
-        if row["startOffset"] is not None:  # a partition that had not been read has no offset to restore
+        # A partition that had not been read has no offset to restore.
+        if row["startOffset"] is not None:
             former.setdefault(row["group"], {})[row["topic"], row["partition"]] = row["startOffset"]
     if not former:
         raise Failure(f"The groups had read nothing before the change {change.id}")

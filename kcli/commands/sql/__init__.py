@@ -6,6 +6,7 @@ temporary database, and `results` prints what DuckDB returns.
 
 import importlib.util
 import sys
+from typing import NamedTuple
 
 import click
 
@@ -27,6 +28,19 @@ EXAMPLES = """
 """
 LIBRARIES = ("duckdb", "pyarrow", "sqlglot")
 MAX_QUERY_BYTES = 1 << 20
+
+
+class SqlRequest(NamedTuple):
+    """The options of `kcli sql`. Sizes and rates are as they were typed."""
+
+    isolation_level: str
+    read_to_end: bool
+    max_size: str | None
+    limit_rate: str | None
+    memory: str | None
+    max_temp_size: str | None
+    read_only: bool
+    yes: bool
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
@@ -53,9 +67,8 @@ MAX_QUERY_BYTES = 1 << 20
 @click.option("--read-only", is_flag=True, help="Allow only queries, and no access to files.")
 @click.option("--yes", is_flag=True, help="Do not ask before more than 1 GB is read.")
 @options.connection(opened=False)
-def command(
-    connection: Connection, query: str | None, output: str, memory: str | None, read_only: bool, yes: bool, **given: str
-) -> int:
+@options.gathered(request=SqlRequest)
+def command(connection: Connection, query: str | None, output: str, request: SqlRequest) -> int:
     """Query topics with SQL. Without QUERY, statements come from standard input, or from a prompt at a terminal.
 
     Each topic is a table with the columns partition, offset, timestamp, key, value and headers. JSON and records with a
@@ -66,19 +79,20 @@ def command(
     """
     if not all(map(importlib.util.find_spec, LIBRARIES)):
         raise libraries.missing_libraries("kcli sql", LIBRARIES)
-    from kcli.commands.sql import database, statements  # these need the libraries
+    # These modules need the libraries.
+    from kcli.commands.sql import database, statements
     from kcli.commands.sql.session import Session
     from kcli.commands.sql.topic_reading import ReadOptions
 
     read_options = ReadOptions(
-        committed=given["isolation_level"] == "read_committed",
-        read_to_end=bool(given["read_to_end"]),
-        max_bytes=range_options.parse_bytes("--max-size", given["max_size"]),
-        rate=range_options.parse_bytes("--limit-rate", given["limit_rate"]),
-        yes=yes,
+        committed=request.isolation_level == "read_committed",
+        read_to_end=request.read_to_end,
+        max_bytes=range_options.parse_bytes("--max-size", request.max_size),
+        rate=range_options.parse_bytes("--limit-rate", request.limit_rate),
+        yes=request.yes,
     )
-    memory_bytes = range_options.parse_bytes("--memory", memory)
-    temp_bytes = range_options.parse_bytes("--max-temp-size", given["max_temp_size"])
+    memory_bytes = range_options.parse_bytes("--memory", request.memory)
+    temp_bytes = range_options.parse_bytes("--max-temp-size", request.max_temp_size)
     is_interactive = query is None and sys.stdin.isatty()
     script = [] if is_interactive else statements.split(_query_text(query))
     if not script and not is_interactive:
@@ -87,14 +101,15 @@ def command(
         with (
             stop_on_signals(),
             options.open_admin(connection) as admin,
-            database.open_database(memory_bytes, read_only=read_only, temp_bytes=temp_bytes) as tables,
+            database.open_database(memory_bytes, read_only=request.read_only, temp_bytes=temp_bytes) as tables,
         ):
             session = Session(tables, connection, admin, read_options, output)
             if is_interactive:
-                from kcli.commands.sql import prompt  # slow to import
+                # The prompt is slow to import.
+                from kcli.commands.sql import prompt
 
-                prompt.run(session, read_only=read_only)
-            are_complete = [session.run(statement, read_only=read_only) for statement in script]
+                prompt.run(session, read_only=request.read_only)
+            are_complete = [session.run(statement, read_only=request.read_only) for statement in script]
     except Stopped as stopped:
         return stopped.exit_code
     return SUCCESS if all(are_complete) else FAILED

@@ -3,8 +3,6 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TypedDict
 
-import click
-
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, CreatedTopic, NewTopic, Topic
 from kcli.client.model.offsets import EARLIEST, LATEST
@@ -78,13 +76,6 @@ def _existing(topic: Topic, configs: Mapping[str, str] | None) -> RecordedTopic:
     )
 
 
-@click.command(cls=options.Tool, examples="kcli topics history")
-@options.output
-def history() -> Report:
-    """List the topics that were created, deleted or given more partitions from here."""
-    return change_history.list_changes(JOURNAL, _line)
-
-
 def _line(change: Change) -> str:
     names = few_of([row["topic"] for row in change.former or change.new])
     if change.what == ALTER:
@@ -92,7 +83,14 @@ def _line(change: Change) -> str:
     return f"{change.id}  {'undo: ' if change.what == UNDO else ''}{'deleted' if change.former else 'created'} {names}"
 
 
-@change_history.undo_command("topics")
+history = change_history.history_command(
+    JOURNAL, "List the topics that were created, deleted or given more partitions from here.", _line
+)
+
+
+@change_history.undo_command(JOURNAL)
+@options.connection
+@options.output
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Delete a new topic if it is still empty, or create a deleted one again, without its records."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)

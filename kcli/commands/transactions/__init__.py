@@ -3,7 +3,6 @@
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any
 
 import click
 
@@ -52,7 +51,7 @@ def command() -> None:
 @click.option("--transactional-id-pattern", metavar="REGEX", help="Only ids that match.")
 @argparse4j.connection
 @options.output
-def list_(admin: Admin, duration_filter: int, transactional_id_pattern: str | None, **_: Any) -> Report:
+def list_(admin: Admin, controllers: bool, duration_filter: int, transactional_id_pattern: str | None) -> Report:
     """List the transactional ids of all coordinators."""
     with _explain_failure("list transactions"):
         missing: Failed = {}
@@ -67,7 +66,7 @@ def list_(admin: Admin, duration_filter: int, transactional_id_pattern: str | No
 @click.option("--transactional-id", metavar="ID", required=True, help="The transactional id.")
 @argparse4j.connection
 @options.output
-def describe(admin: Admin, transactional_id: str, **_: Any) -> Report:
+def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
     """Describe one transactional id and its transaction."""
     with _explain_failure(f"describe transaction state of transactional-id `{transactional_id}`"):
         transaction = admin.describe_transactions([transactional_id])[transactional_id]
@@ -88,7 +87,7 @@ def describe(admin: Admin, transactional_id: str, **_: Any) -> Report:
 @click.option("--broker-id", type=options.INT, metavar="N", help="Ask this replica. Default: the leader.")
 @argparse4j.connection
 @options.output
-def describe_producers(admin: Admin, topic: str, partition: int, broker_id: int | None, **_: Any) -> Report:
+def describe_producers(admin: Admin, controllers: bool, topic: str, partition: int, broker_id: int | None) -> Report:
     """Describe the producers whose state a partition keeps."""
     producers = _producers(admin, (topic, partition), broker_id)
     return Report(render.producers(producers), render.producers_data(producers))
@@ -105,13 +104,13 @@ def describe_producers(admin: Admin, topic: str, partition: int, broker_id: int 
 @options.output
 def abort(
     admin: Admin,
+    controllers: bool,
     topic: str,
     partition: int,
     start_offset: int | None,
     producer_id: int | None,
     producer_epoch: int | None,
     coordinator_epoch: int | None,
-    **_: Any,
 ) -> Report:
     """Abort a transaction in one partition. This is for hanging ones, which their coordinator does not know."""
     key = (topic, partition)
@@ -145,11 +144,11 @@ def abort(
 @options.output
 def find_hanging(
     admin: Admin,
+    controllers: bool,
     broker_id: int | None,
     topic: str | None,
     partition: int | None,
     max_transaction_timeout: int,
-    **_: Any,
 ) -> Report:
     """Find open transactions that no coordinator will ever end."""
     if topic is None and broker_id is None:
@@ -197,7 +196,7 @@ def _describe_transactions(
 @click.option("--transactionalId", "transactional_id", metavar="ID", required=True, help="The transactional id.")
 @argparse4j.connection
 @options.output
-def force_terminate(admin: Admin, transactional_id: str, **_: Any) -> Report:
+def force_terminate(admin: Admin, controllers: bool, transactional_id: str) -> Report:
     """Abort the transaction of a transactional id, and fence its producer."""
     with _explain_failure(f"force terminate transactionalId {transactional_id}"):
         admin.fence_producers(transactional_id)

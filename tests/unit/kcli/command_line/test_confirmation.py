@@ -61,7 +61,7 @@ def test_only_one_module_asks_questions():
     root = Path(kcli.__file__).parent
     reads_an_answer = re.compile(r"click\.confirm\(|from click import|[ (]input\(\S|stdin\.readline\(\)\.strip")
     askers = [str(path.relative_to(root)) for path in root.rglob("*.py") if reads_an_answer.search(path.read_text())]
-    assert askers == ["common/confirmation.py"]
+    assert askers == ["command_line/confirmation.py"]
 
 
 @pytest.mark.parametrize("line", sorted({*ABOUT_THE_TOPIC, *ABOUT_THE_GROUP}))
