@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kcli.errors import Refused, few_lines, few_of
 from kcli.manifests.kinds import KINDS, shown, title
+from kcli.manifests.kinds.settings import SettingsKind
 from kcli.manifests.model import ACLS, ID, USERS, Change, Cost, Plan, Problem, Severity, Step, Values
 from kcli.manifests.notation import acl_sentences
 from kcli.manifests.notation.values import in_order
@@ -17,7 +18,7 @@ MAX_PROBLEMS, MAX_LOSSES = 50, 40
 MAX_PROBLEM_LENGTH = 400
 ADD, CHANGE, REMOVE = "add", "change", "remove"
 SIGNS = {ADD: "+", CHANGE: "~", REMOVE: "-"}
-SETTINGS_STEPS = (Step.BROKER_SETTINGS, Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS)
+SETTINGS_STEPS = {kind.settings_step for kind in KINDS.values() if isinstance(kind, SettingsKind)}
 ACTIVITIES = {step: activity for kind in KINDS.values() for step, activity in kind.activities.items()}
 
 

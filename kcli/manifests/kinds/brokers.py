@@ -19,6 +19,7 @@ class Brokers(SettingsKind):
     section = BROKERS
     noun = "broker"
     scope_keys = (BROKERS,)
+    settings_step = Step.BROKER_SETTINGS
     activities: ClassVar = {Step.BROKER_SETTINGS: "Changing settings of brokers"}
     validated_steps = (Step.BROKER_SETTINGS,)
 
@@ -49,6 +50,3 @@ class Brokers(SettingsKind):
         """Controllers set min.insync.replicas for all brokers themselves, and refuse to remove it (KIP-966)."""
         kept = {MIN_ISR: ""} if name == ALL_BROKERS else {}
         return super().removal(name, {**kept, **(desired or {})}, current)
-
-    def step(self, field: str, old: str | None, new: str | None) -> Step:
-        return Step.BROKER_SETTINGS

@@ -15,6 +15,7 @@ class Groups(SettingsKind):
     section = GROUPS
     noun = "group"
     scope_keys = (GROUPS,)
+    settings_step = Step.GROUP_SETTINGS
     activities: ClassVar = {Step.GROUP_SETTINGS: "Changing settings of groups"}
     validated_steps = (Step.GROUP_SETTINGS,)
 
@@ -29,6 +30,3 @@ class Groups(SettingsKind):
             return ()
 
         return self.read_settings(admin, query, self.select(query, groups_with_settings))
-
-    def step(self, field: str, old: str | None, new: str | None) -> Step:
-        return Step.GROUP_SETTINGS

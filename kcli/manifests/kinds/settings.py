@@ -9,7 +9,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting, SettingChange
 from kcli.errors import Refused
 from kcli.manifests.kinds.kind import Batch, Kind, Query, Refusals, refusals_of
-from kcli.manifests.model import ID, Catalog, Node, Path, Severity, Values
+from kcli.manifests.model import ID, Catalog, Node, Path, Severity, Step, Values
 from kcli.manifests.notation import values
 from kcli.manifests.notation.node_reader import NodeReader
 from kcli.reassignments.plan import throttles
@@ -33,9 +33,11 @@ _cached_advice = lru_cache(values.CACHED)(did_you_mean)
 class SettingsKind(Kind):
     """A kind whose resources have settings. Its noun is also the resource type in Kafka's requests.
 
-    other_fields  the fields that a file can give besides settings
+    settings_step  the step in which its settings change
+    other_fields   the fields that a file can give besides settings
     """
 
+    settings_step: ClassVar[Step]
     other_fields: ClassVar[tuple[str, ...]] = ()
 
     def config_resource(self, name: str) -> ConfigResource:
@@ -99,6 +101,9 @@ class SettingsKind(Kind):
             with suppress(ValueError):
                 own[setting.name] = values.exact_setting(setting.name, setting.value, types.get(setting.name))
         return own
+
+    def step(self, field: str, old: str | None, new: str | None) -> Step:
+        return self.settings_step
 
     def send(self, admin: Admin, batch: Batch) -> Refusals:
         settings = {

@@ -48,6 +48,7 @@ class Topics(SettingsKind):
     section = TOPICS
     noun = "topic"
     scope_keys = (TOPICS,)
+    settings_step = Step.TOPIC_SETTINGS
     other_fields = (PARTITIONS, REPLICAS)
     activities: ClassVar = {
         Step.CREATE_TOPICS: "Creating topics",
@@ -145,7 +146,7 @@ class Topics(SettingsKind):
         if field == REPLICAS:
             fewest = int(str(old).partition(RANGE)[0])
             return Step.ADD_REPLICAS if int(str(new)) > fewest else Step.REMOVE_REPLICAS
-        return Step.TOPIC_SETTINGS
+        return self.settings_step
 
     def why_refused(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
         for field, old, new in replaced_values(change):
