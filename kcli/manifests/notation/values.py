@@ -10,19 +10,24 @@ from kcli.text.quantities import BYTES, MILLISECONDS, parse_duration_ms, parse_r
 
 DURATION_UNITS = {unit: MILLISECONDS[unit] for unit in ("d", "h", "m", "s")}
 SIZE_UNITS = {unit: BYTES[unit] for unit in ("TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB")}
-MAX_SHORT = 100_000  # a larger number with a unit is no easier to read than the plain one
+# A larger number with a unit is no easier to read than the plain one.
+MAX_SHORT = 100_000
 UNLIMITED_WORDS = ("forever", "unlimited")
 UNLIMITED = "-1"
 INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
 NUMBER = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
 # Lists whose order means nothing.
 SETS = ("cleanup.policy", "log.cleanup.policy")
-CACHED = 4096  # thousands of topics have a few different values
+# Thousands of topics have only a few different values.
+CACHED = 4096
 
 
 @lru_cache(CACHED)
 def exact_setting(name: str, text: str, kind: str | None) -> str:
-    """The one spelling of a setting's value. kind: its type in the catalog, if it is there. Raises ValueError."""
+    """The one spelling of a setting's value. `kind` is its type, if the catalog has it.
+
+    Raises ValueError: the text is no value of that type.
+    """
     text = text.strip()
     if kind in ("int", "long", "short") or (kind is None and name.endswith((".ms", ".bytes"))):
         return _integer(name, text)
@@ -100,7 +105,7 @@ def short_size(value: str) -> str:
 
 
 def _with_unit(number: int, units: Mapping[str, int]) -> str:
-    """In the first unit that divides the number."""
+    """A number in the first unit that divides it."""
     fitting = (unit for unit, size in units.items() if 0 < number < MAX_SHORT * size and number % size == 0)
     unit = next(fitting, None)
     return str(number) if unit is None else f"{number // units[unit]}{unit}"
