@@ -59,7 +59,7 @@ class Access(NamedTuple):
         return Editor(user.name if user and user.name else _local_user(), request.client.host if request.client else "")
 
     def refusal(self, request: Request) -> ChangesNotAllowed | None:
-        """Why the sender of a request may not change anything; None: an editor has sent it."""
+        """Why the sender of a request may not change anything; None if an editor has sent it."""
         try:
             self.editor(request)
         except ChangesNotAllowed as refusal:

@@ -13,7 +13,11 @@ from kcli.doctor.snapshot import take_snapshot
 
 
 class MonitoredCluster(NamedTuple):
-    """`cluster_options`: the options that name the cluster in a command. `client`: opens a connection."""
+    """The cluster that a monitor watches.
+
+    cluster_options  the options that name it in a command
+    client           opens a connection
+    """
 
     name: str
     connection: Connection
@@ -31,7 +35,7 @@ class MonitoredCluster(NamedTuple):
         return cluster_name(self.cluster_options, self.connection.named)
 
     def connect(self, addresses: Sequence[Address] = ()) -> Admin:
-        """addresses: brokers to connect to instead of those that the user named."""
+        """Connect to the brokers at `addresses`, or else to those that the user named."""
         return self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))
 
     def with_working_address(self, snapshot: Snapshot | None) -> "MonitoredCluster":

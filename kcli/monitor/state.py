@@ -95,7 +95,7 @@ class Poll(NamedTuple):
 
 
 class TopicRates(NamedTuple):
-    """A topic as a whole. None: the value is not known for all partitions, or there was only one poll.
+    """A topic as a whole. A value is None if it is not known for all partitions, or there was only one poll.
 
     records      in the topic, counted in offsets
     records_in   per second

@@ -44,7 +44,11 @@ class ConsumerTask(NamedTuple):
 
 
 class ConsumerResult(NamedTuple):
-    """The result of a run. `joined_ms`: when the partitions were known; `timed_out`: no records came for too long."""
+    """The result of a run.
+
+    joined_ms  when the partitions were known
+    timed_out  whether no records came for too long
+    """
 
     records: int
     bytes: int

@@ -147,7 +147,7 @@ _REBALANCES = (
 def producer_metrics(
     counted: Measurements, client: Mapping[str, str], elapsed_ms: float, started_ms: int
 ) -> Mapping[str, float | str]:
-    """The metrics by their full names, `group:name:{tags}`; `client`: the producer's settings."""
+    """The metrics of a producer with the settings `client`, by their full names, `group:name:{tags}`."""
     lists = {"": ("producer-metrics", _CLIENT), NODE: ("producer-node-metrics", _OF_A_NODE)}
     lists[TOPIC] = "producer-topic-metrics", _OF_A_TOPIC
     return _all([lists], counted, client, elapsed_ms, started_ms)
@@ -156,7 +156,7 @@ def producer_metrics(
 def consumer_metrics(
     counted: Measurements, client: Mapping[str, str], elapsed_ms: float, started_ms: int, *, protocol: str | None
 ) -> Mapping[str, float | str]:
-    """As `producer_metrics`, for a consumer; `protocol`: that of its group, if it has one."""
+    """As `producer_metrics`, for a consumer. `protocol` is that of its group, if it has one."""
     network = {"": ("consumer-metrics", _NETWORK + _POLLS), NODE: ("consumer-node-metrics", _OF_A_NODE)}
     group = "consumer-fetch-manager-metrics"
     fetches = {"": (group, _FETCHES), TOPIC: (group, _READ), PARTITION: (group, _OF_A_PARTITION)}

@@ -23,7 +23,7 @@ _LETTERS = bytes(65 + value % 26 for value in range(256))
 
 
 class RecordShape(NamedTuple):
-    """The sizes of the parts of a record, in bytes. `key`: 0 for none; `header_value`: -1 for null."""
+    """The sizes of the parts of a record, in bytes. `key` is 0 for no key, and `header_value` is -1 for null."""
 
     value: int
     key: int = 0

@@ -27,7 +27,7 @@ class SentRecords(NamedTuple):
 
 
 class Latencies:
-    """A histogram. counts: the number of records by latency in microseconds"""
+    """A histogram, which counts records by their latency in microseconds."""
 
     def __init__(self, counts: Iterable[tuple[int, int]] = (), total_us: int | None = None, max_us: int = 0) -> None:
         self.counts = dict(counts)
@@ -75,7 +75,7 @@ class Latencies:
 
 
 class StatsWindow(NamedTuple):
-    """The records acknowledged in an interval. start_ms: when it began, counted from the start of the test"""
+    """The records acknowledged in an interval, which began `start_ms` after the start of the test."""
 
     start_ms: float
     elapsed_ms: float

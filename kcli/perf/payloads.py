@@ -77,7 +77,7 @@ def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = F
 
 
 def drawn_letters(size: int, records: int, seed: int, key_range: int = 0) -> Payloads:
-    """Kafka's random letters for this seed. `key_range`: with random keys below it."""
+    """Kafka's random letters for this seed, with random keys below `key_range` if that is given."""
     rng = SplittableRandom(seed)
     draw_keys = random_keys(rng, key_range) if key_range else None
     drawn_values, drawn_keys = list[bytes](), list[bytes]()
@@ -121,7 +121,10 @@ def read_pieces(path: str, delimiter: str) -> list[bytes]:
 
 
 def drawn_pieces(pieces: Sequence[bytes], seed: int, key_range: int = 0) -> Payloads:
-    """Pieces in the order in which Kafka's tool draws them with this seed. `key_range`: with random keys below it."""
+    """Pieces in the order in which Kafka's tool draws them with this seed.
+
+    With `key_range`, they have random keys below it.
+    """
     rng = SplittableRandom(seed)
     draw_keys = random_keys(rng, key_range) if key_range else None
     drawn_keys: list[bytes] = []

@@ -6,7 +6,7 @@ MIN_PAUSE_MS = 2.0  # of a throttled producer, as in Kafka's tool
 
 
 class Pace:
-    """How many records may have been sent at a time. `target`: records per second; negative: no limit."""
+    """How many records may have been sent at a time. `target` is in records per second; a negative one is no limit."""
 
     def __init__(self, target: float) -> None:
         self.target = target

@@ -48,7 +48,11 @@ class ProducerLoad(NamedTuple):
 
 
 class ProducerResult(NamedTuple):
-    """The result of a run. `steady`: the records after the warm-up. `stopped`: why it ended early, if it did."""
+    """The result of a run.
+
+    steady   the records after the warm-up
+    stopped  why it ended early, if it did
+    """
 
     stats: RunStats
     elapsed_ms: float

@@ -30,7 +30,7 @@ class ProgressBar(ProgressLine):
             self.show(f"{format_bar(records, self._total, BAR_WIDTH)} {percent:3}%  {rate:,.1f} MB/sec")
 
     def window(self, window: StatsWindow, steady: bool) -> None:
-        """Print the results of an interval; `steady`: it is the first one of the steady state."""
+        """Print the results of an interval, which is `steady` if it is the first one of the steady state."""
         self.clear()
         if steady:
             self._say("In steady state.")

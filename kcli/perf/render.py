@@ -31,7 +31,7 @@ def window(stats: StatsWindow) -> str:
 
 
 def total(latencies: Latencies, size: int, elapsed_ms: float, *, steady: bool = False) -> str:
-    """The summary at the end. `size`: in bytes."""
+    """The summary at the end. `size` is in bytes."""
     count = latencies.records
     rate, speed = per_second(count, elapsed_ms), per_second(size / MB, elapsed_ms)
     p50, p95, p99, p999 = map(int, latencies.percentiles())
@@ -54,7 +54,7 @@ def corrected(latencies: Latencies, target: float) -> str:
 
 
 def metrics(values: Mapping[str, float | str]) -> str:
-    """The output of --print-metrics. `values`: by Kafka's names, `group:name:{tag=value}`."""
+    """The output of --print-metrics. The values have Kafka's names, `group:name:{tag=value}`."""
     if not values:
         return ""
     width = max(map(len, values))
@@ -66,7 +66,7 @@ def metrics(values: Mapping[str, float | str]) -> str:
 
 
 def consumed(size: int, records: int, elapsed_ms: float, joining_ms: int) -> str:
-    """The columns after the times in the consumer's only row. `size`: in bytes."""
+    """The columns after the times in the consumer's only row. `size` is in bytes."""
     fetching = int(elapsed_ms) - joining_ms
     columns = [
         decimal(size / MB, 4),

@@ -33,7 +33,7 @@ def check_topic_configs(configs: Mapping[str, str]) -> None:
 
 
 def name_for_topics(name: str) -> str | None:
-    """Advice for a broker setting that is used for a topic; None: topics have no such setting."""
+    """Advice for a broker setting that is used for a topic; None if topics have no such setting."""
     from kcli_server.model.settings.topic import TOPIC
 
     for setting in TOPIC.values():

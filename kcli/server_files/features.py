@@ -27,7 +27,7 @@ def release_name(level: int) -> str | None:
 
 
 def first_release(name: str, level: int) -> str | None:
-    """The first release whose new clusters have this level of a feature, such as 4.4; None: kcli knows none."""
+    """The first release whose new clusters have this level of a feature, such as 4.4; None if kcli knows none."""
     for metadata_level in range(min(NAMES), LATEST_METADATA_VERSION + 1):
         if (table.defaults(metadata_level) | {METADATA_VERSION: metadata_level}).get(name, 0) >= level:
             return NAMES[metadata_level].partition("-")[0]

@@ -45,7 +45,7 @@ class LoadedImage(NamedTuple):
 
 
 class _Damage(Exception):
-    """The file cannot be read from here on. torn: it ends too early, as a file that is being written."""
+    """The file cannot be read from here on. It is `torn` if it ends too early, as one that is being written does."""
 
     def __init__(self, at: int, reason: str, *, torn: bool = False) -> None:
         super().__init__(reason)
@@ -148,7 +148,7 @@ class _Reading:
         return len(self.troubles) == former_troubles
 
     def file(self, path: str, *, live: bool = False) -> None:
-        """Replay the new records of a file. live: it may be being written, so its end may be incomplete.
+        """Replay the new records of a file. A `live` one may be being written, so its end may be incomplete.
 
         Raises Failure: it cannot be read.
         """

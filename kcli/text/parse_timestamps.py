@@ -56,7 +56,9 @@ def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
 
 
 def doubtful_number(number: int, offset_option: str | None = None) -> DoubtfulNumber | None:
-    """Why a number is hardly meant as a time in ms: that is in 1970, or its digits spell a date. None: no doubt.
+    """Why a number is hardly meant as a time in ms: that is in 1970, or its digits spell a date.
+
+    Returns None if there is no doubt.
 
     0 and negative numbers have special meanings, and are not in doubt.
 

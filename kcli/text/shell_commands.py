@@ -11,7 +11,7 @@ SPECIAL = "\\'!"  # in $'...' these end the text, begin an escape, or expand the
 
 
 def line(words: Iterable[str], cluster_options: Iterable[str] = ()) -> str:
-    """A kcli command for a shell. `cluster_options`: those that name the cluster."""
+    """A kcli command for a shell, with the options that name the cluster."""
     return " ".join(["kcli", *(quoted(word) for word in (*words, *cluster_options))])
 
 

@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 
 class TypedTimestamp(NamedTuple):
-    """A timestamp that the user typed, in ms since 1970. `has_zone`: it names its time zone; else it is UTC."""
+    """A timestamp that the user typed, in ms since 1970. Unless it `has_zone`, it was read as UTC."""
 
     ms: int
     has_zone: bool = True

@@ -8,7 +8,7 @@ CONTINUED = " \\"
 
 
 def wrap_sentence(line: str, columns: int | None, indent: str = "") -> list[str]:
-    """The line in parts of at most this width, the later ones after `indent`. None: there is no limit."""
+    """The line in parts of at most this width, the later ones after `indent`. A width of None is no limit."""
     if columns is None or len(line) <= columns:
         return [line]
     return wrap(line, columns, subsequent_indent=indent, break_on_hyphens=False, break_long_words=False)

@@ -19,7 +19,7 @@ OWN = "DYNAMIC_TOPIC_CONFIG"  # the source of a topic's own settings
 
 
 class RecordedTopic(TypedDict):
-    """A topic in an entry. configs: its own settings; None: they were not read"""
+    """A topic in an entry. `configs` has its own settings, or is None if they were not read."""
 
     topic: str
     id: str
@@ -34,7 +34,7 @@ def record_creation(admin: Admin, topic: CreatedTopic, configs: Mapping[str, str
 
 
 def record_growth(admin: Admin, topics: Sequence[Topic], partitions: int) -> None:
-    """Write an entry after topics got more partitions. topics: as they were before"""
+    """Write an entry after topics got more partitions, given the topics as they were before."""
     former = [_existing(topic, None) for topic in topics]
     JOURNAL.add(admin.cluster_id(), ALTER, former=former, new=[{**row, "partitionCount": partitions} for row in former])
 

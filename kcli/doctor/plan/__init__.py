@@ -37,7 +37,7 @@ OPTIONAL_PARTS = (
 
 
 class Check(NamedTuple):
-    """`needs`: the parts of a snapshot without which the check finds nothing."""
+    """One check of the doctor. Without the parts of a snapshot that it `needs`, it finds nothing."""
 
     about: str
     needs: tuple[str, ...]

@@ -25,7 +25,10 @@ LATEST_SCHEMA = "topic"
 
 
 class OutgoingRecord(NamedTuple):
-    """schemas: for the key and the value, if they are encoded: the schema, and the type of a Protobuf message"""
+    """A record that a form sends.
+
+    `schemas` has the schema, and the type of a Protobuf message, for the key and the value if they are encoded.
+    """
 
     topic: str
     schemas: Mapping[str, tuple[str, str | None]]

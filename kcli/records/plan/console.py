@@ -30,7 +30,7 @@ class PrintedPart(NamedTuple):
 
 
 class ParsedRecord(NamedTuple):
-    """A record to send. partition, timestamp_ms: None: the producer chooses
+    """A record to send. The producer chooses a partition or a timestamp that is None.
 
     printed   by "key" and "value", for those that will be encoded anew
     warnings  for the user; a parser gives each kind once

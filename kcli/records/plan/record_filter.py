@@ -148,7 +148,7 @@ def record_filter(
     ignore_case: bool = False,
     decoder: Decoder | None = None,
 ) -> RecordFilter:
-    """The filter for what the user typed. headers: as NAME=VALUE. Raises Setup."""
+    """The filter for what the user typed, with headers as NAME=VALUE. Raises Setup."""
     key_pattern = None
     if key_expression is not None:
         try:

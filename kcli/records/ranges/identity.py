@@ -12,7 +12,7 @@ class Replaced(Failure):
 
 
 class ClusterIdentity:
-    """The first id of the cluster, and of each topic, is the one that counts. address: for messages"""
+    """Remembers the first id of the cluster, and of each topic. Messages name the cluster by `address`."""
 
     def __init__(self, address: str) -> None:
         self._address = address

@@ -8,7 +8,7 @@ from kcli.text.units import count_of, format_size
 
 
 class Bounds(NamedTuple):
-    """The same choice for every partition. None: no limit.
+    """The same choice for every partition, where None is no limit.
 
     since_ms      begin at the first record of this time or later
     until_ms      end before the first record of this time or later
@@ -49,7 +49,7 @@ class OffsetRange(NamedTuple):
 
 
 class Estimate(NamedTuple):
-    """The size of ranges. `bytes` are those of their batches, compressed. `is_exact`: every batch was counted."""
+    """The size of ranges. `bytes` are those of their batches, compressed. It `is_exact` if every batch was counted."""
 
     records: int
     bytes: int

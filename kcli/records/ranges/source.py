@@ -83,7 +83,7 @@ class RangeSource:
         return self.network.topology.topics[topic].topic.id
 
     def check_identity(self, topics: Iterable[str] | None = None) -> None:
-        """Ask now whether the cluster and these topics are still the same; None: all topics that were used."""
+        """Ask now whether the cluster and these topics are still the same. None means all topics that were used."""
         self._describe(sorted(self._topics if topics is None else set(topics)))
 
     def check_unchanged(self, positions: Mapping[TopicPartition, LogPosition]) -> None:
@@ -151,7 +151,7 @@ class RangeSource:
     def offsets(
         self, times: Mapping[TopicPartition, int], *, committed: bool | None = None
     ) -> dict[TopicPartition, int]:
-        """Look up offsets by timestamp, EARLIEST or LATEST; -1: no record is that new."""
+        """Look up offsets by timestamp, EARLIEST or LATEST. An offset is -1 if no record is that new."""
         network, fetcher = self.network, Fetcher(self.network, self._settings)
         self._keep_metadata_of(times)
         lookup, start_ms = fetcher.start_lookup(times, committed=committed), network.now_ms()
@@ -202,7 +202,7 @@ class RangeSource:
         markers: bool = False,
         after: Mapping[TopicPartition, LogPosition] | None = None,
     ) -> RangeReader:
-        """Start to read ranges, at most one for each partition. markers: also return those of transactions."""
+        """Start to read ranges, at most one for each partition; with `markers`, also those of transactions."""
         self._keep_metadata_of(offset_range.key for offset_range in ranges)
         settings = self._settings._replace(markers=markers)
         return RangeReader(self.network, settings, ranges, follow=follow, rate=rate, after=after)

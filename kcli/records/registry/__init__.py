@@ -17,7 +17,7 @@ NOT_FOUND = 404
 
 
 class Reference(NamedTuple):
-    """Another schema that a schema uses. name: as the schema calls it: an Avro type, a Protobuf import, a `$ref`"""
+    """Another schema that a schema uses, and calls by `name`: an Avro type, a Protobuf import, or a `$ref`."""
 
     name: str
     subject: str
@@ -81,7 +81,7 @@ class Schema(NamedTuple):
 
 
 class SchemaVersion(NamedTuple):
-    """A version of a subject. guid: None: the registry is older than Confluent's 8.0, and has none"""
+    """A version of a subject. It has no GUID if the registry is older than Confluent's 8.0."""
 
     subject: str
     version: int
@@ -91,7 +91,7 @@ class SchemaVersion(NamedTuple):
 
 
 class RegistryRefused(Failure):
-    """A registry's response with an error. status: of HTTP; code: the registry's own, such as 40401"""
+    """A registry's response with an error: an HTTP status, and the registry's own code, such as 40401."""
 
     framed = False
 

@@ -90,7 +90,7 @@ class RegistryClient:
         return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions", deleted=deleted)
 
     def subjects_of_id(self, schema_id: int, subject: str = "") -> list[tuple[str, int]]:
-        """The subjects that have this schema, each with the version. subject: chooses the context of the id"""
+        """The subjects that have this schema, each with the version. `subject` chooses the context of the id."""
         path = f"/schemas/ids/{schema_id}/versions"
         return self._read(_subject_versions, "GET", path, subject=subject)
 
@@ -136,7 +136,7 @@ class RegistryClient:
         return self._read(int, "DELETE", path, permanent=permanent)
 
     def compatibility(self, subject: str | None = None) -> str:
-        """The compatibility level that applies to a subject; None: the registry's default."""
+        """The compatibility level that applies to a subject, or the registry's default if `subject` is None."""
         return self._setting("config", "compatibilityLevel", subject)
 
     def set_compatibility(self, level: str, subject: str | None = None) -> None:
@@ -151,7 +151,7 @@ class RegistryClient:
                 raise
 
     def mode(self, subject: str | None = None) -> str:
-        """The mode that applies to a subject, such as READWRITE; None: the registry's default."""
+        """The mode that applies to a subject, such as READWRITE, or the registry's default if `subject` is None."""
         return self._setting("mode", "mode", subject)
 
     def set_mode(self, mode: str, subject: str | None = None) -> None:

@@ -29,7 +29,7 @@ HOW_TO_NAME_ONE = f"Name one: kcli context set NAME --schema-registry URL, or --
 
 
 def schema_source(connection: Connection) -> SchemaSource | None:
-    """Where the schemas of this cluster's records are; None: nowhere. Raises Setup: a setting is invalid."""
+    """Where the schemas of this cluster's records are, if anywhere. Raises Setup if a setting is invalid."""
     url = connection.settings.get(URL)
     if url is None:
         brokers = _local_brokers(connection)

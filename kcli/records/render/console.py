@@ -63,7 +63,7 @@ class DecodedPart(Protocol):
 
 
 class DecodedRecord(NamedTuple):
-    """A record whose key and value are the texts to print. original: the record with its own bytes"""
+    """A record whose key and value are the texts to print. `original` is the record with its own bytes."""
 
     offset: int
     timestamp: int
@@ -123,7 +123,7 @@ class Formatter:
     def count_values(
         self, values: Sequence[bytes | None], topic: str, partition: int, records: Callable[[], Sequence[Record]]
     ) -> None:
-        """Call it for the values that `values` has printed. records: makes their records, which takes time"""
+        """Count the values that `values` has printed. `records` makes their records, which takes time."""
 
     def problems(self) -> list[str]:
         """Lines for the end of the run, about records that could not be decoded."""
@@ -131,7 +131,10 @@ class Formatter:
 
 
 class Text(Formatter):
-    """Kafka's DefaultMessageFormatter. `dates`: print timestamps as dates, not as numbers as Kafka's tool does."""
+    """Kafka's DefaultMessageFormatter.
+
+    With `dates`, timestamps are printed as dates, not as numbers as Kafka's tool does.
+    """
 
     def __init__(
         self,
@@ -329,7 +332,7 @@ def summary(count: int) -> str:
 
 
 def _decoder(name: str, complain: Callable[[str], None]) -> Decode | None:
-    """Formats bytes as a deserializer does; None: prints them unchanged."""
+    """The function that formats bytes as a deserializer does; None if they are printed unchanged."""
     short = name.removeprefix(SERDES)
     if short in ("ByteArrayDeserializer", "ByteBufferDeserializer"):  # Java prints their address or size
         return None

@@ -17,7 +17,7 @@ BareSchema = str | list[Any] | dict[str, Any]
 
 
 class Choice(NamedTuple):
-    """The branch of a union that a JSON value means, by its index. is_by_name: whether the value names it"""
+    """The branch of a union that a JSON value means, by its index. It `is_by_name` if the value names it."""
 
     branch: int
     datum: object
@@ -66,7 +66,7 @@ def _define(avro_type: AvroType, names: dict[AvroType, str], definition: Callabl
 
 
 class Simple(AvroType):
-    """A primitive, fixed or enum type. definition: of the last two, without a name"""
+    """A primitive, fixed or enum type. The last two have a `definition`, without a name."""
 
     def __init__(self, name: str, conversion: Conversion, definition: Mapping[str, object] | None = None) -> None:
         self.name, self._conversion, self._definition = name, conversion, definition

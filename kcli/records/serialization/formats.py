@@ -45,7 +45,7 @@ class Format(NamedTuple):
 
 @contextmanager
 def using_schema(name: str) -> Iterator[None]:
-    """Turns InvalidSchema into a message for the user. name: of the file or subject"""
+    """Turn InvalidSchema into a message for the user about the file or the subject with this name."""
     try:
         yield
     except InvalidSchema as error:

@@ -29,7 +29,7 @@ class TextCodec:
 
 
 class NumberCodec:
-    """A big-endian number. layout: for the module struct"""
+    """A big-endian number, with a layout as the module struct takes it."""
 
     def __init__(
         self, layout: str, to_json: Callable[[float], JsonValue], from_json: Callable[[JsonValue], float]

@@ -26,7 +26,7 @@ Indexes = tuple[int, ...]
 
 
 class ProtobufCodec:
-    """For messages of one type. name: its full name"""
+    """The codec for messages of one type, whose full name is `name`."""
 
     def __init__(self, descriptor: Descriptor, notation: Notation) -> None:
         self.name, self._descriptor = descriptor.full_name, descriptor

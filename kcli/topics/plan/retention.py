@@ -7,7 +7,7 @@ RETENTION = ("cleanup.policy", "retention.ms", "retention.bytes")
 
 
 class RetentionLimits(NamedTuple):
-    """The maximum age of records and size of partitions; None: no limit."""
+    """The maximum age of records and size of partitions, where None is no limit."""
 
     ms: int | None
     bytes: int | None

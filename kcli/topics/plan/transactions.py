@@ -27,7 +27,7 @@ def find_open_transaction(producers: Iterable[ActiveProducer], partition: TopicP
 
 
 def partitions_on(topics: Iterable[Topic], broker: int | None) -> tuple[TopicPartition, ...]:
-    """The partitions with a replica on a broker; None: all partitions."""
+    """The partitions with a replica on a broker, or all partitions for None."""
     return tuple(
         (topic.name, partition.id)
         for topic in topics

@@ -126,7 +126,7 @@ def created_data(topic: CreatedTopic) -> dict[str, object]:
 
 
 def grown_topics(topics: Iterable[tuple[str, int, int]]) -> str:
-    """The output of alter in a dry run. `topics`: the name, and the number of partitions before and after."""
+    """The output of alter in a dry run. Each topic has its name, and its number of partitions before and after."""
     return "".join(
         f"Would grow topic {name} from {before} to {count_of(after, 'partition')}.\n" for name, before, after in topics
     )
@@ -145,7 +145,7 @@ def deleted(topics: Iterable[Topic]) -> str:
 
 
 def uncontrolled(reason: str, silent: Sequence[int]) -> list[str]:
-    """What is unknown while no controller answers. `silent`: the brokers that do not answer."""
+    """What is unknown while no controller answers. `silent` has the brokers that do not answer."""
     lines = [f"Reassignments are unknown, and the leaders are the last known ones: {reason}"]
     return [*lines, f"No answer from broker{'s' if silent[1:] else ''} {_ids(silent)}."] if silent else lines
 
@@ -161,7 +161,7 @@ def internal_topics_note(names: Sequence[str]) -> str:
 
 
 def question(action: str, names: Sequence[str]) -> str:
-    """Ask whether to change topics. `action`: such as "Delete"."""
+    """Ask whether to change topics, with an `action` such as "Delete"."""
     topics = f"these {len(names)} topics" if len(names) > MAX_LISTED else "these topics" if names[1:] else "this topic"
     return "\n".join([*(f"  {line}" for line in few_lines(names, MAX_LISTED)), f"{action} {topics}?"])
 

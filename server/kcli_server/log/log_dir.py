@@ -174,7 +174,7 @@ class LogDir:
     def _load_log(
         self, path: str, settings: LogSettings, checkpoint: LogCheckpoint, now_ms: int, timestamp_ms: int
     ) -> Generator[Step, None, PartitionLog | None]:
-        """Load the log in folder `path`; None: it cannot be read."""
+        """Load the log in the folder `path`. Returns None if it cannot be read."""
         try:
             loaded = yield from log_loader.load_in_steps(
                 self._files, path, settings, checkpoint, timestamp_ms, self._workers
