@@ -10,8 +10,9 @@ from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
 from kcli.reassignments import batches, throttles
 from kcli.reassignments.batches import ApplyOptions, Task
-from kcli.reassignments.layout import ClusterLayout, query_layout
-from kcli.reassignments.plan.replica_placement import Moves, place_replicas
+from kcli.reassignments.layout import query_layout
+from kcli.reassignments.model import ClusterLayout, Moves, Placement
+from kcli.reassignments.plan.replica_placement import place_replicas
 from kcli.reassignments.render_batches import names as partition_names
 from kcli.report import Report
 
@@ -25,12 +26,12 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
     Raises Failure: there are other reassignments, or too few brokers.
     """
     factors = {change.resource.name: int(str(change.new[REPLICAS])) for change in changes}
-    in_progress, current = moves_in_progress(admin), query_layout(admin)
+    in_progress, current = moves_in_progress(admin), query_layout(admin, window_ms=None)
     begun = {key: tuple(b for b in move.replicas if b not in move.removing) for key, move in in_progress.items()}
     if others := sorted(key for key, replicas in begun.items() if factors.get(key[0]) != len(replicas)):
         raise Failure(f"Replicas cannot change before another reassignment has ended: {partition_names(others)}")
-    brokers = [*current.layout.brokers]
-    placements = {key: (brokers, factors[key[0]]) for key in current.layout.partitions if key[0] in factors}
+    brokers = frozenset(current.layout.brokers)
+    placements = {key: Placement(brokers, factors[key[0]]) for key in current.layout.partitions if key[0] in factors}
     moves = place_replicas(current.layout.after(begun), {key: placements[key] for key in placements.keys() - begun})
     before = {key: tuple(b for b in move.replicas if b not in move.adding) for key, move in in_progress.items()}
     return current._replace(layout=current.layout.after(before)), moves | begun

@@ -1,23 +1,13 @@
 """Where the replicas of a cluster are, how large and how busy they are, and how full the disks."""
 
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Broker, Partition, TopicPartition
 from kcli.reassignments import queries
-from kcli.reassignments.model import Disk, ReplicaLayout
+from kcli.reassignments.model import ClusterLayout, Disk, ReplicaLayout
 from kcli.reassignments.plan.partition_status import LogDirs
 from kcli.reassignments.rates import WINDOW_MS, write_rates
-
-
-class ClusterLayout(NamedTuple):
-    """The layout of a cluster, with the partitions that have no leader and the log directories of the live brokers."""
-
-    cluster_id: str | None
-    layout: ReplicaLayout
-    leaderless: frozenset[TopicPartition]
-    log_dirs: LogDirs
 
 
 def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterLayout:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from kcli.client.model import Broker, TopicPartition
+from kcli.client.model.moves import LogDirectory
 
 Replicas = tuple[int, ...]  # the preferred leader is the first
 Moves = dict[TopicPartition, Replicas]
@@ -39,6 +40,15 @@ class ReplicaLayout(NamedTuple):
     def after(self, moves: Mapping[TopicPartition, Replicas]) -> "ReplicaLayout":
         """The layout after `moves`."""
         return self._replace(partitions={**self.partitions, **moves})
+
+
+class ClusterLayout(NamedTuple):
+    """The layout of a cluster, with the partitions that have no leader and the log directories of the live brokers."""
+
+    cluster_id: str | None
+    layout: ReplicaLayout
+    leaderless: frozenset[TopicPartition]
+    log_dirs: Mapping[int, tuple[LogDirectory, ...] | None]
 
 
 class PlacementRule(NamedTuple):

@@ -1,22 +1,17 @@
-"""Texts of drain, set-rf, balance, place, apply and rollback: the effects of a plan, and its progress."""
+"""Texts of apply and rollback: the moves of a plan, and its progress."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.errors import few_lines, few_of
-from kcli.reassignments.model import MovePreview, ReplicaMove, Replicas
+from kcli.reassignments.model import ReplicaMove, Replicas
 from kcli.text.tables import table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
 
 BAR_WIDTH, MIN_BAR_WIDTH = 30, 10
 MAX_NAMED = 10  # partitions in a line
 MAX_ROWS = 20  # of a table or message with a line for each partition
-HEADINGS = ("BROKER", "RACK", "REPLICAS", "LEADERS", "SIZE", "INCOMING", "FREE")
-DRY_RUN = (
-    "Nothing has been changed: this was a dry run. --plan-file FILE writes the plan for 'reassign apply', --execute "
-    "carries it out."
-)
 
 
 def names(keys: Sequence[TopicPartition]) -> str:
@@ -29,20 +24,6 @@ def skipped(keys: Sequence[TopicPartition]) -> tuple[str, ...]:
     if not keys:
         return ()
     return (f"{names(keys)} cannot move: {'it has' if len(keys) == 1 else 'they have'} no leader to copy from.",)
-
-
-def preview(title: str, effects: MovePreview, throttle: int | None) -> str:
-    """The effects of a plan on each broker. title: what the plan is for"""
-    if not effects.partitions:
-        return f"{title}: Nothing has to move.\n"
-    partitions, replicas = count_of(effects.partitions, "partition"), count_of(effects.replicas, "new replica")
-    summary = f"{title}: {partitions} to change, {replicas}, {format_size(effects.size)} to copy"
-    if effects.seconds is not None and throttle is not None:
-        summary += f", at least {format_duration(effects.seconds)} at {format_size(throttle)}/s"
-    lines = [f"{summary}.", "", *_broker_table(effects)]
-    if effects.warnings:
-        lines += ["", *(f"Warning: {warning}" for warning in effects.warnings)]
-    return "".join(f"{line}\n" for line in lines)
 
 
 def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
@@ -63,47 +44,6 @@ def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
         for row in rows[:MAX_ROWS]
     ]
     return "\n".join([summary, "", *table_lines(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(rows), ""])
-
-
-def _broker_table(effects: MovePreview) -> list[str]:
-    rows = [
-        (
-            str(row.broker),
-            row.rack or "-",
-            _change(row.before.replicas, row.after.replicas),
-            _change(row.before.leaders, row.after.leaders),
-            _change(format_size(row.before.size), format_size(row.after.size)),
-            format_size(row.incoming) if row.incoming else "-",
-            "?" if row.free is None else format_size(row.free),
-        )
-        for row in effects.brokers
-    ]
-    return table_lines(HEADINGS, rows)
-
-
-def _change(before: object, after: object) -> str:
-    return str(before) if before == after else f"{before} -> {after}"
-
-
-def preview_data(effects: MovePreview) -> dict[str, object]:
-    return {
-        "partitions": effects.partitions,
-        "replicas": effects.replicas,
-        "bytes": effects.size,
-        "seconds": effects.seconds,
-        "warnings": list(effects.warnings),
-        "brokers": [
-            {
-                "broker": row.broker,
-                "rack": row.rack,
-                "before": {"replicas": row.before.replicas, "leaders": row.before.leaders, "bytes": row.before.size},
-                "after": {"replicas": row.after.replicas, "leaders": row.after.leaders, "bytes": row.after.size},
-                "incoming": row.incoming,
-                "free": row.free,
-            }
-            for row in effects.brokers
-        ],
-    }
 
 
 def conflicts(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> str:

@@ -16,11 +16,11 @@ from time import perf_counter
 
 from kcli.client.model import Broker as Known
 from kcli.client.model.moves import TargetReplicas
-from kcli.commands.reassign_partitions.plan.balancing import balance, balance_leaders
-from kcli.reassignments.model import ReplicaLayout
+from kcli.commands.reassign_partitions.plan.equal_counts import balance, balance_leaders
+from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.plan.next_batch import ClusterState, Pace, RunState, decide
 from kcli.reassignments.plan.preview import preview
-from kcli.reassignments.plan.replica_placement import Moves, drain, set_replication_factor
+from kcli.reassignments.plan.replica_placement import drain, set_replication_factor
 from tests.perf.bench import Bench, Row, in_turn, processes
 from tests.perf.measures import process
 from tests.perf.trio import NODES, Trio

@@ -13,7 +13,7 @@ import pytest
 from kcli.client.model import Broker, Partition, Topic
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.commands.leader_election import plan as elections
-from kcli.commands.reassign_partitions.plan import assignment, balancing
+from kcli.commands.reassign_partitions.plan import assignment, equal_counts
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout
@@ -76,7 +76,7 @@ def executed(layout: ReplicaLayout) -> object:
         lambda layout: replica_placement.drain(layout, [3]),
         lambda layout: replica_placement.set_replication_factor(layout, ".*", 2),
         lambda layout: replica_placement.apply_rules(layout, [PlacementRule("t.*", (1, 2, 3, 8))]),
-        balancing.balance,
+        equal_counts.balance,
         previewed,
         executed,
         lambda layout: assignment.propose(described(layout), [*layout.brokers.values()], random.Random(1).randrange),

@@ -46,8 +46,8 @@ def test_a_dry_run_changes_nothing(world: World, tmp_path: Path) -> None:
     data, code = run_json("drain 3 --throttle 1kB --plan-file plan.json", world, tmp_path)
     assert (code, data["action"], data["planFile"], data["applied"]) == (0, "drain", "plan.json", None)
     preview = data["preview"]
-    assert (preview["partitions"], preview["bytes"], preview["seconds"]) == (3, 3000, 3)
-    assert [row["after"]["replicas"] for row in preview["brokers"]] == [2, 3, 0, 3]
+    assert (preview["partitions"], preview["bytes"], preview["seconds"]) == (3, 3000, 2)
+    assert [row["after"]["replicas"] for row in preview["brokers"]] == [3, 3, 0, 2]
     plan = json.loads((tmp_path / "plan.json").read_text())
     assert (plan["cluster_id"], plan["partitions"]) == ("world", data["plan"]["partitions"])
     assert [row["replicas"] for row in plan["former"]["partitions"]] == [[3, 2], [2, 3], [3, 1]]
@@ -74,7 +74,7 @@ def test_the_user_is_asked_on_a_terminal(
     monkeypatch.setattr("sys.stdin", Terminal(answer))
     out, err, code = run(["reassign", "drain", "3", "--execute", "--interval", "1"], world, tmp_path)
     assert (code, "Carry it out at localhost:9092? [y/N]" in out + err) == (0, True)
-    assert (world.topics["orders"].partitions[0].replicas == (2, 4)) is moved
+    assert (world.topics["orders"].partitions[0].replicas == (1, 2)) is moved
 
 
 def test_place_moves_partitions_according_to_rules(world: World, tmp_path: Path) -> None:
@@ -98,7 +98,22 @@ def test_apply_reports_its_result_as_data(world: World, tmp_path: Path) -> None:
     again, code = run_json("apply plan.json --interval 1", world, tmp_path)
     assert (code, again["done"], again["journal"], again["clearedThrottles"]) == (0, ORDERS, None, None)
     back, code = run_json(f"rollback {data['journal']} --interval 1", world, tmp_path)
-    assert (code, back["action"], back["elected"]) == (0, "rollback", [ORDERS[0], ORDERS[2]])
+    assert (code, back["action"], back["elected"]) == (0, "rollback", [])
+
+
+def test_a_new_preferred_leader_is_elected(world: World, tmp_path: Path) -> None:
+    (tmp_path / "rules.json").write_text(json.dumps({"rules": [{"topics": "orders", "leaders": [1]}]}))
+    data, _ = run_json("place --rules rules.json --yes --interval 1", world, tmp_path)
+    assert data["applied"]["elected"] == [ORDERS[2]]
+
+
+def test_a_snapshot_leads_to_the_same_plan_as_its_cluster(world: World, tmp_path: Path) -> None:
+    snapshot, _ = run_json("snapshot", world, tmp_path)
+    (tmp_path / "cluster.json").write_text(json.dumps(snapshot))
+    online, _ = run_json("balance", world, tmp_path)
+    world.asked.clear()
+    assert run_json("balance --snapshot cluster.json", world, tmp_path) == (online, 0)
+    assert world.asked == []
 
 
 @pytest.mark.parametrize(("name", "code"), [("SIGINT", 130), ("SIGTERM", 143), ("SIGHUP", 129)])
@@ -158,7 +173,7 @@ def test_only_the_moving_partitions_are_throttled(world: World, tmp_path: Path) 
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
     first, second = settings_at(2, world, "orders"), settings_at(5, world, "orders")
     run_json("apply plan.json --throttle 9 --batch-size 1 --interval 1", world, tmp_path)
-    assert ([*first.values()], [*second.values()]) == (["0:2,0:3", "0:4"], ["1:2,1:3", "1:4"])
+    assert ([*first.values()], [*second.values()]) == (["0:2,0:3", "0:1"], ["1:2,1:3", "1:4"])
 
 
 def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) -> None:
@@ -228,10 +243,10 @@ def test_a_rollback_of_a_plan_that_is_half_done(script: Script, tmp_path: Path) 
     assert (code, back["done"], script.world.moves) == (0, ORDERS, {})
     assert [partition.replicas for partition in script.world.topics["orders"].partitions] == [(3, 2), (2, 3), (3, 1)]
     former = run_json("history", script.world, tmp_path)[0]["entries"][-1]["former"]["partitions"]
-    assert [row["replicas"] for row in former] == [[2, 4], [2, 3], [3, 1]]
+    assert [row["replicas"] for row in former] == [[1, 2], [2, 3], [3, 1]]
 
 
-DRAINED, ORIGINAL = [(2, 4), (2, 4), (1, 4)], [(3, 2), (2, 3), (3, 1)]
+DRAINED, ORIGINAL = [(1, 2), (2, 4), (4, 1)], [(3, 2), (2, 3), (3, 1)]
 
 
 def replicas(world: World) -> list[tuple[int, ...]]:
@@ -267,7 +282,7 @@ def test_a_rollback_shows_the_moves_and_asks(
     run_json("drain 3 --yes --interval 1", world, tmp_path)
     monkeypatch.setattr("sys.stdin", Terminal(typed))
     _, err, ended = run(["reassign", "rollback", "--interval", "1"], world, tmp_path)
-    assert "orders-0   2,4   3,2  1.0 kB" in err
+    assert "orders-0   1,2   3,2  1.0 kB" in err
     assert (ended, replicas(world)) == (code, after)
 
 

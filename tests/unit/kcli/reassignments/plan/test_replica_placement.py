@@ -8,7 +8,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from kcli.client.model import Broker, TopicPartition
-from kcli.commands.reassign_partitions.plan.balancing import balance, balance_leaders
+from kcli.commands.reassign_partitions.plan.equal_counts import balance, balance_leaders
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout, Replicas
 from kcli.reassignments.plan.replica_placement import BrokerLoads, apply_rules, drain, set_replication_factor
@@ -166,14 +166,37 @@ def test_leaders_are_as_even_as_replicas_allow(layout: ReplicaLayout) -> None:
 @pytest.mark.parametrize(
     ("rows", "brokers", "leaving", "moves"),
     [
-        ("0:12 1:23", "1 2 3 4", (1,), "0:24"),  # the one in sync takes over, the new one follows
+        # Broker 2 leads a partition already, so the new replica takes over.
+        ("0:12 1:23", "1 2 3 4", (1,), "0:42"),
         ("0:21 1:23", "1 2 3", (1,), "0:23"),
-        ("0:123", "1a 2b 3c 4a 5b", (1,), "0:243"),  # the new one is in the rack that is left
+        # The new replica is in the rack that the partition loses.
+        ("0:123", "1a 2b 3c 4a 5b", (1,), "0:423"),
         ("0:1 1:1 2:1", "1 2 3", (1,), "0:2 1:3 2:2"),
     ],
 )
 def test_several_brokers_can_be_drained(rows: str, brokers: str, leaving: tuple[int, ...], moves: str) -> None:
     assert moves_text(drain(text(rows, brokers), leaving)) == moves
+
+
+def test_a_successor_takes_the_place_of_a_drained_broker() -> None:
+    assert moves_text(drain(text("0:12 1:21 2:23"), [1], successor=4)) == "0:42 1:24"
+
+
+def test_a_partition_that_the_successor_has_already_goes_to_another_broker() -> None:
+    assert moves_text(drain(text("0:21 1:31", "1 2 3"), [1], successor=2)) == "0:23 1:32"
+
+
+@given(layouts(), st.integers(1, 4), st.integers(1, 6))
+def test_a_cordoned_broker_gets_no_replica(layout: ReplicaLayout, factor: int, cordoned: int) -> None:
+    layout = layout._replace(cordoned=frozenset({cordoned} & layout.brokers.keys()))
+    plans = [balance(layout)]
+    if factor < len(layout.brokers):
+        plans.append(set_replication_factor(layout, ".*", factor))
+    if max(map(len, layout.partitions.values())) < len(layout.brokers) - 1:
+        plans.append(drain(layout, [1]))
+    for moves in plans:
+        check_moves(layout, moves)
+        assert all(cordoned in layout.partitions[key] for key, row in moves.items() if cordoned in row)
 
 
 def test_replicas_that_are_out_of_sync_are_removed_first() -> None:

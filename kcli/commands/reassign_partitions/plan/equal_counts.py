@@ -1,4 +1,4 @@
-"""`kcli reassign balance`: equal numbers of replicas and leaders on all brokers, give or take one, with few copies.
+"""`kcli reassign balance --by replicas`: equal numbers of replicas and leaders on all brokers, give or take one.
 
 *Replicas.* Each broker has a quota: the average, rounded up for those that have most replicas, and down for the others.
 A replica moves from a broker above its quota to one below it. The first has more partitions than the second, so it has
@@ -18,8 +18,8 @@ from collections import deque
 from itertools import pairwise
 
 from kcli.client.model import TopicPartition
-from kcli.reassignments.model import ReplicaLayout, Replicas
-from kcli.reassignments.plan.replica_placement import BrokerLoads, Moves
+from kcli.reassignments.model import Moves, ReplicaLayout, Replicas
+from kcli.reassignments.plan.replica_placement import BrokerLoads
 
 MAX_CANDIDATES = 64  # partitions of a broker that are compared for one move
 
@@ -107,7 +107,10 @@ class _ReplicaBalancer:
                 self._partitions[broker].append(key)
 
     def _compute_quotas(self) -> dict[int, int]:
-        counts = self._loads.replicas
+        """A cordoned broker has no quota: it neither gets nor loses replicas."""
+        counts = {
+            broker: count for broker, count in self._loads.replicas.items() if broker not in self._layout.cordoned
+        }
         average, remainder = divmod(sum(counts.values()), max(len(counts), 1))
         fullest = sorted(counts, key=lambda broker: (-counts[broker], broker))[:remainder]
         return {broker: average + (broker in fullest) for broker in counts}
@@ -122,7 +125,7 @@ class _ReplicaBalancer:
 
     def _improve(self) -> bool:
         """Move one replica to a broker below its quota; False if no move helps."""
-        excess = {broker: count - self._quotas[broker] for broker, count in self._loads.replicas.items()}
+        excess = {broker: self._loads.replicas[broker] - quota for broker, quota in self._quotas.items()}
         full = sorted((broker for broker in excess if excess[broker] > 0), key=lambda b: (-excess[b], b))
         empty = sorted((broker for broker in excess if excess[broker] < 0), key=lambda b: (excess[b], b))
         for source in full:

@@ -1,0 +1,226 @@
+"""Snapshots of a cluster (schemas/snapshot.schema.json), from which plans are made without a connection."""
+
+import json
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping
+from statistics import median_low
+from typing import Any
+
+from kcli.client.model import Broker, TopicPartition
+from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.errors import Setup
+from kcli.reassignments.model import ClusterLayout, Disk, ReplicaLayout
+from kcli.reassignments.plan.documents import MAX_INT
+from kcli_protocol.errors import ErrorCode
+
+VERSION = 1
+MAX_LONG = (1 << 63) - 1
+Row = dict[str, Any]
+
+
+def snapshot_document(cluster: ClusterLayout, min_isr: Mapping[str, int]) -> dict[str, Any]:
+    """What is unknown is null. Optional fields are left out where they have their usual value."""
+    layout = cluster.layout
+    paths = {
+        (stored.topic, stored.partition, broker): directory.path
+        for broker, directories in cluster.log_dirs.items()
+        if directories and len(directories) > 1
+        for directory in directories
+        for stored in directory.replicas
+        if not stored.future
+    }
+    broker_ids = sorted({*layout.brokers}.union(*layout.partitions.values()))
+    return {
+        "version": VERSION,
+        "clusterId": cluster.cluster_id,
+        "brokers": [_broker_row(cluster, broker) for broker in broker_ids],
+        "minInsyncReplicas": dict(min_isr),
+        "partitions": [_partition_row(cluster, key, paths) for key in sorted(layout.partitions)],
+    }
+
+
+def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
+    layout = cluster.layout
+    if broker not in layout.brokers:
+        return {"id": broker, "rack": None, "capacityBytes": None, "alive": False}
+    capacity, free = layout.disks.get(broker, (None, None))
+    directories = [
+        {
+            "path": directory.path,
+            "capacityBytes": directory.total_bytes if directory.total_bytes >= 0 else None,
+            "freeBytes": directory.usable_bytes if directory.usable_bytes >= 0 else None,
+            "cordoned": directory.is_cordoned,
+            "online": not directory.error_code,
+        }
+        for directory in cluster.log_dirs.get(broker) or ()
+    ]
+    return {
+        "id": broker,
+        "rack": layout.brokers[broker].rack,
+        "capacityBytes": capacity,
+        "freeBytes": free,
+        "cordoned": broker in layout.cordoned,
+        "directories": directories,
+    }
+
+
+def _partition_row(cluster: ClusterLayout, key: TopicPartition, paths: Mapping[tuple[str, int, int], str]) -> Row:
+    layout, replicas = cluster.layout, cluster.layout.partitions[key]
+    row: Row = {
+        "topic": key[0],
+        "partition": key[1],
+        "replicas": list(replicas),
+        "bytes": layout.sizes.get(key),
+        "writeBytesPerSecond": layout.rates.get(key),
+    }
+    if {*layout.isr.get(key, replicas)} != {*replicas}:
+        row["isr"] = list(layout.isr[key])
+    if key in cluster.leaderless:
+        row["offline"] = True
+    if any(directories := [paths.get((*key, broker)) for broker in replicas]):
+        row["directories"] = directories
+    return row
+
+
+def snapshot_text(document: Mapping[str, Any]) -> str:
+    """JSON with a line for each broker and partition, so that it can be edited and compared."""
+    encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False).encode
+
+    def field(name: str, value: Any) -> str:
+        if isinstance(value, list) and value:
+            return f'"{name}":[\n' + ",\n".join(map(encode, value)) + "\n]"
+        return f'"{name}":{encode(value)}'
+
+    return "{\n" + ",\n".join(field(name, value) for name, value in document.items()) + "\n}\n"
+
+
+def quick_check(document: Any) -> Callable[[Any], bool]:
+    """A test that is true for the valid partitions of this document, for which the schema would take seconds."""
+    rows = document.get("partitions") if isinstance(document, dict) else None
+    identities = {id(row) for row in rows if _is_valid_partition(row)} if isinstance(rows, list) else set()
+    return lambda item: id(item) in identities
+
+
+def _is_valid_partition(row: Any) -> bool:
+    return (
+        type(row) is dict
+        and type(row.get("topic")) is str
+        and row["topic"] != ""
+        and _is_count(row.get("partition"), MAX_INT)
+        and _are_broker_ids(row.get("replicas"))
+        and row["replicas"] != []
+        and (row.get("bytes") is None or _is_count(row["bytes"], MAX_LONG))
+        and ((rate := row.get("writeBytesPerSecond")) is None or (type(rate) in (int, float) and 0 <= rate <= MAX_LONG))
+        and ("isr" not in row or _are_broker_ids(row["isr"]))
+        and type(row.get("offline", False)) is bool
+        and type(paths := row.get("directories", [])) is list
+        and all(path is None or type(path) is str for path in paths)
+    )
+
+
+def _is_count(value: Any, most: int) -> bool:
+    return type(value) is int and 0 <= value <= most
+
+
+def _are_broker_ids(value: Any) -> bool:
+    return type(value) is list and all(_is_count(broker, MAX_INT) for broker in value) and len({*value}) == len(value)
+
+
+def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
+    """The cluster of a document that matches the schema. It fails if the document contradicts itself."""
+    _check_references(document, name)
+    rows = {(row["topic"], row["partition"]): row for row in document["partitions"]}
+    alive = {row["id"]: row for row in document["brokers"] if row.get("alive", True)}
+    sizes = {key: row["bytes"] for key, row in rows.items() if row.get("bytes") is not None}
+    used = Counter[int]()
+    for key, size in sizes.items():
+        for broker in rows[key]["replicas"]:
+            used[broker] += size
+    layout = ReplicaLayout(
+        {broker: Broker(broker, "", 0, row.get("rack") or None) for broker, row in alive.items()},
+        {key: tuple(row["replicas"]) for key, row in rows.items()},
+        sizes,
+        {key: tuple(row["isr"]) for key, row in rows.items() if "isr" in row},
+        {key: round(rate) for key, row in rows.items() if (rate := row.get("writeBytesPerSecond")) is not None},
+        {
+            broker: Disk(capacity, _known(row, "freeBytes", max(0, capacity - used[broker])))
+            for broker, row in alive.items()
+            if (capacity := row.get("capacityBytes"))
+        },
+        frozenset(broker for broker, row in alive.items() if row.get("cordoned")),
+    )
+    leaderless = frozenset(key for key, row in rows.items() if row.get("offline"))
+    return ClusterLayout(document.get("clusterId"), layout, leaderless, _log_dirs(alive, rows))
+
+
+def _known(row: Row, field: str, default: int) -> int:
+    return default if row.get(field) is None else int(row[field])
+
+
+def _log_dirs(
+    brokers: Mapping[int, Row], partitions: Mapping[TopicPartition, Row]
+) -> dict[int, tuple[LogDirectory, ...] | None]:
+    """A replica for which the snapshot names no directory is in the only one of its broker, or in none."""
+    paths = {broker: [entry["path"] for entry in row.get("directories", ())] for broker, row in brokers.items()}
+    only_paths = {broker: own_paths[0] for broker, own_paths in paths.items() if len(own_paths) == 1}
+    stored = defaultdict[tuple[int, str], list[StoredReplica]](list)
+    for key, row in sorted(partitions.items()) if any(paths.values()) else ():
+        replica = StoredReplica(*key, row.get("bytes") or 0, 0, False)
+        named_paths = dict(zip(row["replicas"], row.get("directories", ()), strict=False))
+        for broker in row["replicas"]:
+            if path := named_paths.get(broker) or only_paths.get(broker):
+                stored[broker, path].append(replica)
+    return {
+        broker: tuple(
+            LogDirectory(
+                entry["path"],
+                0 if entry.get("online", True) else ErrorCode.KAFKA_STORAGE_ERROR,
+                tuple(stored[broker, entry["path"]]),
+                _known(entry, "capacityBytes", -1),
+                _known(entry, "freeBytes", -1),
+                entry.get("cordoned", False),
+            )
+            for entry in row.get("directories", ())
+        )
+        or None
+        for broker, row in brokers.items()
+    }
+
+
+def _check_references(document: Mapping[str, Any], name: str) -> None:
+    def invalid(place: str, problem: str) -> Setup:
+        return Setup(f"{name} is invalid\n{place}: {problem}")
+
+    broker_places, partition_places = dict[int, int](), dict[TopicPartition, int]()
+    for index, row in enumerate(document["brokers"]):
+        if (first := broker_places.setdefault(row["id"], index)) != index:
+            raise invalid(f"brokers[{index}].id", f"broker {row['id']} is at brokers[{first}] already")
+    if not any(row.get("alive", True) for row in document["brokers"]):
+        raise invalid("brokers", "none of them is alive")
+    for index, row in enumerate(document["partitions"]):
+        topic, partition, replicas = row["topic"], row["partition"], row["replicas"]
+        if (first := partition_places.setdefault((topic, partition), index)) != index:
+            raise invalid(f"partitions[{index}]", f"{topic}-{partition} is at partitions[{first}] already")
+        if unknown := [broker for broker in replicas if broker not in broker_places]:
+            problem = f"{topic}-{partition} is on broker {unknown[0]}, which is not among the brokers"
+            raise invalid(f"partitions[{index}].replicas", problem)
+        if "isr" in row and (strangers := [broker for broker in row["isr"] if broker not in replicas]):
+            raise invalid(f"partitions[{index}].isr", f"broker {strangers[0]} has no replica of {topic}-{partition}")
+        if len(row.get("directories", replicas)) != len(replicas):
+            raise invalid(f"partitions[{index}].directories", f"{topic}-{partition} needs one for each replica")
+
+
+def with_added_brokers(layout: ReplicaLayout, count: int) -> ReplicaLayout:
+    """The layout with more brokers, which are empty. Each joins the smallest rack, and has the median capacity."""
+    brokers, disks = dict(layout.brokers), dict(layout.disks)
+    rack_sizes = Counter(broker.rack for broker in brokers.values() if broker.rack)
+    capacity = median_low(disk.capacity for disk in disks.values()) if disks else None
+    first_id = max({*brokers}.union(*layout.partitions.values()), default=-1) + 1
+    for broker in range(first_id, first_id + count):
+        rack = min(sorted(rack_sizes), key=rack_sizes.__getitem__, default=None)
+        if rack is not None:
+            rack_sizes[rack] += 1
+        brokers[broker] = Broker(broker, "", 0, rack)
+        if capacity is not None:
+            disks[broker] = Disk(capacity, capacity)
+    return layout._replace(brokers=brokers, disks=disks)

@@ -1,0 +1,240 @@
+"""What all planners share: their options, and the way from a cluster or a snapshot to a plan that is carried out."""
+
+import sys
+from collections.abc import Callable, Collection, Iterable, Mapping
+from functools import wraps
+from typing import Any, NamedTuple
+
+import click
+
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection
+from kcli.client.model import ConfigResource
+from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.command_line import options, suggestions
+from kcli.command_line.confirmation import Subject, ask
+from kcli.command_line.progress import ProgressLine
+from kcli.commands.reassign_partitions.plan import snapshots
+from kcli.commands.reassign_partitions.plan_files import write_plan
+from kcli.errors import Failure, Usage
+from kcli.files import documents
+from kcli.reassignments import batches, render, render_batches, render_preview
+from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments.layout import query_layout
+from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
+from kcli.reassignments.options import with_apply_options
+from kcli.reassignments.output import print_text
+from kcli.reassignments.plan import obstacles
+from kcli.reassignments.plan.comparison import Comparison, compare
+from kcli.reassignments.plan.preview import copy_warnings, preview
+from kcli.reassignments.rates import WINDOW_MS
+from kcli.reassignments.throttles import warn_of_throttles
+from kcli.report import Report
+from kcli.text.quantities import parse_duration_ms
+from kcli.text.units import count_of
+from kcli.topics.plan.selection import MIN_ISR
+
+MAX_ADDED_BROKERS = 1000
+
+
+def _parse_window(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
+    if text is None:
+        return None
+    mistake = Usage(f"--window {text} is not a duration", "Write it as 30s, 10m, 1h or 7d.")
+    try:
+        window_ms = parse_duration_ms(text)
+    except ValueError as error:
+        raise mistake from error
+    if not window_ms:
+        raise mistake
+    return window_ms
+
+
+window_option = click.option(
+    "--window",
+    "window_ms",
+    metavar="DURATION",
+    callback=_parse_window,
+    help="The time over which write rates are measured: 10m, 1d. Default: 1h.",
+)
+OPTIONS = (
+    click.option("--dry-run", is_flag=True, help="Only show the effects of the plan. That is the default."),
+    click.option("--plan-file", metavar="FILE", help="Write the plan, for 'kcli reassign apply FILE'."),
+    click.option("--execute", is_flag=True, help="Ask, and then carry out the plan like 'apply'."),
+    click.option("--yes", is_flag=True, help="Carry out the plan without asking."),
+    click.option("--snapshot", metavar="FILE", help="Plan from a file of 'kcli reassign snapshot', not a cluster."),
+    click.option(
+        "--add-brokers",
+        type=click.IntRange(0, MAX_ADDED_BROKERS),
+        default=0,
+        metavar="N",
+        help="Plan as if there were N more brokers, with racks and disks like the others'.",
+    ),
+    window_option,
+)
+
+
+class PlanOptions(NamedTuple):
+    """What a plan is made from, and whether it is written to a file, carried out, or only shown."""
+
+    dry_run: bool
+    plan_file: str | None
+    execute: bool
+    yes: bool
+    snapshot: str | None
+    add_brokers: int
+    window_ms: int | None
+    apply_options: ApplyOptions
+
+    @property
+    def is_carried_out(self) -> bool:
+        return self.execute or self.yes
+
+    def check(self) -> None:
+        if self.snapshot is not None and self.window_ms is not None:
+            raise Usage("--window does not go with --snapshot", "Give it to 'kcli reassign snapshot'.")
+        if not self.is_carried_out:
+            return
+        flag = "--execute" if self.execute else "--yes"
+        if self.dry_run:
+            raise Usage(f"--dry-run and {flag} contradict each other")
+        if self.snapshot is not None:
+            raise Usage(f"{flag} does not go with --snapshot", "Use --plan-file FILE, and 'kcli reassign apply FILE'.")
+        if self.add_brokers:
+            raise Usage(f"{flag} does not go with --add-brokers", "Start the new brokers, and plan again without it.")
+        if not self.yes and not sys.stdin.isatty():
+            advice = "Use --yes, or --plan-file FILE to read it first."
+            raise Usage("There is no terminal to ask for confirmation", advice)
+
+
+class Planner(NamedTuple):
+    """What a command plans.
+
+    action           its name in the JSON output
+    title            what the plan is for
+    skip_leaderless  leave out, and name, partitions that have no leader to copy from; else the run waits for them
+    explain          sentences about the goals that the plan does not reach
+    """
+
+    action: str
+    title: str
+    make_moves: Callable[[ReplicaLayout], Moves]
+    skip_leaderless: bool = False
+    explain: Callable[[Comparison], Iterable[str]] = lambda _: ()
+
+
+def planner_options(body: Callable[..., Report]) -> options.Body:
+    """Add all options of a planner. The body gets `plan_options`, and `admin`, which is None with --snapshot."""
+
+    @wraps(body)
+    def connect(connection: Connection, plan_options: PlanOptions, **values: Any) -> Report:
+        plan_options.check()
+        if plan_options.snapshot is not None:
+            return body(admin=None, plan_options=plan_options, **values)
+        with options.open_admin(connection) as admin:
+            return body(admin=admin, plan_options=plan_options, **values)
+
+    return options.together(
+        *OPTIONS,
+        with_apply_options,
+        options.connection(opened=False),
+        options.output,
+        options.gathered(plan_options=PlanOptions),
+    )(connect)
+
+
+def settled_layout(admin: Admin, window_ms: int | None) -> ClusterLayout:
+    """The layout of a cluster. It is refused while partitions move."""
+    if moves := admin.list_partition_reassignments():
+        raise Failure(
+            f"{count_of(len(moves), 'reassignment')} in progress: a plan made now would soon be outdated",
+            "To list them:",
+            command=("reassign", "--list"),
+        )
+    with ProgressLine() as progress:
+        progress.show("Measuring the sizes and write rates of all partitions")
+        return query_layout(admin, window_ms=window_ms or WINDOW_MS)
+
+
+def query_min_isr(admin: Admin, topics: Collection[str]) -> dict[str, int]:
+    resources = [ConfigResource("topic", name) for name in sorted(topics)]
+    configs = admin.describe_configs(resources, [MIN_ISR]) if topics else {}
+    return {
+        resource.name: int(setting.value)
+        for resource, settings in configs.items()
+        if isinstance(settings, tuple)
+        for setting in settings
+        if setting.name == MIN_ISR and setting.value is not None
+    }
+
+
+def read_cluster(admin: Admin | None, plan_options: PlanOptions) -> tuple[ClusterLayout, Mapping[str, int]]:
+    """The cluster or the snapshot that the options name, and min.insync.replicas of its topics."""
+    if admin is not None:
+        cluster = settled_layout(admin, plan_options.window_ms)
+        return cluster, query_min_isr(admin, {topic for topic, _ in cluster.layout.partitions})
+    return read_snapshot(str(plan_options.snapshot))
+
+
+def read_snapshot(path: str) -> tuple[ClusterLayout, Mapping[str, int]]:
+    """The cluster in a snapshot, and min.insync.replicas of its topics."""
+    # The quick check needs the parsed document, so the schema is checked afterwards.
+    document = documents.load(path, "snapshot", quick_check=lambda _: True)
+    documents.check(document, "snapshot", path, snapshots.quick_check(document))
+    return snapshots.parse_snapshot(document, path), document.get("minInsyncReplicas", {})
+
+
+def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOptions) -> Report:
+    """Make a plan, show its effects, and do what the options say."""
+    current, min_isr = read_cluster(admin, plan_options)
+    layout = snapshots.with_added_brokers(current.layout, plan_options.add_brokers)
+    moves = planner.make_moves(layout)
+    skipped = current.leaderless & moves.keys() if planner.skip_leaderless else frozenset()
+    failures = render_batches.skipped(sorted(skipped))
+    moves = {key: replicas for key, replicas in moves.items() if key not in skipped}
+
+    throttle = plan_options.apply_options.throttle if plan_options.apply_options.throttle > 0 else None
+    effects = preview(layout, moves, throttle=throttle, min_isr=min_isr, disks=layout.disks)
+    effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves)))
+    comparison = compare(layout, moves)
+    notes = [*obstacles.added_brokers(current.layout, layout), *planner.explain(comparison)]
+    print_text(render_preview.preview_text(planner.title, effects, comparison, notes, throttle))
+
+    targets = tuple(TargetReplicas(*key, replicas, (ANY,) * len(replicas)) for key, replicas in moves.items())
+    plan = ReassignmentPlan(targets, current.cluster_id, {key: layout.partitions[key] for key in moves})
+    # Plans from snapshots are compared with one another, so an empty one is a result, too.
+    plan_file = plan_options.plan_file if moves or admin is None else None
+    if plan_file is not None:
+        write_plan(plan_file, plan)
+        print_text(f"\nThe plan is in {plan_file}.\n")
+    data = {
+        "action": planner.action,
+        "clusterId": plan.cluster_id,
+        "plan": render.document(plan.targets),
+        "planFile": plan_file,
+        "preview": render_preview.preview_data(effects, comparison, notes),
+        "applied": None,
+    }
+    if admin is None or not _is_confirmed(admin, moves, plan_options):
+        if admin is not None:
+            warn_of_throttles(admin)
+        return Report(_next_step(plan_options) if moves else "", data, failures)
+    resume = () if plan_options.plan_file is None else ("apply", plan_options.plan_file)
+    report = batches.carry_out(admin, plan, plan_options.apply_options, Task(resume))
+    return report._replace(data={**data, "applied": report.data}, failures=(*report.failures, *failures))
+
+
+def _is_confirmed(admin: Admin, moves: Moves, plan_options: PlanOptions) -> bool:
+    if not (plan_options.is_carried_out and moves):
+        return False
+    return plan_options.yes or ask("\nCarry it out?", subject=Subject(admin, {topic for topic, _ in moves}))
+
+
+def _next_step(plan_options: PlanOptions) -> str:
+    """How a plan that was only shown can be carried out."""
+    if plan_options.plan_file is None:
+        is_real = plan_options.snapshot is None and not plan_options.add_brokers
+        return f"\n{render_preview.DRY_RUN if is_real else render_preview.WHAT_IF}\n"
+    if plan_options.snapshot is not None:
+        return "Carry it out on its cluster with 'kcli reassign apply'.\n"
+    return f"Carry it out with: {suggestions.suggest_command('reassign', 'apply', plan_options.plan_file)}\n"

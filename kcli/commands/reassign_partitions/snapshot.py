@@ -1,0 +1,27 @@
+"""kcli reassign snapshot: write what the planners need to know of a cluster."""
+
+import click
+
+from kcli.client.admin import Admin
+from kcli.command_line import options
+from kcli.commands.reassign_partitions.plan.snapshots import snapshot_document, snapshot_text
+from kcli.commands.reassign_partitions.planning import query_min_isr, settled_layout, window_option
+from kcli.reassignments.plan.obstacles import unknown_weights
+from kcli.report import Report
+
+EXAMPLES = """
+    kcli reassign snapshot > cluster.json
+    kcli reassign snapshot --window 1d > cluster.json
+    kcli reassign balance --snapshot cluster.json --add-brokers 3
+"""
+
+
+@click.command(cls=options.Tool, examples=EXAMPLES)
+@window_option
+@options.connection
+@options.output
+def snapshot(admin: Admin, window_ms: int | None) -> Report:
+    """Print the brokers and partitions with their sizes and write rates as JSON, to make plans without the cluster."""
+    cluster = settled_layout(admin, window_ms)
+    document = snapshot_document(cluster, query_min_isr(admin, {topic for topic, _ in cluster.layout.partitions}))
+    return Report(snapshot_text(document), document, advice="\n".join(unknown_weights(cluster.layout)) or None)

@@ -1,0 +1,76 @@
+"""What each broker carries before and after a plan, and how well the cluster is balanced."""
+
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.reassignments.model import Moves, ReplicaLayout
+from kcli.reassignments.plan.balancing.skew import Skew, measure_skew
+
+
+class Weight(NamedTuple):
+    """What a broker carries. A sum is None if it is unknown for all its partitions.
+
+    traffic         the bytes per second that are written to its replicas
+    leader_traffic  the part of that for which it is the preferred leader
+    """
+
+    replicas: int
+    leaders: int
+    size: int | None
+    traffic: int | None
+    leader_traffic: int | None
+
+
+class Balance(NamedTuple):
+    """A layout with the weight of each live broker. Its skew is None if no broker may get replicas."""
+
+    layout: ReplicaLayout
+    weights: Mapping[int, Weight]
+    skew: Skew | None
+
+
+class Comparison(NamedTuple):
+    before: Balance
+    after: Balance
+
+
+def compare(layout: ReplicaLayout, moves: Moves) -> Comparison:
+    """A broker that the plan empties has no share in the balance afterwards."""
+    before = Balance(layout, _weights(layout), _skew(layout))
+    if not moves:
+        return Comparison(before, before)
+    new_layout = layout.after(moves)
+    weights = _weights(new_layout)
+    emptied = {broker for broker, weight in weights.items() if not weight.replicas and before.weights[broker].replicas}
+    skew = _skew(new_layout._replace(cordoned=layout.cordoned | emptied))
+    return Comparison(before, Balance(new_layout, weights, skew))
+
+
+def _skew(layout: ReplicaLayout) -> Skew | None:
+    return measure_skew(layout) if layout.brokers.keys() - layout.cordoned else None
+
+
+def _weights(layout: ReplicaLayout) -> dict[int, Weight]:
+    held = {broker: list[TopicPartition]() for broker in layout.brokers}
+    for key, replicas in layout.partitions.items():
+        for broker in replicas:
+            if broker in held:
+                held[broker].append(key)
+    weights = {}
+    for broker, keys in held.items():
+        led = [key for key in keys if layout.partitions[key][0] == broker]
+        sums = _sum(layout.sizes, keys), _sum(layout.rates, keys), _sum(layout.rates, led)
+        weights[broker] = Weight(len(keys), len(led), *sums)
+    return weights
+
+
+def _sum(amounts: Mapping[TopicPartition, int], keys: list[TopicPartition]) -> int | None:
+    known = [amount for amount in map(amounts.get, keys) if amount is not None]
+    return sum(known) if known or not keys else None
+
+
+def total_weight(weights: Iterable[Weight]) -> Weight:
+    """What one or more brokers carry together."""
+    replicas, leaders, *amounts = zip(*weights, strict=True)
+    return Weight(sum(replicas), sum(leaders), *(None if None in column else sum(column) for column in amounts))

@@ -1,0 +1,196 @@
+"""The preview of a plan: what it costs, and a picture of each broker before and after it."""
+
+import textwrap
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.reassignments.model import BrokerLoad, MovePreview
+from kcli.reassignments.plan.comparison import Balance, Comparison, Weight, total_weight
+from kcli.report import printable
+from kcli.text.tables import table_lines
+from kcli.text.units import count_of, format_duration, format_size
+
+COLUMNS = 80
+NO_BREAK = "\N{NO-BREAK SPACE}"
+MAX_BAR_WIDTH = 12
+MAX_LABEL_WIDTH = 16
+# A larger cluster is summed up by rack, and only the brokers that change most are shown.
+MAX_BROKERS, MOST_CHANGED = 20, 5
+DRY_RUN = (
+    "Nothing has been changed: this was a dry run. --execute carries out the plan;\n"
+    "--plan-file FILE writes it for 'reassign apply'."
+)
+WHAT_IF = "Nothing has been changed. --plan-file FILE writes the plan for 'reassign apply'."
+MEASURES = {
+    "disk": "fullest disk, over its share",
+    "traffic": "busiest broker, over its share",
+    "leaderTraffic": "busiest leader, over its share",
+    "partitionsInTooFewRacks": "partitions in too few racks",
+}
+
+
+class _Group(NamedTuple):
+    """The brokers of two lines of the picture, with a label for each line."""
+
+    labels: tuple[str, str]
+    brokers: Sequence[int]
+
+
+def preview_text(
+    title: str, effects: MovePreview, comparison: Comparison, notes: Sequence[str], throttle: int | None
+) -> str:
+    """The preview of a plan, whose purpose the title names."""
+    sections = [[f"{title}: Nothing has to move."]]
+    if effects.partitions:
+        sections = [_costs(title, effects, throttle), _picture(comparison), _measure_table(comparison)]
+    sections.append([line for note in (*_busiest_receiver(effects), *notes) for line in _wrapped(note)])
+    sections.append([line for warning in effects.warnings for line in _wrapped(f"Warning: {warning}")])
+    return "\n".join("".join(f"{line}\n" for line in lines) for lines in sections if lines)
+
+
+def _wrapped(sentence: str) -> list[str]:
+    return textwrap.wrap(sentence, COLUMNS, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
+
+
+def _costs(title: str, effects: MovePreview, throttle: int | None) -> list[str]:
+    """One sentence, whose lines break only between its parts."""
+    partitions, replicas = count_of(effects.partitions, "partition"), count_of(effects.replicas, "new replica")
+    parts = [f"{partitions} to change", replicas, f"{format_size(effects.size)} to copy"]
+    if effects.seconds is not None and throttle is not None:
+        parts.append(f"at least {format_duration(effects.seconds)} at {format_size(throttle)}/s")
+    sentence = f"{title}: {', '.join(part.replace(' ', NO_BREAK) for part in parts)}."
+    return [line.replace(NO_BREAK, " ") for line in _wrapped(sentence)]
+
+
+def _busiest_receiver(effects: MovePreview) -> list[str]:
+    if not effects.size or not effects.brokers:
+        return []
+    row = max(effects.brokers, key=lambda row: row.incoming)
+    free = "" if row.free is None else f", and has {format_size(max(0, row.free))} free afterwards"
+    return [f"Broker {row.broker} receives the most, {format_size(row.incoming)}{free}."]
+
+
+def _picture(comparison: Comparison) -> list[str]:
+    """The table with the widest bars that fit. In a balanced cluster, the bars of a column are equally long."""
+    layout, groups = comparison.before.layout, _groups(comparison)
+    has_capacities = all(broker in layout.disks and layout.disks[broker].capacity for broker in layout.brokers)
+    rows, levels = list[tuple[str, str, Weight]](), list[tuple[float, float, float]]()
+    for labels, brokers in groups:
+        capacity = sum(layout.disks[broker].capacity if has_capacities else 1 for broker in brokers)
+        for label, moment, balance in zip(labels, comparison._fields, comparison, strict=True):
+            weight = total_weight(balance.weights[broker] for broker in brokers)
+            rows.append((_shortened(label), moment, weight))
+            count = len(brokers)
+            levels.append(((weight.size or 0) / capacity, (weight.traffic or 0) / count, weight.leaders / count))
+    peaks = [max(column) for column in zip(*levels, strict=True)]
+    figures = [(_amount(weight.size), _amount(weight.traffic, "/s"), str(weight.leaders)) for _, _, weight in rows]
+    for width in range(MAX_BAR_WIDTH, 0, -1):
+        cells = [
+            (label, moment, *map(_bar_cell, own_levels, peaks, own_figures, [width] * 3), str(weight.replicas))
+            for (label, moment, weight), own_levels, own_figures in zip(rows, levels, figures, strict=True)
+        ]
+        lines = table_lines(("BROKER", "", "DISK", "TRAFFIC", "LEADERS", "REPLICAS"), cells)
+        if max(map(len, lines)) <= COLUMNS:
+            break
+    return lines
+
+
+def _bar_cell(level: float, peak: float, figure: str, width: int) -> str:
+    """A column in which every broker has nothing, or nothing is known, needs no bars."""
+    return f"{'#' * round(width * level / peak):.<{width}} {figure}" if peak else figure
+
+
+def _amount(count: int | None, unit: str = "") -> str:
+    return "?" if count is None else format_size(count).replace("bytes", "B") + unit
+
+
+def _shortened(label: str) -> str:
+    """The ends of the names of racks differ more often than their beginnings."""
+    text = printable(label)
+    return text if len(text) <= MAX_LABEL_WIDTH else f"...{text[3 - MAX_LABEL_WIDTH :]}"
+
+
+def _groups(comparison: Comparison) -> list[_Group]:
+    layout = comparison.before.layout
+
+    def alone(broker: int) -> _Group:
+        rack = layout.brokers[broker].rack
+        name = f"{broker} cordoned" if broker in layout.cordoned else str(broker)
+        return _Group((name, f"rack {rack}" if rack else ""), [broker])
+
+    brokers = sorted(layout.brokers)
+    if len(brokers) <= MAX_BROKERS:
+        return [*map(alone, brokers)]
+    racks = defaultdict[str, list[int]](list)
+    for broker in brokers:
+        rack = layout.brokers[broker].rack
+        racks[f"rack {rack}" if rack else "no rack"].append(broker)
+    by_name: Mapping[str, list[int]] = racks if len(racks) <= MAX_BROKERS else {count_of(len(racks), "rack"): brokers}
+
+    def change(broker: int) -> tuple[int, int, int]:
+        before, after = comparison.before.weights[broker], comparison.after.weights[broker]
+        size_change = abs((after.size or 0) - (before.size or 0))
+        return size_change, abs(after.replicas - before.replicas), abs(after.leaders - before.leaders)
+
+    most_changed = sorted(filter(lambda broker: any(change(broker)), brokers), key=change, reverse=True)[:MOST_CHANGED]
+    sums = [_Group((name, count_of(len(members), "broker")), members) for name, members in sorted(by_name.items())]
+    return [*sums, *map(alone, sorted(most_changed))]
+
+
+def _measures(balance: Balance) -> dict[str, float | None]:
+    """The measures of MEASURES; None where nothing is known to calculate one from."""
+    layout, skew = balance.layout, balance.skew
+    if skew is None:
+        return dict.fromkeys(MEASURES)
+    return {
+        "disk": round(skew.replicas.disk, 3) if layout.sizes else None,
+        "traffic": round(skew.replicas.traffic, 3) if layout.rates else None,
+        "leaderTraffic": round(skew.leaders.traffic, 3) if layout.rates else None,
+        "partitionsInTooFewRacks": len(skew.in_too_few_racks),
+    }
+
+
+def _measure_table(comparison: Comparison) -> list[str]:
+    """The measures that are not perfect both before and after the plan."""
+    before, after = map(_measures, comparison)
+    rows = []
+    for name, label in MEASURES.items():
+        decimals, perfect = (0, "0") if name == "partitionsInTooFewRacks" else (2, "1.00")
+        cells = [f"{measures[name]:.{decimals}f}" for measures in (before, after) if measures[name] is not None]
+        if {*cells} - {perfect}:
+            rows.append((label, *cells))
+    return table_lines(("", "BEFORE", "AFTER"), rows, right=(1, 2)) if rows else []
+
+
+def preview_data(effects: MovePreview, comparison: Comparison, notes: Sequence[str]) -> dict[str, object]:
+    return {
+        "partitions": effects.partitions,
+        "replicas": effects.replicas,
+        "bytes": effects.size,
+        "seconds": effects.seconds,
+        "warnings": list(effects.warnings),
+        "brokers": [
+            {
+                "broker": row.broker,
+                "rack": row.rack,
+                "before": _load_data(row.before, comparison.before.weights[row.broker]),
+                "after": _load_data(row.after, comparison.after.weights[row.broker]),
+                "incoming": row.incoming,
+                "free": row.free,
+            }
+            for row in effects.brokers
+        ],
+        "skew": {"before": _measures(comparison.before), "after": _measures(comparison.after)},
+        "notes": list(notes),
+    }
+
+
+def _load_data(load: BrokerLoad, weight: Weight) -> dict[str, object]:
+    return {
+        "replicas": load.replicas,
+        "leaders": load.leaders,
+        "bytes": load.size,
+        "writeBytesPerSecond": weight.traffic,
+        "leaderWriteBytesPerSecond": weight.leader_traffic,
+    }

@@ -1,0 +1,99 @@
+"""Snapshots: what is written is read again, mistakes are named, and brokers can be added."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from kcli.client.model import Broker
+from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.commands.reassign_partitions.plan import snapshots
+from kcli.commands.reassign_partitions.planning import read_snapshot
+from kcli.errors import Setup
+from kcli.files import documents
+from kcli.reassignments.model import ClusterLayout, Disk, ReplicaLayout
+
+ORDERS, LOST = ("orders", 0), ("lost", 0)
+STORED = (StoredReplica(*ORDERS, 500, 0, False),)
+CLUSTER = ClusterLayout(
+    "cluster-1",
+    ReplicaLayout(
+        {1: Broker(1, "", 0, "a"), 2: Broker(2, "", 0), 3: Broker(3, "", 0, "b")},
+        {LOST: (9,), ORDERS: (2, 1)},
+        sizes={ORDERS: 500},
+        isr={LOST: (), ORDERS: (2,)},
+        rates={ORDERS: 20},
+        disks={1: Disk(2000, 900)},
+        cordoned=frozenset({2}),
+    ),
+    frozenset({LOST}),
+    {
+        1: (LogDirectory("/a", 0, (), 1000, 800), LogDirectory("/b", 0, STORED, 1000, 100), LogDirectory("/c", 56, ())),
+        2: (LogDirectory("/a", 0, STORED, is_cordoned=True),),
+        3: None,
+    },
+)
+ROW = {"topic": "t", "partition": 0, "replicas": [1], "bytes": 300, "writeBytesPerSecond": 1.6}
+
+
+@pytest.fixture(autouse=True)
+def in_an_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def read(text):
+    Path("s.json").write_text(text)
+    return read_snapshot("s.json")[0]
+
+
+def snapshot(*partitions, brokers=({"id": 1, "capacityBytes": 1000},), version=1):
+    return json.dumps({"version": version, "brokers": brokers, "partitions": partitions})
+
+
+def test_a_snapshot_is_read_as_it_was_written():
+    document = snapshots.snapshot_document(CLUSTER, {"orders": 2})
+    documents.check(document, "snapshot", "s.json")
+    assert read(snapshots.snapshot_text(document)) == CLUSTER
+
+
+def test_without_free_bytes_a_disk_holds_only_its_replicas():
+    layout = read(snapshot(ROW)).layout
+    assert (layout.disks, layout.rates) == ({1: Disk(1000, 700)}, {("t", 0): 2})
+
+
+@pytest.mark.parametrize(
+    ("text", "complaint"),
+    [
+        (snapshot(ROW, version=2), "version: 1 was expected"),
+        (snapshot(ROW, ROW), "partitions[1]: t-0 is at partitions[0] already"),
+        (
+            snapshot(ROW | {"replicas": [7]}),
+            "partitions[0].replicas: t-0 is on broker 7, which is not among the brokers",
+        ),
+        (snapshot(ROW | {"replicas": [1, 1]}), "partitions[0].replicas: [1, 1] has non-unique elements"),
+        (snapshot(ROW | {"replicas": []}), "partitions[0].replicas: [] should be non-empty"),
+        (snapshot(ROW | {"bytes": -1}), "partitions[0].bytes: -1 is less than the minimum of 0"),
+        (snapshot(ROW | {"bytes": "1GB"}), "partitions[0].bytes: '1GB' is not of type 'integer', 'null'"),
+        (snapshot(ROW | {"isr": [2]}), "partitions[0].isr: broker 2 has no replica of t-0"),
+        (snapshot(ROW | {"directories": []}), "partitions[0].directories: t-0 needs one for each replica"),
+        (snapshot(ROW | {"replicas": [ROW]}), f"partitions[0].replicas[0]: {ROW} is not of type 'integer'"),
+        (snapshot(brokers=[ROW]), "brokers[0]: 'id' is a required property"),
+        (snapshot(brokers=[{"id": 1}, {"id": 1}]), "brokers[1].id: broker 1 is at brokers[0] already"),
+        (snapshot(brokers=[{"id": 1, "alive": False}]), "brokers: none of them is alive"),
+    ],
+)
+def test_a_mistake_is_named_with_its_place(text, complaint):
+    with pytest.raises(Setup) as refusal:
+        read(text)
+    assert refusal.value.message == f"s.json is invalid\n{complaint}"
+
+
+def test_added_brokers_fill_the_smallest_racks_and_have_the_median_capacity():
+    brokers = {broker: Broker(broker, "", 0, rack) for broker, rack in enumerate("aab")}
+    disks = {0: Disk(100, 1), 1: Disk(200, 1), 2: Disk(900, 1)}
+    grown = snapshots.with_added_brokers(ReplicaLayout(brokers, {LOST: (5,)}, disks=disks), 3)
+    assert [(broker, grown.brokers[broker].rack, grown.disks[broker]) for broker in sorted(grown.brokers)[3:]] == [
+        (6, "b", Disk(200, 200)),
+        (7, "a", Disk(200, 200)),
+        (8, "b", Disk(200, 200)),
+    ]

@@ -1,0 +1,57 @@
+"""The picture of a plan, for clusters that are too large for a golden text."""
+
+import pytest
+
+from kcli.client.model import Broker
+from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.plan.comparison import compare
+from kcli.reassignments.plan.preview import preview
+from kcli.reassignments.render_preview import preview_text
+
+
+def lines(racks, size=10**9, rate=10**6):
+    """Each broker has a partition; that of the first one moves to the last."""
+    brokers = {broker: Broker(broker, "", 0, rack) for broker, rack in enumerate(racks)}
+    partitions = {("t", broker): (broker,) for broker in brokers}
+    layout = ReplicaLayout(
+        brokers, partitions, dict.fromkeys(partitions, size), rates=dict.fromkeys(partitions, rate) if rate else {}
+    )
+    moves = {("t", 0): (len(racks) - 1,)}
+    return preview_text("Plan", preview(layout, moves), compare(layout, moves), [], None).splitlines()
+
+
+def test_more_than_20_brokers_are_summed_up_by_rack():
+    assert lines("ab" * 11)[2:11] == [
+        "BROKER              DISK              TRAFFIC             LEADERS      REPLICAS",
+        "rack a      before  ####.... 11.0 GB  ####.... 11.0 MB/s  ####.... 11  11",
+        "11 brokers  after   ####.... 10.0 GB  ####.... 10.0 MB/s  ####.... 10  10",
+        "rack b      before  ####.... 11.0 GB  ####.... 11.0 MB/s  ####.... 11  11",
+        "11 brokers  after   ####.... 12.0 GB  ####.... 12.0 MB/s  ####.... 12  12",
+        "0           before  ####.... 1.0 GB   ####.... 1.0 MB/s   ####.... 1   1",
+        "rack a      after   ........ 0 B      ........ 0 B/s      ........ 0   0",
+        "21          before  ####.... 1.0 GB   ####.... 1.0 MB/s   ####.... 1   1",
+        "rack b      after   ######## 2.0 GB   ######## 2.0 MB/s   ######## 2   2",
+    ]
+
+
+@pytest.mark.parametrize(
+    "racks", [["eu-central-1-the-longest-name-of-a-rack"] * 3, [None] * 30, [*map(str, range(99))]]
+)
+def test_the_picture_fits_a_terminal(racks):
+    text = lines(racks, size=333 * 10**12, rate=333 * 10**6)
+    assert max(map(len, text)) <= 80
+    assert len(text) <= 24
+
+
+def test_unknown_traffic_is_not_shown_as_zero():
+    assert lines([None, None], rate=None)[3].split() == [
+        "0",
+        "before",
+        "######......",
+        "1.0",
+        "GB",
+        "?",
+        "######......",
+        "1",
+        "1",
+    ]
