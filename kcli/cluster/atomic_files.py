@@ -28,6 +28,6 @@ def writing(path: str) -> Iterator[None]:
 
 
 def write_atomically(path: str, text: str, *, secret: bool = False, encoding: str = "utf-8") -> None:
-    """`replace_file`, which raises Failure in place of an OSError."""
+    """Replace a file. Surrogate escapes in `text` are written as the bytes that they were read from. Raises Failure."""
     with writing(path):
-        replace_file(path, text, encoding, secret=secret)
+        replace_file(path, text, encoding, errors="surrogateescape", secret=secret)

@@ -25,27 +25,27 @@ def lock_folder(folder: str) -> Iterator[None]:
         os.close(handle)
 
 
-def replace_file(path: str, text: str, encoding: str = "utf-8", *, secret: bool = False) -> None:
+def replace_file(
+    path: str, text: str, encoding: str = "utf-8", *, errors: str = "strict", secret: bool = False
+) -> None:
     """Replace a file atomically, following symbolic links. After an OSError the file is as it was.
 
-    If other processes may write the same file, the caller must hold `lock_folder`. Surrogate escapes in `text` are
-    written as the bytes that they were read from.
+    If other processes may write the same file, the caller must hold `lock_folder`.
 
+    errors  as for `str.encode`
     secret  only the owner may read the file; else it keeps its permissions
     """
-    path = os.path.realpath(path)
+    path, content = os.path.realpath(path), text.encode(encoding, errors)
     mode = OWNER_ONLY if secret else _permissions(path)
 
     def create(name: str, flags: int) -> int:
         return os.open(name, flags, 0o666 if mode is None else mode)
 
     try:
-        with open(
-            path + TEMPORARY, "w", encoding=encoding, errors="surrogateescape", newline="", opener=create
-        ) as file:
+        with open(path + TEMPORARY, "wb", opener=create) as file:
             if mode is not None:
                 os.fchmod(file.fileno(), mode)
-            file.write(text)
+            file.write(content)
             file.flush()
             # Else a crash of the system may leave an empty file of this name.
             os.fsync(file.fileno())

@@ -24,5 +24,5 @@ def test_a_secret_is_for_the_owner_even_after_an_interrupted_write(tmp_path: Pat
 
 def test_line_ends_and_undecodable_bytes_are_written_as_they_were_read(tmp_path: Path) -> None:
     content = b"name=caf\xe9\r\n"
-    replace_file(str(tmp_path / "file"), content.decode(errors="surrogateescape"))
+    replace_file(str(tmp_path / "file"), content.decode(errors="surrogateescape"), errors="surrogateescape")
     assert (tmp_path / "file").read_bytes() == content
