@@ -100,7 +100,7 @@ def find_process(pid: int) -> Process | None:
 
 
 def process_status(process: Process) -> ProcessStatus | None:
-    """None: the process has ended."""
+    """The status of a process, or None if it has ended."""
     info = _process_info(process.pid)
     if info is None or info.started != process.started:
         return None

@@ -45,7 +45,9 @@ class Difference(NamedTuple):
 
 
 class Comparison(NamedTuple):
-    """start       the first offset that both may have
+    """How far two replicas agree.
+
+    start       the first offset that both may have
     same_until  the offset after the last one at which they are equal
     ends        the offset after the last one of each
     """

@@ -122,24 +122,24 @@ class Admin(Protocol):
         """The reassignments in progress, by topic and partition."""
 
     def elect_leaders(
-        self, kind: str, partitions: Collection[tuple[str, int]] | None
-    ) -> Mapping[tuple[str, int], Refused | None]:
+        self, kind: str, partitions: Collection[TopicPartition] | None
+    ) -> Mapping[TopicPartition, Refused | None]:
         """Elect PREFERRED or UNCLEAN leaders for these partitions, or for all if `partitions` is None.
 
         With None, partitions that need no election are not in the result.
         """
 
     def alter_partition_reassignments(
-        self, targets: Mapping[tuple[str, int], Sequence[int] | None], *, allow_factor_change: bool = True
-    ) -> Mapping[tuple[str, int], Refused | None]:
+        self, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
+    ) -> Mapping[TopicPartition, Refused | None]:
         """Move partitions, each to its list of replicas. None in its place cancels the reassignment in progress."""
 
     def describe_log_dirs(self, broker: int) -> tuple[LogDirectory, ...]:
         """The log directories of one broker with their contents, from that broker. Raises Unreachable."""
 
     def alter_replica_log_dirs(
-        self, broker: int, moves: Mapping[tuple[str, int], str]
-    ) -> Mapping[tuple[str, int], Refused | None]:
+        self, broker: int, moves: Mapping[TopicPartition, str]
+    ) -> Mapping[TopicPartition, Refused | None]:
         """Move a broker's replicas to the directories with these paths; for future replicas, choose the directory."""
 
     def describe_quorum(self) -> Quorum:

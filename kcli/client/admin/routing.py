@@ -21,7 +21,7 @@ from kcli.client.admin.retries import (
     RetryTimes,
     chunks,
 )
-from kcli.client.model import Cluster
+from kcli.client.model import Cluster, TopicPartition
 from kcli.errors import Refused, Unreachable
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequestTopic
@@ -140,8 +140,8 @@ class Routing(RetryingRequests):
         return response
 
     def at_leaders(
-        self, partitions: Collection[tuple[str, int]], send: RequestKeys[tuple[str, int], Answer]
-    ) -> dict[tuple[str, int], Answer | Refused]:
+        self, partitions: Collection[TopicPartition], send: RequestKeys[TopicPartition, Answer]
+    ) -> dict[TopicPartition, Answer | Refused]:
         """Send requests to the leader of each partition."""
         return self.request_each(
             partitions, self.leaders, send, LEADER_ERRORS, lambda here: chunks(here, MAX_PARTITIONS)
@@ -246,12 +246,12 @@ class Routing(RetryingRequests):
         # A controller that has left is still reported for a while.
         return cluster.controller if cluster.controller in self._broker_addresses else None
 
-    def leaders(self, partitions: Iterable[tuple[str, int]]) -> dict[tuple[str, int], int | Refused]:
+    def leaders(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int | Refused]:
         """The leader of each partition. Partitions whose replicas are all offline are not retried."""
         requested = list(partitions)
-        leaders: dict[tuple[str, int], int | Refused] = {}
+        leaders: dict[TopicPartition, int | Refused] = {}
         topic_errors: dict[str, Refused] = {}
-        unrecoverable = set[tuple[str, int]]()
+        unrecoverable = set[TopicPartition]()
         for names in chunks(sorted({topic for topic, _ in requested}), MAX_NAMES):
             metadata = self.metadata([MetadataRequestTopic(name=name) for name in names])
             topic_errors |= {row.name or "": Refused(row.error_code) for row in metadata.topics if row.error_code}
@@ -298,7 +298,7 @@ class Routing(RetryingRequests):
         return row.node_id
 
 
-def partitions_by_topic(partitions: Iterable[tuple[str, int]]) -> dict[str, list[int]]:
+def partitions_by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
     """The partition indexes of each topic, as requests need them."""
     rows: dict[str, list[int]] = {}
     for topic, index in partitions:

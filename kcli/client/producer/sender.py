@@ -8,6 +8,7 @@ import os
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline import decoding
 from kcli.client.pipeline.api_versions import PRODUCE, TOPIC_IDS
 from kcli.client.pipeline.broker_connection import BrokerConnection
@@ -64,7 +65,7 @@ class Sender:
     ) -> None:
         self._network, self._settings = network, settings
         self._failed, self._delivered = failed, delivered
-        self._queues: dict[tuple[str, int], PartitionQueue] = {}
+        self._queues: dict[TopicPartition, PartitionQueue] = {}
         self._active: dict[PartitionQueue, None] = {}  # queues that are not empty, in the order in which they last sent
         self._buffer_use = BufferUse()
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}

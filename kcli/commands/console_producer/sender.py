@@ -27,7 +27,8 @@ EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
 
 
 class LineSender:
-    """
+    """Sends the lines of standard input as records.
+
     skips_invalid   whether invalid lines are left out
     prints_offsets  whether standard error gets a line for each record that a broker has confirmed
     reports_json    whether --output json was given, which is the format of the report

@@ -39,7 +39,7 @@ class Frame(NamedTuple):
 
 
 def frame_of(data: bytes, headers: Headers, part: str) -> Frame | None:
-    """None: the data names no schema. part: KEY or VALUE"""
+    """The frame of a key or value, as `part` says; None if the data names no schema."""
     for name, content in reversed(headers):
         if name == HEADERS[part] and content and (named := _header_frame(content, data)):
             return named
@@ -47,7 +47,7 @@ def frame_of(data: bytes, headers: Headers, part: str) -> Frame | None:
 
 
 def prefix_frame(data: bytes) -> Frame | None:
-    """None: the data does not begin with the id of a schema."""
+    """The frame of data that begins with the id of a schema, else None."""
     if data[:1] != ID_MAGIC or len(data) < ID_PREFIX_BYTES:
         return None
     schema_id = int.from_bytes(data[1:ID_PREFIX_BYTES], signed=True)
