@@ -60,7 +60,8 @@ class _Argparse4jCommand(jopt_simple.KafkaCommand):
             return Usage(f"argument {_spelled(option)} is required")
         value = given.values(jopt_simple.long_name(option))[-1]
         if isinstance(option.type, click.Choice):
-            if jopt_simple.long_name(option) == "output":  # kcli's own
+            # This option is kcli's own, so argparse4j has no message for it.
+            if jopt_simple.long_name(option) == "output":
                 return super()._invalid_value(error, given)
             choices = ",".join(map(str, option.type.choices))
             return Usage(f"argument {_spelled(option)}: invalid choice: '{value}' (choose from {{{choices}}})")
@@ -148,7 +149,8 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         try:
             return super().invoke(ctx)
         except click.UsageError as error:
-            if error.ctx is ctx and not isinstance(error, click.BadParameter):  # options without a sub-command
+            # The line has options, but no sub-command.
+            if error.ctx is ctx and not isinstance(error, click.BadParameter):
                 raise Usage("too few arguments", f"Try '{ctx.command_path} --help'.") from error
             raise
 
@@ -175,18 +177,19 @@ def connection(body: Body | None = None, /, *, optional: bool = False, old_confi
     """
 
     def decorate(body: Body) -> Body:
-        def with_admin(**given: Any) -> Any:
-            config = given.pop("old_config", None)
-            if config is not None and given["command_config"] is not None:
+        def with_admin(**arguments: Any) -> Any:
+            config = arguments.pop("old_config", None)
+            typed = _ConnectionOptions._make(arguments.pop(name) for name in _ConnectionOptions._fields)
+            if config is not None and typed.command_config is not None:
                 raise Usage(f"--{old_config} and --command-config cannot be specified together.")
             if config is not None:
                 options.print_notice(options.deprecation_notice(str(old_config), "command-config"))
-            typed = _Typed.of(given, config)
-            given["controllers"] = typed.controllers is not None
+            typed = typed.with_options_of_group(config)
+            controllers = typed.bootstrap_controller is not None
             if optional and typed.address is None:
-                return body(admin=None, **given)
+                return body(admin=None, controllers=controllers, **arguments)
             with options.open_admin(typed.connection()) as admin:
-                return body(admin=admin, **given)
+                return body(admin=admin, controllers=controllers, **arguments)
 
         functools.update_wrapper(with_admin, body)
         declared = _connection(with_admin)
@@ -216,38 +219,40 @@ def command_config() -> str | None:
     return outer.get("command_config") if path is None else path
 
 
-class _Typed(NamedTuple):
-    """The options of the connection as they were typed, before or after the sub-command."""
+class _ConnectionOptions(NamedTuple):
+    """The options of the connection as they were typed."""
 
-    servers: str | None
-    controllers: str | None
-    config: str | None
-    properties: tuple[str, ...]
+    bootstrap_server: str | None
+    bootstrap_controller: str | None
+    command_config: str | None
+    command_property: tuple[str, ...]
 
     @property
     def address(self) -> str | None:
-        """An empty one, from a variable that is not set, is kept: it must not select another cluster."""
-        return self.controllers if self.servers is None else self.servers
+        """The address that was typed. An empty one, from an unset variable, must not select another cluster."""
+        return self.bootstrap_controller if self.bootstrap_server is None else self.bootstrap_server
 
     def connection(self) -> Connection:
-        """The connection to the brokers or the controllers that the options name. Raises Setup."""
-        only_controllers = self.servers is None and self.controllers is not None
-        return options.connect_to(self.address, self.config, self.properties, controllers=only_controllers)
+        """The connection that the options describe. Raises Setup."""
+        only_controllers = self.bootstrap_server is None and self.bootstrap_controller is not None
+        return options.connect_to(
+            self.address, self.command_config, self.command_property, controllers=only_controllers
+        )
 
-    @classmethod
-    def of(cls, given: dict[str, Any], old_config: str | None = None) -> Self:
-        """Take them out of a body's arguments. Raises Usage, Setup."""
+    def with_options_of_group(self, old_config: str | None) -> Self:
+        """These options, completed by those before the sub-command. Raises Usage, Setup."""
         parent = click.get_current_context().parent
         outer = parent.params if parent else {}
-        typed = {name: given.pop(name) for name in ("bootstrap_server", "bootstrap_controller", "command_config")}
-        typed = {name: outer.get(name) if value is None else value for name, value in typed.items()}
-        if typed["bootstrap_server"] is not None and typed["bootstrap_controller"] is not None:
+        merged = self._replace(
+            **{name: outer[name] for name in self._fields if getattr(self, name) is None and name in outer}
+        )
+        if merged.bootstrap_server is not None and merged.bootstrap_controller is not None:
             raise Usage("argument --bootstrap-controller: not allowed with argument --bootstrap-server")
-        config = old_config if typed["command_config"] is None else typed["command_config"]
+        config = old_config if merged.command_config is None else merged.command_config
         if config is not None and not os.path.exists(config):
             raise Setup(f"Properties file {config} does not exist.")
-        overrides = (*outer.get("command_property", ()), *given.pop("command_property"))
-        return cls(typed["bootstrap_server"], typed["bootstrap_controller"], config, overrides)
+        overrides = (*outer.get("command_property", ()), *self.command_property)
+        return merged._replace(command_config=config, command_property=overrides)
 
 
 _connection = options.together(

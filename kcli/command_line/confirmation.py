@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from kcli.client.model import TopicPartition
     from kcli.client.model.groups import CommittedOffset, ShareStart
 
-MAX_SHOWN = 40  # lines of a plan
+# Longer plans are cut to so many lines.
+MAX_SHOWN = 40
 NOTHING_CHANGED = "Nothing was changed."
 
 

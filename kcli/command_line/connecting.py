@@ -47,7 +47,8 @@ def setting_names(kind: str) -> Callable[[click.Context, click.Parameter, str], 
     """Complete the names of settings: of a "topic", an "entity", a "client", a "reader" or a "formatter"."""
 
     def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-        from kcli.command_line import known_settings  # only for a shell's completion
+        # Only a shell's completion needs this.
+        from kcli.command_line import known_settings
 
         return known_settings.complete_setting(kind, ctx, incomplete)
 
@@ -100,25 +101,29 @@ def connection(
     """
 
     def decorate(body: Body) -> Body:
-        def with_connection(**given: Any) -> Any:
-            config, old = given.pop("command_config"), given.pop("old_config", None)
-            servers, quorum = given.pop("bootstrap_server"), given.pop("bootstrap_controller", None)
-            only_controllers = servers is None and quorum is not None
+        def with_connection(
+            *,
+            bootstrap_server: str | None,
+            command_config: str | None,
+            command_property: tuple[str, ...],
+            bootstrap_controller: str | None = None,
+            old_config: str | None = None,
+            **arguments: Any,
+        ) -> Any:
+            only_controllers = bootstrap_server is None and bootstrap_controller is not None
+            address = bootstrap_controller if only_controllers else bootstrap_server
             connection = connect_to(
-                quorum if only_controllers else servers,
-                config or old,
-                given.pop("command_property"),
-                controllers=only_controllers,
+                address, command_config or old_config, command_property, controllers=only_controllers
             )
-            timeouts = {} if timeout_ms is None else _timeouts(given.pop("timeout"))
+            timeouts = {} if timeout_ms is None else _timeouts(arguments.pop("timeout"))
             connection = connection._replace(settings={**defaults, **timeouts, **connection.settings})
             if controllers:
-                given["controllers"] = quorum is not None
-                connection = connection if quorum is None else _to_active_controller(connection)
+                arguments["controllers"] = bootstrap_controller is not None
+                connection = connection if bootstrap_controller is None else _to_active_controller(connection)
             if not opened:
-                return body(connection=connection, **given)
+                return body(connection=connection, **arguments)
             with open_admin(connection) as admin:
-                return body(admin=admin, **given)
+                return body(admin=admin, **arguments)
 
         functools.update_wrapper(with_connection, body)
         declared: list[Decorator] = [*_CONNECTION]
@@ -201,7 +206,8 @@ def _wait_for_names(connection: Connection) -> None:
 
     Raises Failure if the time-out is invalid, or has passed.
     """
-    from kcli.client.pipeline.client_settings import LONG as LONG_BITS  # few calls have this setting
+    # These are imported here because few calls have this setting.
+    from kcli.client.pipeline.client_settings import LONG as LONG_BITS
     from kcli.client.pipeline.client_settings import TypedSettings
     from kcli.client.transport import bootstrap_names
 
@@ -212,7 +218,8 @@ def _wait_for_names(connection: Connection) -> None:
 
 def check_settings(settings: Iterable[str], *, has_address: bool) -> None:
     """Warn of unknown settings. Raises Setup: one of them would have named the cluster or secured the connection."""
-    from kcli import server_files  # most calls have no settings
+    # These are imported here because most calls have no settings.
+    from kcli import server_files
     from kcli.client.pipeline import known_settings
 
     unknown = known_settings.unknown_settings(settings, server_files.broker_settings, addressed=has_address)

@@ -31,7 +31,8 @@ class RefusalListener:
 
     def __init__(self, command: str) -> None:
         self._rights = MissingRights(command)
-        self.findings = self._rights.missing  # worker processes add theirs
+        # Worker processes add their findings to these.
+        self.findings = self._rights.missing
         self._settings: Mapping[str, str] | None = None
         self.cluster: tuple[str, ...] = ()
         self._assigned: dict[object, tuple[tuple[str, ...], Mapping[str, str]]] = {}
@@ -46,7 +47,8 @@ class RefusalListener:
         try:
             response = protocol.decode_response(api, version, answer)
         except Rejected:
-            return  # the client reports that this is no response
+            # The client itself reports that this is no response.
+            return
         self._rights.on_response(api, response, lambda: protocol.decode_request(api, version, b"".join(request)))
 
     def lines(self, *, failed: bool) -> Iterator[str]:
@@ -55,7 +57,8 @@ class RefusalListener:
         Unless the command has `failed`, refusals for internal topics are left out.
         """
         if self._settings is None:
-            return  # no broker was reached
+            # No broker was reached.
+            return
         missing = [right for right in self._rights.missing if failed or right.name not in INTERNAL_TOPICS]
         if not missing:
             if failed:

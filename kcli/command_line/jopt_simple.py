@@ -23,10 +23,14 @@ if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
 PAIR_ADVICE = "A client setting needs --command-property before it."
-GROUP_COMMANDS = ("consumer-groups", "groups", "lag")  # a plain word is taken for a group here, else for a topic
-FILE, FOLDER = "FILE", "DIR"  # the metavars of options that take one
-PAIR = "KEY=VALUE"  # the metavar of options that take one or more: --command-property acks=1 linger.ms=10
-CONTEXT = "kcli.context"  # the key in click's context for the value of --context
+# In these commands a plain word is taken for a group; in the others, for a topic.
+GROUP_COMMANDS = ("consumer-groups", "groups", "lag")
+# The metavars of options that take a path.
+FILE, FOLDER = "FILE", "DIR"
+# The metavar of options that take one or more pairs: --command-property acks=1 linger.ms=10
+PAIR = "KEY=VALUE"
+# The key in click's context for the value of --context.
+CONTEXT = "kcli.context"
 EXPLAIN_HELP = "If brokers refuse, print the commands that add the missing ACLs."
 
 
@@ -35,7 +39,8 @@ class Given:
 
     def __init__(self) -> None:
         self._values: dict[str, list[str]] = {}
-        self.typed: list[tuple[str, str]] = []  # names and values in the order of the line
+        # The names and values, in the order of the line.
+        self.typed: list[tuple[str, str]] = []
 
     def add(self, name: str, value: str) -> None:
         self._values.setdefault(name, []).append(value)
@@ -83,7 +88,8 @@ class PathType(click.types.StringParamType):
         self.name = kind
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> "list[CompletionItem]":
-        from click.shell_completion import CompletionItem  # only for a shell's completion
+        # Only a shell's completion needs this.
+        from click.shell_completion import CompletionItem
 
         return [CompletionItem(incomplete, type=self.name)]
 
@@ -106,7 +112,8 @@ def _integer(bits: int) -> Callable[[str | int], int]:
     limit = 1 << (bits - 1)
 
     def number(value: str | int) -> int:
-        text = str(value)  # click converts defaults, too
+        # The value may be a number, because click converts defaults, too.
+        text = str(value)
         digits = text[1:] if text[:1] in ("+", "-") else text
         if not (digits.isascii() and digits.isdigit() and -limit <= int(text) < limit):
             raise ValueError(text)
@@ -166,12 +173,14 @@ class KafkaCommand(click.Command):
         for param in self.params:
             if param.type is click.STRING and param.metavar in _PATH_TYPES:
                 param.type = _PATH_TYPES[param.metavar]
-        if all(param.name != "version" for param in self.params):  # in kcli schemas it names that of a subject
+        # In `kcli schemas`, --version names the version of a subject.
+        if all(param.name != "version" for param in self.params):
             self.params.append(_version_option(version))
         self.params.append(_debug_option())
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        if ctx.resilient_parsing:  # for a shell's completion: the line is not finished
+        # During a shell's completion the line is not finished.
+        if ctx.resilient_parsing:
             return super().parse_args(ctx, args)
         given = Given()
         try:
@@ -202,7 +211,8 @@ class KafkaCommand(click.Command):
             raise self._complete_failure(ctx, failure, ctx.params.get("output", "text")) from failure
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":
-        from click.shell_completion import CompletionItem  # only for a shell's completion
+        # Only a shell's completion needs this.
+        from click.shell_completion import CompletionItem
 
         options = super().shell_complete(ctx, incomplete)
         if any(ctx.params.get(name) for name in self.actions):
@@ -242,7 +252,8 @@ class KafkaCommand(click.Command):
         options = [param for param in self.get_params(ctx) if isinstance(param, click.Option)]
         by_spelling = {spelled: option for option in options for spelled in _spellings(option)}
         normalized, words, rest = list[str](), list[str](), list(args)
-        previous: click.Option | None = None  # the option whose value comes before a plain word
+        # The option whose value comes before a plain word.
+        previous: click.Option | None = None
         while rest:
             token = rest.pop(0)
             if token == "--":
@@ -305,7 +316,8 @@ class KafkaCommand(click.Command):
                 raise Usage(f"ambiguous option: {spelled} could match {names}")
         name = spelled.lstrip("-")
         known = [name for name in by_spelling if name.startswith("--")]
-        from kcli.command_line import old_names  # only for a mistake
+        # Only a mistyped line needs the old names.
+        from kcli.command_line import old_names
 
         current = old_names.current_option(name, known)
         advice = f"--{name} is {current} now." if current else None
@@ -341,7 +353,8 @@ class ToolWithSubcommands(Tool):
 
     def __init__(self, *args: Any, subcommands: Mapping[str, click.Command], **rest: Any) -> None:
         super().__init__(*args, **rest)
-        self.subcommands = subcommands  # a mapping may import each when it is used
+        # The mapping may import each sub-command when it is used.
+        self.subcommands = subcommands
 
     def make_context(
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
@@ -352,7 +365,8 @@ class ToolWithSubcommands(Tool):
         return subcommand.make_context(f"{info_name} {args.pop(0)}", args, parent, **extra)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":
-        from click.shell_completion import CompletionItem  # only for a shell's completion
+        # Only a shell's completion needs this.
+        from click.shell_completion import CompletionItem
 
         items = super().shell_complete(ctx, incomplete)
         if any(ctx.params.get(name) for name in self.actions):
@@ -411,13 +425,15 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
         negative = [spelled for spelled in option.secondary_opts if spelled.lstrip("-") == token.lstrip("-")]
         return negative[0] if negative else f"--{name}"
     if isinstance(option, OptionalValue) and not equals:
-        has_value = rest and (not rest[0].startswith("-") or rest[0][1:].isdigit())  # it may be a negative number
+        # A word with a dash is a value, too, if it is a negative number.
+        has_value = rest and (not rest[0].startswith("-") or rest[0][1:].isdigit())
         value = rest.pop(0) if has_value else option.bare
     elif not equals:
         if not rest:
             raise Usage(f"Option {name} requires an argument")
         value = rest.pop(0)
-    if not value and option.metavar == FILE:  # from a variable that is not set: this must not mean "no file"
+    # An empty value comes from a variable that is not set, and must not mean "no file".
+    if not value and option.metavar == FILE:
         raise Usage(f"--{name} names no file: its value is empty")
     if option.metavar not in (FILE, FOLDER) and not spelling.is_text(value):
         raise Usage(f"--{name} {spelling.escaped(value)}: this is not text in UTF-8")

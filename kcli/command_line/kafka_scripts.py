@@ -135,7 +135,8 @@ def command_of_class(words: Sequence[str]) -> list[str]:
         option = rest.pop(0)
         if option == "-daemon":
             daemon = [option]
-        elif option == "-name":  # the name of the JVM's log file
+        elif option == "-name":
+            # This option names the JVM's log file.
             del rest[:1]
     if not rest or rest[0] in ("-h", "--help"):
         usage = "USAGE: kcli run-class [-daemon] [-name servicename] [-loggc] classname [opts]"

@@ -44,7 +44,8 @@ API_KEYS: Mapping[str, Mapping[str, tuple[int, ...]]] = {
         "DESCRIBE": (29, 35, 46, 50, 55, 10714),
         "DESCRIBE_CONFIGS": (32, 48, 74),
         "ALTER_CONFIGS": (33, 44, 49),
-        "IDEMPOTENT_WRITE": (0, INIT_PRODUCER_ID),  # the first before Kafka 3.0
+        # Before Kafka 3.0, Produce (0) needed this right, too.
+        "IDEMPOTENT_WRITE": (0, INIT_PRODUCER_ID),
         "CLUSTER_ACTION": (10, 24, 83, 84, 85, 86, 87),
     },
     "TRANSACTIONAL_ID": {"WRITE": (0, 22, 24, 25, 26, 28), "DESCRIBE": (10, 65)},
@@ -70,7 +71,8 @@ PURPOSES = dict.fromkeys(("console-producer", "producer-perf-test", "verifiable-
     ),
     "READ",
 )
-TOPIC_PURPOSES = {"cluster": "READ"}  # commands that read topics, and only describe groups
+# These commands read topics, and only describe groups.
+TOPIC_PURPOSES = {"cluster": "READ"}
 
 
 class MissingRight(NamedTuple):
@@ -87,9 +89,11 @@ class MissingRights:
     def __init__(self, command: str) -> None:
         self._purpose = PURPOSES.get(command, "DESCRIBE")
         self._topic_purpose = TOPIC_PURPOSES.get(command, self._purpose)
-        self._topic_names: dict[object, str] = {}  # by topic id
+        # The names are keyed by topic id.
+        self._topic_names: dict[object, str] = {}
         self._requested_topics: dict[str, None] = {}
-        self._missing_topics: set[str] = set()  # requested topics that may be described, and do not exist
+        # The requested topics that may be described, and do not exist.
+        self._missing_topics: set[str] = set()
         self.missing: dict[MissingRight, None] = {}
 
     def on_response(self, api_key: int, response: Any, read_request: Callable[[], Any]) -> None:
@@ -122,7 +126,8 @@ class MissingRights:
         for name in self._resource_names(kind, messages):
             if api_key != METADATA or name not in self._missing_topics:
                 yield MissingRight(operation, kind, name)
-            if api_key == METADATA and messages[-1].allow_auto_topic_creation:  # the topic may exist, and be hidden
+            # The topic may exist, and be hidden.
+            if api_key == METADATA and messages[-1].allow_auto_topic_creation:
                 yield MissingRight("CREATE", kind, name)
 
     def _resource_names(self, kind: str, messages: tuple[Any, ...]) -> list[str | None]:

@@ -15,7 +15,8 @@ def warn(text: str) -> None:
         sys.stdout.flush()
         click.echo(text, err=True)
     except OSError as error:
-        if error.errno not in (EIO, EPIPE):  # the terminal was closed
+        # These errors mean that the terminal was closed.
+        if error.errno not in (EIO, EPIPE):
             raise
 
 
@@ -34,6 +35,7 @@ class PendingNotices:
         """Returns whether a part is still pending."""
         try:
             self._pending = self._pending[self._out.write(memoryview(self._pending), wait_ms) :]
-        except OSError:  # standard error is closed
+        except OSError:
+            # Standard error is closed.
             self._pending = b""
         return bool(self._pending)

@@ -90,8 +90,8 @@ def output(body: Callable[..., Report]) -> Body:
     """Add --output; print the body's Report. The exit code is 1 if an item of it failed."""
 
     @functools.wraps(body)
-    def print_report(output: str, **given: Any) -> int:
-        report = body(**given)
+    def print_report(output: str, **arguments: Any) -> int:
+        report = body(**arguments)
         if output == "text":
             print_safely(report.text, nl=False)
         else:
@@ -110,7 +110,8 @@ def output(body: Callable[..., Report]) -> Body:
 
 def _serialize(data: object, output: str) -> str:
     if output == "yaml":
-        import yaml  # slow to import, seldom needed
+        # This is slow to import, and seldom needed.
+        import yaml
 
         return yaml.safe_dump(data, sort_keys=False, allow_unicode=True)
     import orjson
@@ -129,10 +130,12 @@ def group_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> 
 
 
 def _complete_name(ctx: click.Context, incomplete: str, list_names: Callable[[Admin], Iterable[str]]) -> list[str]:
-    before, comma, prefix = incomplete.rpartition(",")  # some options take a list
+    # Some options take a list.
+    before, comma, prefix = incomplete.rpartition(",")
     overrides = [*(ctx.params.get("command_property") or ()), f"request.timeout.ms={COMPLETION_TIMEOUT_MS}"]
     try:
-        with ctx.scope(cleanup=False), contextlib.redirect_stderr(io.StringIO()):  # warnings would garble the prompt
+        # Warnings would garble the prompt.
+        with ctx.scope(cleanup=False), contextlib.redirect_stderr(io.StringIO()):
             connection = connect_to(ctx.params.get("bootstrap_server"), ctx.params.get("command_config"), overrides)
             with open_admin(connection) as admin:
                 return [f"{before}{comma}{name}" for name in list_names(admin) if name.startswith(prefix)]
@@ -151,7 +154,7 @@ def warn_of_ignored_settings(client: str, settings: Iterable[str]) -> None:
 
 
 def now_ms() -> int:
-    """In ms since 1970."""
+    """The time in milliseconds since 1970."""
     return time.time_ns() // 1_000_000
 
 

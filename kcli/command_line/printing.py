@@ -11,14 +11,16 @@ def print_safely(text: str, *, nl: bool = True, err: bool = False) -> None:
     """Print a text that may contain names that others have chosen: of topics, groups, clients."""
     if (sys.stderr if err else sys.stdout).isatty():
         text = "\n".join(map(_escape_line, text.split("\n")))
-    click.echo(text, nl=nl, err=err, color=True)  # a name may contain what looks like a colour: keep it in a pipe
+    # A name may contain what looks like a colour code, which click would remove in a pipe.
+    click.echo(text, nl=nl, err=err, color=True)
 
 
 def terminal_columns() -> int | None:
     """The width of the terminal that shows standard output; None if a program reads it, so that lines stay whole."""
     if not sys.stdout.isatty():
         return None
-    import shutil  # slow to import
+    # This is slow to import.
+    import shutil
 
     return shutil.get_terminal_size().columns
 

@@ -37,7 +37,8 @@ class NamedCluster(NamedTuple):
             yield
         except Failure as failure:
             failure.message = self.label + failure.message
-            if self.label and failure.advice == NO_BROKER:  # it names the options of the first cluster
+            # That advice names the options of the first cluster.
+            if self.label and failure.advice == NO_BROKER:
                 failure.advice = "Check its address, and whether it is running."
             if failure.command:
                 command = shell_commands.line(failure.command, suggestions.printable_options(self.options))

@@ -16,7 +16,8 @@ from kcli.client.connection.properties import SECRET, hide_url_passwords
 from kcli.errors import Failure, Setup
 from kcli.text import shell_commands
 
-CLUSTER_OPTIONS = "kcli.cluster_options"  # the key in click's context for the options that name this call's cluster
+# The key in click's context for the options that name this call's cluster.
+CLUSTER_OPTIONS = "kcli.cluster_options"
 # A program that runs kcli with private files names the same cluster in this variable, as its user knows it.
 SHOWN_OPTIONS = "KCLI_SHOWN_CLUSTER_OPTIONS"
 
@@ -72,7 +73,8 @@ def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
     address, config, context = (
         next(reversed(values(name)), None) for name in ("bootstrap-server", "command-config", "context")
     )
-    with suppress(Setup):  # the line names no cluster
+    # Setup means that the line names no cluster.
+    with suppress(Setup):
         options = target.options(address, config, values("command-property"), context)
         click.get_current_context().meta.setdefault(CLUSTER_OPTIONS, options)
 

@@ -14,7 +14,8 @@ from kcli.errors import Unreachable, Usage
 from kcli.report import Report
 
 PURPOSE = "This tool helps to retrieve broker version information."
-NO_ARGUMENTS = "kcli.broker-api-versions.no-arguments"  # a key in click's context
+# This is a key in click's context.
+NO_ARGUMENTS = "kcli.broker-api-versions.no-arguments"
 EXAMPLES = """
     kcli broker-api-versions
     kcli broker-api-versions --bootstrap-server localhost:9092 --output json

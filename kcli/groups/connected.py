@@ -10,7 +10,8 @@ from kcli.errors import Failure, Refused, exception_class
 TIMEOUT_MS = 30_000
 
 
-own_connection = options.connection(timeout_ms=TIMEOUT_MS)  # for kcli's own sub-commands
+# The connection of kcli's own sub-commands.
+own_connection = options.connection(timeout_ms=TIMEOUT_MS)
 
 
 def group_connection(body: Body) -> Body:

@@ -38,7 +38,8 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
         try:
             _change(admin, "add", new, (), former=[], new=render.data(new))
         except Refused:
-            options.print_notice(text.removesuffix("\n"))  # Kafka's tool says what it adds before it is refused
+            # Kafka's tool says what it adds before it is refused.
+            options.print_notice(text.removesuffix("\n"))
             raise
     return Report(text, data)
 
@@ -84,7 +85,8 @@ def _change(admin: Admin, what: str, added: Sequence[Acl], removed: Sequence[Acl
         refusals = [answer for answer in answers if isinstance(answer, Refused)]
         if refusals and len(refusals) == len(answers):
             raise refusals[0]
-    if refusals:  # the rest was changed, and can be undone
+    # In spite of refusals, the rest was changed and can be undone.
+    if refusals:
         raise refusals[0]
 
 

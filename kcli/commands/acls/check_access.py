@@ -12,7 +12,8 @@ from kcli.commands.acls import plan, render
 from kcli.errors import Failure, Usage
 from kcli.report import Report
 
-NOT_ALLOWED = 2  # the exit code if an operation is denied, or if that is unknown
+# The exit code if an operation is denied, or if that is unknown.
+NOT_ALLOWED = 2
 
 
 @click.command(

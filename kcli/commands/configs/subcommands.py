@@ -47,7 +47,8 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     new = {name: str(value) for name, value in change.former.items() if value is not None}
     deleted = [name for name, value in change.former.items() if value is None]
     entities = ConfigEntities(change.types, change.names)
-    if entities.has_quotas:  # brokers refuse to delete a quota that is not set
+    # Brokers refuse to delete a quota that is not set.
+    if entities.has_quotas:
         current = admin.describe_client_quotas(dict(plan.entity(entities))).get(plan.entity(entities), {})
         deleted = [name for name in deleted if name in current]
     return alter.alter(admin, entities, new, deleted, dry_run=dry_run, yes=yes, undoes=change)

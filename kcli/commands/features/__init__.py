@@ -244,7 +244,8 @@ def feature_dependencies(feature: Sequence[str]) -> Report:
         name, number = plan.parse_level(typed)
         try:
             level, required = features.dependencies(name, number)
-        except Failure as failure:  # the earlier ones are printed, as in Kafka's tool
+        except Failure as failure:
+            # The earlier features are still printed, as in Kafka's tool.
             missing = failure.message.startswith("Feature level ")
             failures = (f"No feature:{name} with feature level {number}" if missing else failure.message,)
             break

@@ -13,7 +13,8 @@ from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.options import with_pace_options
 from kcli.report import Report
 
-DIFFERENT = 2  # the exit code of diff
+# The exit code of `diff` if the cluster differs from the files.
+DIFFERENT = 2
 APPLY_EXAMPLES = """
     kcli manifest apply kafka.yaml --dry-run
     kcli manifest apply kafka.yaml

@@ -15,7 +15,8 @@ from kcli.text.units import count_of
 
 JOURNAL = journal_of_changes("topics")
 ALTER = "alter"
-OWN = "DYNAMIC_TOPIC_CONFIG"  # the source of a topic's own settings
+# The source of a topic's own settings.
+OWN = "DYNAMIC_TOPIC_CONFIG"
 
 
 class RecordedTopic(TypedDict):
@@ -41,7 +42,8 @@ def record_growth(admin: Admin, topics: Sequence[Topic], partitions: int) -> Non
 
 def delete_topics(admin: Admin, topics: Sequence[Topic], undoes: str | None = None) -> Mapping[str, Refused | None]:
     """Delete topics after they were written to the journal, with their settings. Returns the error of each."""
-    with request_trace.optional_requests():  # a user may delete a topic without the right to see its settings
+    # A user may delete a topic without the right to see its settings.
+    with request_trace.optional_requests():
         answers = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], defaults=())
     configs = {
         resource.name: {row.name: row.value for row in rows if row.source == OWN and row.value is not None}

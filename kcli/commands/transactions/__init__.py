@@ -26,7 +26,8 @@ EXAMPLES = """
     kcli transactions find-hanging --broker-id 0
     kcli transactions abort --topic orders --partition 0 --start-offset 1234
 """
-VERSION = f"{KAFKA_VERSION} (Commit:1156b2752aaa28ea)"  # the only tool that prints the commit
+# This is the only one of Kafka's tools that prints the commit.
+VERSION = f"{KAFKA_VERSION} (Commit:1156b2752aaa28ea)"
 TIMEOUT_MINUTES = 15
 IDS = "transactional ids"
 UNCERTAIN = "unknown whether its open transactions hang, since their coordinator may be offline"

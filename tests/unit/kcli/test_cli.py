@@ -87,7 +87,10 @@ def test_help_of_one_command_imports_no_other(tmp_path: Path) -> None:
     )
     done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
     loaded = done.stderr.split()
-    assert [name for name in loaded if name.startswith("kcli.commands.")] == ["kcli.commands.topics"]
+    assert [name for name in loaded if name.startswith("kcli.commands.")] == [
+        "kcli.commands.topics",
+        "kcli.commands.topics.journal",
+    ]
     assert not {"kafka", "orjson", "yaml", "jsonschema", "ssl", "asyncio", "crc32c", "kcli_server"} & set(loaded)
 
 
