@@ -16,7 +16,7 @@ CLUSTERS = {
     "a fifth without regard to racks": {"partitions": 2_000, "misplaced": 0.2},
     "3 of 12 disks twice as large": {"partitions": 3_000, "brokers": 12, "large_disks": 3},
     "54 brokers grown to 60": {"partitions": 50_000, "brokers": 60, "empty_brokers": 6},
-    "the same, larger": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6},
+    "54 brokers grown to 60, again": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6},
 }
 
 

@@ -49,11 +49,11 @@ class Row(NamedTuple):
         ours, theirs = self.figures
         start = f"{self.what:52}  {median(ours):10.2f} "
         memory = "  {:6.0f} {:6.0f}".format(*map(median, self.memory)) if self.memory else ""
+        note = f"  {self.note}" if self.note else ""
         if not theirs:
-            return f"{start}{'-':>10} {self.unit}"
+            return f"{start}{'-':>10} {self.unit}{note}"
         low, high = self.spread
         spread = f"({low:.1f}..{high:.1f})"
-        note = f"  {self.note}" if self.note else ""
         return f"{start}{median(theirs):10.2f} {self.unit:4} {self.ratio:6.1f}x {spread:14}{memory}{note}".rstrip()
 
 

@@ -77,9 +77,10 @@ class Surrounding:
         self._prefix: list[str] = []
         self._path = [str(ROOT)]
         self.environment = {
-            "PATH": os.environ["PATH"],
+            # The shell splits $KCLI at blanks, which the path of Python may have.
+            "PATH": os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"],
             "HOME": str(folder / "home"),
-            "KCLI": f"{shlex.quote(sys.executable)} -P -m kcli",
+            "KCLI": f"{os.path.basename(sys.executable)} -P -m kcli",
         }
         (folder / "home").mkdir(exist_ok=True)
 

@@ -87,10 +87,8 @@ def test_help_of_one_command_imports_no_other(tmp_path: Path) -> None:
     )
     done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
     loaded = done.stderr.split()
-    assert [name for name in loaded if name.startswith("kcli.commands.")] == [
-        "kcli.commands.topics",
-        "kcli.commands.topics.journal",
-    ]
+    commands = [name for name in loaded if name.startswith("kcli.commands.")]
+    assert commands == ["kcli.commands.topics", "kcli.commands.topics.journal"]
     assert not {"kafka", "orjson", "yaml", "jsonschema", "ssl", "asyncio", "crc32c", "kcli_server"} & set(loaded)
 
 
@@ -306,9 +304,11 @@ def test_a_deleted_current_directory_is_reported(tmp_path: Path) -> None:
 
 def test_a_link_with_the_name_of_a_script_runs_that_tool(tmp_path: Path) -> None:
     script = tmp_path / "kafka-topics.sh"
-    script.write_text(f"#!{sys.executable}\nfrom kcli.__main__ import main\nmain()\n")
+    # The first line of a script cannot name a path with blanks.
+    script.write_text(f"#!/usr/bin/env {Path(sys.executable).name}\nfrom kcli.__main__ import main\nmain()\n")
     script.chmod(0o755)
-    assert shell("./kafka-topics.sh --version", tmp_path).stdout == f"{cli.KAFKA_VERSION}\n"
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    assert shell("./kafka-topics.sh --version", tmp_path, PATH=path).stdout == f"{cli.KAFKA_VERSION}\n"
 
 
 def test_characters_that_the_terminal_lacks_are_escaped(tmp_path: Path) -> None:

@@ -7,6 +7,7 @@ import json
 import os
 import re
 import signal
+from pathlib import Path
 
 import jsonschema
 import pytest
@@ -190,8 +191,10 @@ def test_unknown_settings_are_reported(kcli: Kcli) -> None:
         ("--num-records 5 --payload-delimiter ( --payload-file {file}", "--payload-delimiter is not a regular"),
     ],
 )
-def test_invalid_options_are_reported_in_two_lines(kcli: Kcli, options: str, message: str) -> None:
-    _, err, code = perf(kcli, options.replace("{file}", __file__))
+def test_invalid_options_are_reported_in_two_lines(kcli: Kcli, options: str, message: str, tmp_path: Path) -> None:
+    payloads = tmp_path / "payloads"
+    payloads.write_text("a\nb\n")
+    _, err, code = perf(kcli, options.replace("{file}", str(payloads)))
     assert err.startswith(message)
     assert len(err.splitlines()) <= 2
     assert code == 1

@@ -4,6 +4,7 @@ import json
 import os
 import pty
 import re
+import shlex
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -57,9 +58,10 @@ def test_a_missing_plot_library_is_named(kcli: Kcli, results: tuple[str, str], t
     if find_spec("matplotlib"):
         assert (out, err, code, picture.read_bytes()[1:4]) == ("", "", 0, b"PNG")
     else:
+        python = shlex.quote(sys.executable)
         assert (out, err.splitlines(), code) == (
             "",
-            ["--png needs the library matplotlib", f"Install it with: {sys.executable} -m pip install matplotlib"],
+            ["--png needs the library matplotlib", f"Install it with: {python} -m pip install matplotlib"],
             1,
         )
 
