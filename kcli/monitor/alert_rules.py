@@ -25,6 +25,8 @@ class AlertRule(NamedTuple):
 
     `when` is one of the words above, and `above` is in records, seconds, partitions, or percent.
 
+    `when` is one of the words above, and `above` is in records, seconds, partitions, or percent.
+
     group, topic  regular expressions that must match whole names
     lasting       seconds; None: the value for all rules
     """

@@ -5,7 +5,7 @@ from typing import Protocol
 
 from kcli_protocol.ids import NodeId, TopicId
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.handlers.get_replica_log_info import tell_one
+from kcli_server.handlers.get_replica_log_info import log_info
 from kcli_server.metadata.controller import leader_election, unclean_recovery
 from kcli_server.metadata.controller.unclean_recovery import ChosenLeader, LogEnd, ReplicaLogEnds
 from kcli_server.metadata.image import Image
@@ -31,7 +31,7 @@ def recovered(
         return ()
     ends = {}
     for node, replica in replicas.items():
-        reply = None if replica.partition is None else tell_one(replica.partition)
+        reply = None if replica.partition is None else log_info(replica.partition)
         if reply is not None and reply.current_leader_epoch >= partition.leader_epoch:
             ends[node] = LogEnd(reply.last_written_leader_epoch, reply.log_end_offset)
     leader = unclean_recovery.choose_leader(

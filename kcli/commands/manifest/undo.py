@@ -93,7 +93,10 @@ def _run_to_undo(entry: str | None, cluster_id: str | None) -> Run | None:
 
 
 def _still_moving(admin: Admin, run: Run) -> list[str]:
-    """Such topics look as they did before the run. Moves of an interrupted undo are taken over instead."""
+    """The topics whose replicas the run is still moving.
+
+    They look unchanged, so an undo would skip them. The moves of an interrupted undo are taken over instead.
+    """
     numbers = {name: run.record[Resource(TOPICS, name)][REPLICAS][1] for name in moved_topics(run.record)}
     moves = moves_in_progress(admin).values() if numbers else ()
     return sorted({m.topic for m in moves if numbers.get(m.topic) == str(len(m.replicas) - len(m.removing))})

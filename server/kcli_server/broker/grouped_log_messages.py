@@ -19,9 +19,9 @@ class GroupedLogMessages:
     def add(self, name: str, reason: str) -> None:
         self._names.setdefault(reason, {})[name] = None
         if self._timer is None:
-            self._timer = asyncio.get_running_loop().call_later(DELAY_MS / 1000, self.close)
+            self._timer = asyncio.get_running_loop().call_later(DELAY_MS / 1000, self.flush)
 
-    def close(self) -> None:
+    def flush(self) -> None:
         """Log everything now."""
         if self._timer is not None:
             self._timer.cancel()

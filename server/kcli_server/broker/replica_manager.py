@@ -340,7 +340,7 @@ class ReplicaManager:
 
     def close(self) -> None:
         """Stop replicating, and refuse the requests that wait."""
-        self._open_failures.close()
+        self._open_failures.flush()
         self._changes.close()
         self._fetchers.close()
         self._directories.close()

@@ -46,10 +46,10 @@ def _log_info_or_error(broker: Broker, topic_id: UUID, index: int) -> PartitionL
             raise Rejected(ErrorCode.KAFKA_STORAGE_ERROR)
     except Rejected as e:
         return PartitionLogInfo(index, UNKNOWN, UNKNOWN, UNKNOWN, e.code)
-    return tell_one(partition)
+    return log_info(partition)
 
 
-def tell_one(partition: Partition) -> PartitionLogInfo:
+def log_info(partition: Partition) -> PartitionLogInfo:
     end, epochs = partition.leo, partition.log.epochs
     # A leader that has written nothing has no record of its own epoch.
     last = epochs.epoch_of(end - 1) if end > partition.log_start_offset else epochs.latest

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from kcli_server.metadata.image import Image
 from kcli_server.model.settings.broker import BROKER, DYNAMIC
-from kcli_server.model.settings.broker_extensions import OURS
+from kcli_server.model.settings.broker_extensions import EXTENSIONS
 from kcli_server.model.settings.definition import REQUIRED, Mode, ResourceType, Setting, Table, Value, parse, text_of
 from kcli_server.model.settings.dynamic import base_name
 from kcli_server.model.settings.effective import BrokerSettings, Source, default_of, topic_default
@@ -95,7 +95,7 @@ def describe_broker(settings: BrokerSettings) -> list[DescribedConfig]:
     configs = []
     for setting in BROKER.values():
         set_value = settings.set_value(setting.name)
-        if set_value is None and (setting.internal or setting.name in OURS):
+        if set_value is None and (setting.internal or setting.name in EXTENSIONS):
             continue
         default = None if setting.default is REQUIRED else default_of(setting)
         value = default if set_value is None else set_value

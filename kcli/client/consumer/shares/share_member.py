@@ -15,8 +15,8 @@ from kcli_protocol.errors import ErrorCode
 JOIN, LEAVE = 0, -1  # special values of the epoch
 FENCED = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
 EXPLAIN_MS = 2_000.0  # how long joining may take before it is explained
-LINK_MS = 1_000.0  # how long to wait for a connection before the coordinator is looked up again
-SOON_MS, LATEST_MS = 50.0, 1_000.0  # between heartbeats until partitions are assigned
+CONNECT_TIMEOUT_MS = 1_000.0  # how long to wait for a connection before the coordinator is looked up again
+MIN_HEARTBEAT_MS, MAX_HEARTBEAT_MS = 50.0, 1_000.0  # between heartbeats until partitions are assigned
 
 
 class FindCoordinator(NamedTuple):
@@ -49,7 +49,7 @@ class ShareMember:
         self._leaving = self._request_pending = self._delay_explained = False
         self._delayed_since_ms: float | None = None  # since when the coordinator asks to retry
         self._unconnected_since_ms: float | None = None  # since when there is no connection to the coordinator
-        self._pause_ms = SOON_MS
+        self._pause_ms = MIN_HEARTBEAT_MS
 
     @property
     def joined(self) -> bool:
@@ -74,9 +74,9 @@ class ShareMember:
         """There is no connection to the coordinator yet."""
         if self._unconnected_since_ms is None:
             self._unconnected_since_ms = now_ms
-        elif now_ms >= self._unconnected_since_ms + LINK_MS:
+        elif now_ms >= self._unconnected_since_ms + CONNECT_TIMEOUT_MS:
             self.coordinator = self._unconnected_since_ms = None
-        self._request_pending, self.next_ms = False, now_ms + SOON_MS
+        self._request_pending, self.next_ms = False, now_ms + MIN_HEARTBEAT_MS
         return []
 
     def on_no_response(self, now_ms: float) -> list[Effect]:
@@ -108,7 +108,7 @@ class ShareMember:
             self.has_left = True
             return []
         self._epoch, self.target = epoch, self.target if target is None else target
-        self._pause_ms = SOON_MS if self.target else min(2 * self._pause_ms, interval_ms, LATEST_MS)
+        self._pause_ms = MIN_HEARTBEAT_MS if self.target else min(2 * self._pause_ms, interval_ms, MAX_HEARTBEAT_MS)
         self.next_ms = now_ms if self._leaving else now_ms + (interval_ms if self.target else self._pause_ms)
         return self.on_time(now_ms)
 

@@ -3,7 +3,7 @@
 The modules `broker_...` have the settings of one subject each. Those in RATES can only be set dynamically.
 """
 
-from kcli_server.model.settings.broker_extensions import OURS
+from kcli_server.model.settings.broker_extensions import EXTENSIONS
 from kcli_server.model.settings.broker_groups import GROUPS
 from kcli_server.model.settings.broker_node import NODE
 from kcli_server.model.settings.broker_replication import RATES, REPLICAS
@@ -12,5 +12,5 @@ from kcli_server.model.settings.broker_storage import STORAGE
 from kcli_server.model.settings.broker_tiering import TIERING
 from kcli_server.model.settings.definition import Table, table
 
-BROKER: Table = table(*(part.values() for part in (NODE, STORAGE, REPLICAS, GROUPS, TIERING, SECURITY, OURS)))
+BROKER: Table = table(*(part.values() for part in (NODE, STORAGE, REPLICAS, GROUPS, TIERING, SECURITY, EXTENSIONS)))
 DYNAMIC: Table = table(BROKER.values(), RATES.values())

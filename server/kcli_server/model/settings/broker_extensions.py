@@ -10,7 +10,7 @@ from kcli_server.model.settings.validators import AT_LEAST_0, AddressOrNone, Eac
 FAST_PATHS = ("produce", "follower-fetch", "fetch-from-leader", "consumer-fetch", "idle-partitions")
 FORMER_FAST_PATHS = ("read-ahead",)  # accepted, as existing files may have them
 
-OURS: Table = table(
+EXTENSIONS: Table = table(
     (
         long("broker.gone.grace.ms", 50, AT_LEAST_0,
              "After a broker's connection is lost, the controller waits this long before it checks the broker.",

@@ -23,7 +23,7 @@ def test_names_with_a_reason_in_common_are_reported_together_after_a_moment() ->
         await asyncio.sleep(DELAY_MS / 1000 + 0.01)
         assert messages == [(["a", "c"], "x"), (["b"], "y")]
         summary.add("d", "x")
-        summary.close()
+        summary.flush()
         assert messages[2:] == [(["d"], "x")]
 
     simulate(main(), Random(0))

@@ -11,7 +11,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.model.log_settings import LogSettings
 from kcli_server.model.settings import group, topic
 from kcli_server.model.settings.broker import BROKER, DYNAMIC
-from kcli_server.model.settings.broker_extensions import OURS
+from kcli_server.model.settings.broker_extensions import EXTENSIONS
 from kcli_server.model.settings.broker_replication import RATES
 from kcli_server.model.settings.definition import (
     DOUBLE_MAX,
@@ -64,7 +64,7 @@ def answer(setting: Setting, text: str | None) -> str:
 
 @pytest.mark.parametrize("kind", TABLES)
 def test_settings_equal_those_of_kafka(kind: str) -> None:
-    ours = [descriptions_of(kind, setting) for setting in TABLES[kind].values() if setting.name not in OURS]
+    ours = [descriptions_of(kind, setting) for setting in TABLES[kind].values() if setting.name not in EXTENSIONS]
     assert ours == [row[1:] for row in KAFKA if row[0] == kind]
 
 

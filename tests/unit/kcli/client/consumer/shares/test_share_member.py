@@ -3,10 +3,10 @@
 from uuid import UUID
 
 from kcli.client.consumer.shares.share_member import (
+    CONNECT_TIMEOUT_MS,
     EXPLAIN_MS,
     LEAVE,
-    LINK_MS,
-    SOON_MS,
+    MIN_HEARTBEAT_MS,
     Fail,
     FindCoordinator,
     Notify,
@@ -35,10 +35,10 @@ def test_it_asks_again_soon_until_there_is_something_to_read() -> None:
     member.on_time(0)
     member.on_coordinator(0, 0, NODE, None)
     assert member.on_heartbeat(0, 0, None, 1, BEAT_MS, frozenset()) == []
-    assert member.next_ms == 2 * SOON_MS
-    assert member.on_time(2 * SOON_MS) == [ShareHeartbeat(1)]
+    assert member.next_ms == 2 * MIN_HEARTBEAT_MS
+    assert member.on_time(2 * MIN_HEARTBEAT_MS) == [ShareHeartbeat(1)]
     member.on_heartbeat(100, 0, None, 1, BEAT_MS, None)
-    assert member.next_ms == 100 + 4 * SOON_MS
+    assert member.next_ms == 100 + 4 * MIN_HEARTBEAT_MS
     member.on_time(member.next_ms)
     member.on_heartbeat(300, 0, None, 2, BEAT_MS, ONE)
     assert member.next_ms == 300 + BEAT_MS
@@ -74,8 +74,8 @@ def test_a_coordinator_that_moved_or_is_silent_is_looked_for() -> None:
     assert member.on_time(member.next_ms) == [FindCoordinator()]
     member.on_coordinator(10_000, 0, NODE, None)
     assert member.on_not_connected(10_000) == []
-    assert member.on_time(10_000 + SOON_MS) == [ShareHeartbeat(1)]
-    member.on_not_connected(10_000 + LINK_MS)
+    assert member.on_time(10_000 + MIN_HEARTBEAT_MS) == [ShareHeartbeat(1)]
+    member.on_not_connected(10_000 + CONNECT_TIMEOUT_MS)
     assert member.on_time(member.next_ms) == [FindCoordinator()]
 
 
