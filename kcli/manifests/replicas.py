@@ -38,7 +38,7 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
 
 
 def move(admin: Admin, changes: Sequence[Change], options: ApplyOptions) -> Report:
-    """Returns when all replicas are in place, or the run has stopped. Raises Failure."""
+    """Move replicas until all are in place, or the run is stopped. Raises Failure: the moves cannot be made."""
     current, moves = plan_moves(admin, changes)
     if not moves:
         return Report("", None)
