@@ -73,7 +73,7 @@ def check_options(given: Given) -> None:
 @click.option("--before-offset", type=options.LONG, metavar="N", help="With --topic: the records before this offset.")
 @click.option("--partition", type=options.INT, metavar="N", help="With --topic: only this partition. Default: all.")
 @click.option("--dry-run", is_flag=True, help="Show how many records would be deleted, and delete none.")
-@click.option("--yes", is_flag=True, help="Do not ask. A script is asked only for internal topics.")
+@click.option("--yes", is_flag=True, help="Do not ask. A script needs this only for internal topics.")
 @options.connection
 @options.output
 @options.gathered(typed=OffsetOptions)
