@@ -50,13 +50,13 @@ def run(*line: object, **more: str) -> None:
         start_new_session=True,
     ) as installer:
         try:
-            told, _ = installer.communicate(timeout=SECONDS)
+            output, _ = installer.communicate(timeout=SECONDS)
         finally:
             with suppress(ProcessLookupError):
                 os.killpg(installer.pid, signal.SIGKILL)
-    if installer.returncode and NO_INDEX.search(told):
-        pytest.skip(f"There is no package index to install from: {told.strip().splitlines()[-1]}")
-    assert installer.returncode == 0, told
+    if installer.returncode and NO_INDEX.search(output):
+        pytest.skip(f"There is no package index to install from: {output.strip().splitlines()[-1]}")
+    assert installer.returncode == 0, output
 
 
 def tool(name: str) -> str:
@@ -110,8 +110,8 @@ def works_beside_a_project(kcli: Path, folder: Path) -> None:
 
     address = ""
     try:
-        told = ask("cluster", "up", "--port", "0")
-        (address,) = re.findall(r"\S+:\d+", told)[:1]
+        output = ask("cluster", "up", "--port", "0")
+        (address,) = re.findall(r"\S+:\d+", output)[:1]
         ask("topics", "--create", "--topic", "orders")
         assert ask("topics", "--list") == "orders\n"
         assert '"orders"' in ask("configs", "--describe", "--topic", "orders", "--output", "json")

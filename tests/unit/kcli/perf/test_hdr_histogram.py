@@ -12,10 +12,10 @@ EDGES = [(0, 1), (1, 2), (16_383, 3), (16_384, 1), (32_767, 2), (32_768, 9), (65
 
 
 def measured(seed: int) -> list[tuple[int, int]]:
-    rng, made = random.Random(seed), Latencies()
+    rng, latencies = random.Random(seed), Latencies()
     for _ in range(rng.choice([0, 1, 50, 500])):
-        made.add(rng.lognormvariate(2, 2), rng.choice([1, 16, 70_000]))
-    return sorted(made.counts.items())
+        latencies.add(rng.lognormvariate(2, 2), rng.choice([1, 16, 70_000]))
+    return sorted(latencies.counts.items())
 
 
 @pytest.mark.parametrize("counts", [EDGES, *map(measured, range(12))])
@@ -26,7 +26,7 @@ def test_what_is_written_comes_back_exactly(counts: list[tuple[int, int]]) -> No
 @pytest.mark.parametrize(
     "text", ["", "x", "HISTFAAA", "é", hdr_histogram.encoded(EDGES)[:-8], hdr_histogram.encoded(EDGES)[4:]]
 )
-def test_anything_else_is_told(text: str) -> None:
+def test_anything_else_is_reported(text: str) -> None:
     with pytest.raises(ValueError, match="no histogram"):
         hdr_histogram.decoded(text)
 

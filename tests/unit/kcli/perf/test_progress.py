@@ -33,7 +33,7 @@ def test_a_file_sees_no_bar(monkeypatch: pytest.MonkeyPatch) -> None:
     assert file.getvalue() == ""
 
 
-def test_a_trouble_of_several_connections_is_told_once(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_trouble_of_several_connections_is_reported_once(capsys: pytest.CaptureFixture[str]) -> None:
     now = [100.0]
     bar = ProgressBar(200, lambda text: None, clock=lambda: now[0])
     for later, text in ((0, "gone"), (0, "late"), (1, "gone"), (7, "gone")):

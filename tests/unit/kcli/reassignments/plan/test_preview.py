@@ -2,7 +2,7 @@
 
 from kcli.reassignments.model import BrokerChange, BrokerLoad, MovePreview
 from kcli.reassignments.plan.preview import preview
-from tests.unit.kcli.reassignments.plan.test_replica_placement import text
+from tests.support.replica_layouts import text
 
 LAYOUT = text("0:12 1:23", "1a 2b 3c", "0:100 1:50")
 

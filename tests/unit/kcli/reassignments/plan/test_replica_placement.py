@@ -12,6 +12,7 @@ from kcli.commands.reassign_partitions.plan.equal_counts import balance, balance
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout, Replicas
 from kcli.reassignments.plan.replica_placement import BrokerLoads, apply_rules, drain, set_replication_factor
+from tests.support.replica_layouts import text
 
 RACKS = ("a", "b", "c", None)
 
@@ -27,14 +28,6 @@ def layouts(draw: st.DrawFn, brokers: int = 6, partitions: int = 8, racks: bool 
         rows[key] = tuple(draw(st.lists(st.sampled_from(ids), min_size=1, max_size=min(4, len(ids)), unique=True)))
         sizes[key] = draw(st.integers(0, 100))
     return ReplicaLayout({number: Broker(number, f"h{number}", 9092, draw(rack)) for number in ids}, rows, sizes)
-
-
-def text(rows: str, brokers: str = "1 2 3 4", sizes: str = "") -> ReplicaLayout:
-    """`0:12 1:23`: partition 0 on brokers 1 and 2, and so on; brokers as `1 2a`, in racks; sizes as `0:100`."""
-    parts = [row.split(":") for row in rows.split()]
-    known = {int(word[0]): Broker(int(word[0]), "h", 9092, word[1:] or None) for word in brokers.split()}
-    weights = {("t", int(row.split(":")[0])): int(row.split(":")[1]) for row in sizes.split()}
-    return ReplicaLayout(known, {("t", int(index)): tuple(map(int, row)) for index, row in parts}, weights)
 
 
 def moves_text(moves: dict[TopicPartition, Replicas]) -> str:
