@@ -1,9 +1,9 @@
 """What each broker carries before and after a plan, and how well the cluster is balanced."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from kcli.client.model import TopicPartition
 from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.plan.balancing.skew import Skew, measure_skew
 
@@ -52,22 +52,29 @@ def _skew(layout: ReplicaLayout) -> Skew | None:
 
 
 def _weights(layout: ReplicaLayout) -> dict[int, Weight]:
-    held = {broker: list[TopicPartition]() for broker in layout.brokers}
+    sizes, rates, led_rates = (defaultdict[int, list[int | None]](list) for _ in range(3))
     for key, replicas in layout.partitions.items():
+        size, rate = layout.sizes.get(key), layout.rates.get(key)
         for broker in replicas:
-            if broker in held:
-                held[broker].append(key)
-    weights = {}
-    for broker, keys in held.items():
-        led = [key for key in keys if layout.partitions[key][0] == broker]
-        sums = _sum(layout.sizes, keys), _sum(layout.rates, keys), _sum(layout.rates, led)
-        weights[broker] = Weight(len(keys), len(led), *sums)
-    return weights
+            sizes[broker].append(size)
+            rates[broker].append(rate)
+        if replicas:
+            led_rates[replicas[0]].append(rate)
+    return {
+        broker: Weight(
+            len(sizes[broker]),
+            len(led_rates[broker]),
+            _sum(sizes[broker]),
+            _sum(rates[broker]),
+            _sum(led_rates[broker]),
+        )
+        for broker in layout.brokers
+    }
 
 
-def _sum(amounts: Mapping[TopicPartition, int], keys: list[TopicPartition]) -> int | None:
-    known = [amount for amount in map(amounts.get, keys) if amount is not None]
-    return sum(known) if known or not keys else None
+def _sum(amounts: list[int | None]) -> int | None:
+    known = [amount for amount in amounts if amount is not None]
+    return sum(known) if known or not amounts else None
 
 
 def total_weight(weights: Iterable[Weight]) -> Weight:
