@@ -1,13 +1,12 @@
 """The brokers of a cluster as a table, and as data for --output json."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from kcli.client.model import Cluster
+from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
 from kcli.text.tables import ACTIVE, table_text
 
 HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
-# The cordoned log directories of the brokers that report them; * stands for all.
-Cordons = Mapping[int, Sequence[str]]
 
 
 def table(cluster: Cluster, controller: int | None, cordons: Cordons) -> str:
@@ -29,7 +28,7 @@ def table(cluster: Cluster, controller: int | None, cordons: Cordons) -> str:
 def _cordon_note(paths: Sequence[str]) -> str:
     if not paths:
         return ""
-    return " (cordoned)" if "*" in paths else f" (cordoned: {', '.join(paths)})"
+    return " (cordoned)" if ALL_LOG_DIRS in paths else f" (cordoned: {', '.join(paths)})"
 
 
 def data(cluster: Cluster, controller: int | None, cordons: Cordons) -> object:

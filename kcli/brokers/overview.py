@@ -5,6 +5,7 @@ from contextlib import suppress
 from kcli.brokers import broker_table
 from kcli.brokers.cordons import cordoned_log_dirs
 from kcli.client.admin import Admin
+from kcli.client.model.moves import Cordons
 from kcli.errors import Refused, Unreachable
 from kcli.report import Report
 
@@ -18,7 +19,7 @@ def list_brokers(admin: Admin) -> Report:
     with suppress(Refused, Unreachable):  # the list is useful without the controller
         leader = admin.describe_quorum().leader
         controller = leader if leader >= 0 else None
-    cordons: broker_table.Cordons = {}
+    cordons: Cordons = {}
     with suppress(Refused, Unreachable), admin.within(CORDONS_TIMEOUT_MS):
         cordons = cordoned_log_dirs(admin, [broker.id for broker in cluster.brokers if not broker.fenced])
     return Report(broker_table.table(cluster, controller, cordons), broker_table.data(cluster, controller, cordons))

@@ -11,14 +11,14 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, TargetReplicas
 from kcli.command_line import suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.progress import print_message, write_stderr
 from kcli.errors import Failure, Refused, Setup, Unreachable
-from kcli.reassignments import queries, render, render_batches, throttles
+from kcli.reassignments import cordons, queries, render, render_batches, throttles
 from kcli.reassignments.copy_watch import CopyWatch
-from kcli.reassignments.journal import JOURNAL, record
+from kcli.reassignments.journal import JOURNAL, record, record_cordons
 from kcli.reassignments.log_dir_moves import move_log_dirs
 from kcli.reassignments.model import ReplicaMove, Replicas
 from kcli.reassignments.output import ProgressBar
@@ -84,6 +84,8 @@ class Task(NamedTuple):
     yes: bool = False
     advises: bool = True
     rates: Mapping[TopicPartition, int] | None = None
+    # A rollback first gives brokers these cordons again, since no replica can move to a cordoned place.
+    former_cordons: Cordons = NO_CORDONS
 
 
 class Observation(NamedTuple):
@@ -96,7 +98,9 @@ class Observation(NamedTuple):
 
 def carry_out(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> Report:
     """Carry out a plan, or the rest of it. Raises Failure: it does not fit the cluster, or the user does not agree."""
-    checks.check_plan(plan)
+    # The drain of an empty broker, and its rollback, change only cordons.
+    if plan.targets or not (plan.cordons or task.former_cordons):
+        checks.check_plan(plan)
     cluster = admin.describe_cluster()
     if not options.force:
         checks.check_cluster(plan, cluster.id)
@@ -238,10 +242,15 @@ class _Run:
         if not self._first.moves:
             throttles.warn_of_throttles(self._admin)
         is_new_entry = False
+        new_cordons = cordons.additions(self._admin, self._plan.cordons, self._alive)
+        former_cordons = cordons.restorations(self._admin, self._task.former_cordons)
         try:
-            if not self._decision.finished:
+            if new_cordons or former_cordons or not self._decision.finished:
                 self._entry = resumed_entry or self._record()
                 is_new_entry = resumed_entry is None
+                cordons.restore_cordons(self._admin, former_cordons)
+                is_new_entry &= not (self._add_cordons(new_cordons) or former_cordons)
+            if not self._decision.finished:
                 self._begin_throttle()
                 # The first moves depend on the throttle. This is no second look at under-replicated partitions.
                 self._decide(self._decision.state._replace(suspected=frozenset()))
@@ -269,10 +278,21 @@ class _Run:
             self._clear_throttles()
 
     def _record(self) -> str | None:
+        """Write the journal's entry. It has the present log directory of each replica for which the plan names one."""
+        log_dirs = queries.describe_log_dirs(self._admin, {broker for _, _, broker in self._plan.directories})
+        paths = {status[:3]: status.current for status in log_dir_statuses(self._plan.directories, log_dirs)}
         former = [
-            TargetReplicas(*key, self._before[key], (ANY,) * len(self._before[key])) for key in sorted(self._before)
+            TargetReplicas(*key, replicas, tuple(paths.get((*key, broker)) or ANY for broker in replicas))
+            for key, replicas in sorted(self._before.items())
         ]
         return record(self._task.action, self._cluster.id, self._plan.targets, former, self._task.undoes)
+
+    def _add_cordons(self, changes: list[cordons.CordonChange]) -> bool:
+        """Return whether a broker has been cordoned."""
+        former = cordons.add_cordons(self._admin, changes)
+        if former and self._entry:
+            record_cordons(self._entry, self._plan.cordons, former)
+        return bool(former)
 
     def _find_resumed_entry(self) -> str | None:
         """The journal's entry of this plan if it was begun before; that entry has the original replicas."""
@@ -280,7 +300,9 @@ class _Run:
             return None
         last = JOURNAL.newest_readable(self._cluster.id)
         targets = {target.key: target.replicas for target in self._plan.targets}
-        return last.id if last and {target.key: target.replicas for target in last.plan} == targets else None
+        if last is None or ReassignmentPlan(last.plan).directories != self._plan.directories:
+            return None
+        return last.id if {target.key: target.replicas for target in last.plan} == targets else None
 
     def _begin_throttle(self) -> None:
         if self._options.auto_throttle:

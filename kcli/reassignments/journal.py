@@ -6,11 +6,11 @@ The outcome is added to an entry later: JOURNAL.complete(entry, outcome=...).
 from collections.abc import Collection, Iterable
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import RecordedReassignment, TargetReplicas
+from kcli.client.model.moves import Cordons, RecordedReassignment, TargetReplicas
 from kcli.files import journal
 from kcli.files.journal import Document, Journal
 from kcli.reassignments import render
-from kcli.reassignments.plan.documents import is_valid_journal_entry, parse_targets
+from kcli.reassignments.plan.documents import cordons_document, is_valid_journal_entry, parse_cordons, parse_targets
 
 
 def record(
@@ -36,6 +36,11 @@ def record(
     )
 
 
+def record_cordons(entry: str, cordons: Cordons, former: Cordons) -> None:
+    """Add to an entry what its plan cordons, and the former cordons of the brokers on which that has changed them."""
+    JOURNAL.complete(entry, cordons=cordons_document(cordons), former_cordons=cordons_document(former))
+
+
 def record_cancellation(cluster_id: str | None, keys: Collection[TopicPartition]) -> None:
     """Record that `--cancel` has stopped the last `--execute`, if these are all of its partitions."""
     entry = JOURNAL.newest_readable(cluster_id)
@@ -53,6 +58,8 @@ def _read(entry: str, document: Document) -> RecordedReassignment:
         document.get("action"),
         document.get("undoes"),
         document.get("outcome"),
+        parse_cordons(document.get("cordons", {})),
+        parse_cordons(document.get("former_cordons", {})),
     )
 
 

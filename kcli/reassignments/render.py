@@ -16,6 +16,7 @@ from kcli.client.model.moves import (
 )
 from kcli.errors import Refused, few_lines, few_of
 from kcli.reassignments.model import Replicas
+from kcli.reassignments.plan.documents import cordons_document
 from kcli.text.java import number_order, set_order
 
 VERSION = 1
@@ -52,7 +53,9 @@ def document(targets: Iterable[TargetReplicas]) -> dict[str, object]:
 def plan_file(plan: ReassignmentPlan) -> str:
     """The text of a plan file: a reassignment document with the id of the cluster and the former replicas."""
     former = [TargetReplicas(*key, replicas, ("any",) * len(replicas)) for key, replicas in plan.former.items()]
-    return f"{_compact({**document(plan.targets), 'cluster_id': plan.cluster_id, 'former': document(former)})}\n"
+    fields = {**document(plan.targets), "cluster_id": plan.cluster_id, "former": document(former)}
+    cordons = {"cordons": cordons_document(plan.cordons)} if plan.cordons else {}
+    return f"{_compact({**fields, **cordons})}\n"
 
 
 def _compact(value: object) -> str:

@@ -6,8 +6,11 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 
 ANY = "any"
-# The broker setting that lists the log directories which accept no new replicas; * stands for all (KIP-1066).
-CORDONED_LOG_DIRS = "cordoned.log.dirs"
+# The broker setting that lists the log directories which accept no new replicas (KIP-1066), and its value for all.
+CORDONED_LOG_DIRS, ALL_LOG_DIRS = "cordoned.log.dirs", "*"
+# The values of that setting, by broker.
+Cordons = Mapping[int, tuple[str, ...]]
+NO_CORDONS: Cordons = {}
 ReplicaKey = tuple[str, int, int]
 
 
@@ -75,6 +78,8 @@ class ReassignmentPlan(NamedTuple):
     targets: tuple[TargetReplicas, ...]
     cluster_id: str | None = None
     former: Mapping[TopicPartition, tuple[int, ...]] = {}
+    # What the plan drains is cordoned before anything moves.
+    cordons: Cordons = NO_CORDONS
 
     @property
     def directories(self) -> dict["ReplicaKey", str]:
@@ -189,6 +194,9 @@ class RecordedReassignment(NamedTuple):
     action: str | None = None
     undoes: str | None = None
     outcome: str | None = None
+    # What the plan cordons, and the cordons that these brokers had before, if it has changed them.
+    cordons: Cordons = NO_CORDONS
+    former_cordons: Cordons = NO_CORDONS
 
     @property
     def what(self) -> str | None:

@@ -45,4 +45,5 @@ def _read_plan(name: str) -> ReassignmentPlan:
     entry = None if os.path.exists(name) else JOURNAL.get(name)
     if entry is None:
         return read_plan(name)
-    return ReassignmentPlan(entry.plan, entry.cluster_id, {target.key: target.replicas for target in entry.former})
+    former = {target.key: target.replicas for target in entry.former}
+    return ReassignmentPlan(entry.plan, entry.cluster_id, former, entry.cordons)

@@ -33,7 +33,8 @@ def history() -> Report:
 def rollback(admin: Admin, entry_id: str | None, apply_options: ApplyOptions, yes: bool) -> Report:
     """Move partitions back to where they were before a reassignment, by default the last one, as 'apply' does.
 
-    The moves are shown first. To resume it after an interruption, repeat the command; it never undoes a rollback.
+    The moves are shown first. It also ends a demotion, and lifts the cordon of a drain. To resume it after an
+    interruption, repeat the command; it never undoes a rollback.
     """
     cluster_id = admin.cluster_id()
     entry = JOURNAL.find(entry_id, cluster_id)
@@ -52,9 +53,8 @@ def rollback(admin: Admin, entry_id: str | None, apply_options: ApplyOptions, ye
         targets = tuple(target._replace(log_dirs=(ANY,) * len(target.replicas)) for target in targets)
     plan = ReassignmentPlan(targets, entry.cluster_id, {target.key: target.replicas for target in entry.plan})
     title = "Go back to before the last reassignment" if entry_id is None else f"Go back to before {entry_id}"
-    return batches.carry_out(
-        admin, plan, apply_options, Task(("rollback",), "rollback", entry.id, title=title, yes=yes)
-    )
+    task = Task(("rollback",), "rollback", entry.id, title=title, yes=yes, former_cordons=entry.former_cordons)
+    return batches.carry_out(admin, plan, apply_options, task)
 
 
 @click.command(cls=options.Tool, examples="kcli reassign unthrottle")

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, TargetReplicas
 from kcli.errors import Failure
 
 VERSION = 1
@@ -30,7 +30,16 @@ def parse_plan(document: Mapping[str, Any]) -> ReassignmentPlan:
         parse_targets(document),
         document.get("cluster_id"),
         {(row["topic"], row["partition"]): tuple(row["replicas"]) for row in former},
+        parse_cordons(document.get("cordons", {})),
     )
+
+
+def parse_cordons(paths_by_broker: Mapping[str, Iterable[str]]) -> Cordons:
+    return {int(broker): tuple(paths) for broker, paths in paths_by_broker.items()}
+
+
+def cordons_document(cordons: Cordons) -> dict[str, list[str]]:
+    return {str(broker): [*paths] for broker, paths in sorted(cordons.items())}
 
 
 def parse_targets(document: Mapping[str, Any]) -> tuple[TargetReplicas, ...]:
@@ -69,6 +78,7 @@ def is_valid_plan(document: Any) -> bool:
         and type(document.get("version", VERSION)) is int
         and type(document.get("cluster_id", "")) is str
         and _are_valid_rows(document.get("partitions", []))
+        and _are_valid_cordons(document.get("cordons", {}))
         and (
             "former" not in document
             or (
@@ -101,10 +111,18 @@ def is_valid_journal_entry(document: Any) -> bool:
         and type(document.get("action", "")) is str
         and type(document.get("undoes", "")) in (str, type(None))
         and type(document.get("outcome", "")) is str
+        and all(_are_valid_cordons(document.get(field, {})) for field in ("cordons", "former_cordons"))
         and all(
             type(part) is dict and part.get("version") == VERSION and _are_valid_rows(part.get("partitions"))
             for part in (document.get("plan"), document.get("former"))
         )
+    )
+
+
+def _are_valid_cordons(cordons: Any) -> bool:
+    return type(cordons) is dict and all(
+        broker.isascii() and broker.isdigit() and type(paths) is list and all(type(path) is str for path in paths)
+        for broker, paths in cordons.items()
     )
 
 
