@@ -122,6 +122,7 @@ class _Run:
         self._alive = {broker.id for broker in cluster.brokers}
         self._keys = [target.key for target in plan.targets]
         self._entry: str | None = None  # of the journal
+        self._cordons_before = NO_CORDONS
         self._elected: list[TopicPartition] = []
         self._election_failures: tuple[str, ...] = ()
         self._cleared = throttles.ClearedThrottles()
@@ -242,14 +243,14 @@ class _Run:
         if not self._first.moves:
             throttles.warn_of_throttles(self._admin)
         is_new_entry = False
-        new_cordons = cordons.additions(self._admin, self._plan.cordons, self._alive)
+        new_cordons = cordons.additions(self._admin, self._plan.cordons)
         former_cordons = cordons.restorations(self._admin, self._task.former_cordons)
         try:
             if new_cordons or former_cordons or not self._decision.finished:
                 self._entry = resumed_entry or self._record()
-                is_new_entry = resumed_entry is None
                 cordons.restore_cordons(self._admin, former_cordons)
-                is_new_entry &= not (self._add_cordons(new_cordons) or former_cordons)
+                self._add_cordons(new_cordons)
+                is_new_entry = resumed_entry is None and not former_cordons and not self._decision.finished
             if not self._decision.finished:
                 self._begin_throttle()
                 # The first moves depend on the throttle. This is no second look at under-replicated partitions.
@@ -273,8 +274,7 @@ class _Run:
             raise
         finally:
             if is_new_entry and not self._decision.state.missing_since:  # nothing was submitted
-                JOURNAL.forget(self._entry)
-                self._entry = None
+                self._forget_entry()
             self._clear_throttles()
 
     def _record(self) -> str | None:
@@ -287,12 +287,20 @@ class _Run:
         ]
         return record(self._task.action, self._cluster.id, self._plan.targets, former, self._task.undoes)
 
-    def _add_cordons(self, changes: list[cordons.CordonChange]) -> bool:
-        """Return whether a broker has been cordoned."""
-        former = cordons.add_cordons(self._admin, changes)
-        if former and self._entry:
-            record_cordons(self._entry, self._plan.cordons, former)
-        return bool(former)
+    def _add_cordons(self, changes: list[cordons.CordonChange]) -> None:
+        self._cordons_before = cordons.add_cordons(self._admin, changes)
+        if self._cordons_before and self._entry:
+            record_cordons(self._entry, self._plan.cordons, self._cordons_before)
+
+    def _forget_entry(self) -> None:
+        """Leave nothing of a run that has moved nothing. If its cordons cannot be lifted, the entry stays for them."""
+        try:
+            cordons.restore_cordons(self._admin, cordons.restorations(self._admin, self._cordons_before))
+        except Failure as failure:
+            print_message(f"The cordon stays until a rollback: {failure.message}")
+        else:
+            JOURNAL.forget(self._entry)
+            self._entry = None
 
     def _find_resumed_entry(self) -> str | None:
         """The journal's entry of this plan if it was begun before; that entry has the original replicas."""
@@ -441,7 +449,7 @@ class _Run:
             "clearedThrottles": self._cleared.data,
         }
         text = ""
-        if outcome == "done":
+        if outcome == "done" and self._keys:
             are_throttles_cleared = self._cleared.data is not None and not self._cleared.remaining
             text = render_batches.done(len(decision.done), len(self._elected), throttles_cleared=are_throttles_cleared)
         has_failed = outcome != "done" or bool(self._cleared.remaining)

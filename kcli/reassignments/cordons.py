@@ -23,26 +23,36 @@ class CordonChange(NamedTuple):
     before: tuple[str, ...]
     after: tuple[str, ...]
 
+    @property
+    def name(self) -> str:
+        """What is cordoned or released, in a sentence."""
+        paths = sorted({*self.before} ^ {*self.after})
+        is_whole = ALL_LOG_DIRS in paths or not paths
+        return f"broker {self.broker}" if is_whole else f"{few_of(paths)} on broker {self.broker}"
 
-def possible_cordons(admin: Admin, requested: Cordons, alive: Collection[int]) -> Cordons:
-    """Those of live brokers, if the cluster knows cordons."""
-    of_live_brokers = {broker: paths for broker, paths in requested.items() if broker in alive}
-    if not of_live_brokers:
-        return {}
+
+def _has_cordons(admin: Admin) -> bool:
     try:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
     except Refused:
-        return {}
-    return of_live_brokers if levels.get(METADATA_VERSION, 0) >= FIRST_LEVEL_WITH_CORDONS else {}
+        return False
+    return levels.get(METADATA_VERSION, 0) >= FIRST_LEVEL_WITH_CORDONS
 
 
-def additions(admin: Admin, requested: Cordons, alive: Collection[int]) -> list[CordonChange]:
-    """The changes that add these cordons to the present ones."""
-    possible = possible_cordons(admin, requested, alive)
-    current = cordoned_log_dirs(admin, possible) if possible else {}
+def _live_brokers(admin: Admin, brokers: Collection[int]) -> list[int]:
+    """Only a broker itself can change its cordons."""
+    return sorted(broker.id for broker in admin.describe_cluster().brokers if broker.id in brokers)
+
+
+def additions(admin: Admin, requested: Cordons) -> list[CordonChange]:
+    """The changes that add these cordons to those of the live brokers; none if the cluster is too old for cordons."""
+    if not requested or not _has_cordons(admin):
+        return []
+    brokers = _live_brokers(admin, requested)
+    current = cordoned_log_dirs(admin, brokers)
     changes = []
-    for broker, paths in sorted(possible.items()):
-        before = current.get(broker, ())
+    for broker in brokers:
+        before, paths = current.get(broker, ()), requested[broker]
         after = (ALL_LOG_DIRS,) if ALL_LOG_DIRS in (*before, *paths) else tuple(dict.fromkeys((*before, *paths)))
         if after != before:
             changes.append(CordonChange(broker, before, after))
@@ -50,12 +60,13 @@ def additions(admin: Admin, requested: Cordons, alive: Collection[int]) -> list[
 
 
 def restorations(admin: Admin, former: Cordons) -> list[CordonChange]:
-    """The changes that give brokers their former cordons."""
-    current = cordoned_log_dirs(admin, former) if former else {}
+    """The changes that give the live brokers their former cordons."""
+    brokers = _live_brokers(admin, former) if former else []
+    current = cordoned_log_dirs(admin, brokers) if brokers else {}
     return [
-        CordonChange(broker, current.get(broker, ()), paths)
-        for broker, paths in sorted(former.items())
-        if current.get(broker) != paths
+        CordonChange(broker, current.get(broker, ()), former[broker])
+        for broker in brokers
+        if current.get(broker) != former[broker]
     ]
 
 
@@ -71,19 +82,14 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
             )
         else:
             former[change.broker] = change.before
-            print_message(f"Cordoned {cordon_name(change.broker, change.after)}; a rollback lifts the cordon.")
+            print_message(f"Cordoned {change.name}; a rollback lifts the cordon.")
     return former
 
 
 def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> None:
     for change in changes:
         _set_cordons(admin, change)
-        lifted = [path for path in change.before if path not in change.after]
-        print_message(f"Lifted the cordon of {cordon_name(change.broker, lifted)}.")
-
-
-def cordon_name(broker: int, paths: Collection[str]) -> str:
-    return f"broker {broker}" if ALL_LOG_DIRS in paths or not paths else f"{few_of(paths)} on broker {broker}"
+        print_message(f"Lifted the cordon of {change.name}.")
 
 
 def _set_cordons(admin: Admin, change: CordonChange) -> None:

@@ -220,3 +220,7 @@ class MovesScript:
 
     def _room(self, broker: str, total: str, usable: str) -> None:
         self.world.room[int(broker)] = int(total), int(usable)
+
+    def _settle(self) -> None:
+        """From now on, moves between log directories end with the next look."""
+        self.world.settle_dirs = True

@@ -20,6 +20,7 @@ from kcli.commands.hosts.plan.description import choose_hosts, parse_description
 from kcli.commands.hosts.plan.membership import remove_host
 from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import Failure, Refused, few_of
+from kcli.reassignments import cordons
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -66,6 +67,7 @@ def remove(name: str, accept_data_loss: bool, dry_run: bool, yes: bool, timeout_
         with resumable(command):
             failures = apply_changes.apply(sessions, changes, timeout_s, command)
             if states:
+                _lift_cordons(sessions.cluster, host)
                 _retire(sessions, host, states[name])
             if lost_topics:
                 _recreate_partitions(sessions.cluster, lost_topics)
@@ -95,6 +97,12 @@ def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_dat
             command=("hosts", "remove", host.name, "--accept-data-loss"),
         )
     return only_there
+
+
+def _lift_cordons(cluster: HostsCluster, host: Host) -> None:
+    """The cluster keeps the settings of a broker's id, so the cordon of a drain would apply to a later host, too."""
+    with admin_client.connect(connection(cluster)) as admin:
+        cordons.restore_cordons(admin, cordons.restorations(admin, dict.fromkeys(host.brokers, ())))
 
 
 def _retire(sessions: Sessions, host: Host, state: HostState) -> None:

@@ -6,9 +6,11 @@ from typing import Any, NamedTuple
 import click
 
 from kcli.client.admin import Admin
+from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
 from kcli.command_line import options
 from kcli.command_line.printing import print_safely
 from kcli.command_line.progress import ProgressLine
+from kcli.commands.reassign_partitions import disks
 from kcli.commands.reassign_partitions.plan import equal_counts
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.errors import Failure, Usage
@@ -19,10 +21,12 @@ from kcli.reassignments.plan.comparison import Comparison
 from kcli.report import Report
 from kcli.text.quantities import parse_rate
 
+DRAIN_ADVICE = "Write a broker as 2, and one of its log directories as 2:/disk1."
 DRAIN_EXAMPLES = """
     kcli reassign drain 3
     kcli reassign drain 3 4 --plan-file plan.json
     kcli reassign drain 2 --to 5
+    kcli reassign drain 2:/disk1
     kcli reassign drain 3 --execute --throttle 50MB --watch
 """
 SET_RF_EXAMPLES = """
@@ -33,6 +37,7 @@ SET_RF_EXAMPLES = """
 BALANCE_EXAMPLES = """
     kcli reassign balance
     kcli reassign balance --leaders-only --execute
+    kcli reassign balance --disks
     kcli reassign balance --max-bytes 200GB --execute
     kcli reassign balance --topic 'orders.*' --plan-file plan.json
     kcli reassign balance --snapshot cluster.json --add-brokers 3
@@ -45,15 +50,38 @@ PLACE_EXAMPLES = """
 """
 
 
+def _parse_places(context: click.Context, parameter: click.Parameter, words: tuple[str, ...]) -> Cordons:
+    """The directories to empty, by broker; ALL_LOG_DIRS for a whole one."""
+    places: dict[int, tuple[str, ...]] = {}
+    for word in words:
+        number, colon, path = word.partition(":")
+        try:
+            broker = options.INT(number)
+        except ValueError as error:
+            raise Usage(f"'{word}' is neither a broker nor a directory", DRAIN_ADVICE) from error
+        if colon and path in ("", ALL_LOG_DIRS):
+            raise Usage(f"'{word}' names no directory", DRAIN_ADVICE)
+        paths = (*places.get(broker, ()), (path.rstrip("/") or path) if colon else ALL_LOG_DIRS)
+        places[broker] = tuple(dict.fromkeys(paths))
+    return places
+
+
 @click.command(cls=options.Tool, examples=DRAIN_EXAMPLES)
-@click.argument("brokers", metavar="BROKER...", type=options.INT, nargs=-1, required=True)
+@click.argument("places", metavar="BROKER[:DIRECTORY]...", callback=_parse_places, nargs=-1, required=True)
 @click.option("--to", "successor", metavar="BROKER", type=options.INT, help="The broker that takes its place.")
 @planner_options
-def drain(admin: Admin | None, brokers: tuple[int, ...], successor: int | None, plan_options: PlanOptions) -> Report:
+def drain(admin: Admin | None, places: Cordons, successor: int | None, plan_options: PlanOptions) -> Report:
     """Move all replicas of some brokers to the other brokers, or to the one that replaces them.
 
-    A partition without a leader cannot move, since none of the brokers with its records is alive; it is named.
+    With a directory, its replicas move to the broker's other ones. Since Kafka 4.3, what is drained is cordoned first,
+    so that it gets no new partitions; 'rollback' lifts the cordon. A partition without a leader cannot move, since none
+    of the brokers with its records is alive; it is named.
     """
+    if any(paths != (ALL_LOG_DIRS,) for paths in places.values()):
+        if successor is not None or any(ALL_LOG_DIRS in paths for paths in places.values()):
+            raise Usage("Directories are drained within their brokers: not together with whole brokers, or with --to")
+        return disks.drain_disks(admin, places, plan_options)
+    brokers = [*places]
     title = f"Drain broker{'s' if len(brokers) > 1 else ''} {', '.join(map(str, brokers))}"
     if successor is not None:
         title += f" to broker {successor}"
@@ -61,7 +89,8 @@ def drain(admin: Admin | None, brokers: tuple[int, ...], successor: int | None, 
     def make_moves(layout: ReplicaLayout) -> Moves:
         return replica_placement.drain(layout, brokers, successor)
 
-    return show_and_execute(admin, Planner("drain", title, make_moves, skip_leaderless=True), plan_options)
+    planner = Planner("drain", title, make_moves, skip_leaderless=True, cordons=places)
+    return show_and_execute(admin, planner, plan_options)
 
 
 @click.command("set-rf", cls=options.Tool, examples=SET_RF_EXAMPLES)
@@ -88,6 +117,7 @@ class BalanceRequest(NamedTuple):
     """The options that only `balance` has."""
 
     leaders_only: bool
+    disks: bool
     max_bytes: int | None
     topic: str | None
     by: str
@@ -136,6 +166,7 @@ def _parse_max_bytes(context: click.Context, parameter: click.Parameter, text: s
 
 @click.command(cls=options.Tool, examples=BALANCE_EXAMPLES)
 @click.option("--leaders-only", is_flag=True, help="Only change the leaders, which copies nothing.")
+@click.option("--disks", is_flag=True, help="Only even out the log directories within each broker.")
 @click.option("--max-bytes", metavar="BYTES", callback=_parse_max_bytes, help="Copy no more than this: 200GB, 2TiB.")
 @click.option(
     "--topic",
@@ -158,6 +189,10 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
     """
     if request.by == "replicas" and request.max_bytes is not None:
         raise Usage("--max-bytes does not go with --by replicas")
+    if request.disks:
+        if request.leaders_only or request.by == "replicas":
+            raise Usage("--disks does not go with --leaders-only or --by replicas")
+        return disks.balance_disks(admin, request.topic, request.max_bytes, plan_options)
     title = "Balance leaders" if request.leaders_only else "Balance"
     return show_and_execute(admin, Planner("balance", title, request.make_moves, explain=request.explain), plan_options)
 

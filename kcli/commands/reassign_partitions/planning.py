@@ -10,7 +10,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import ConfigResource
-from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, TargetReplicas
 from kcli.command_line import options, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.progress import ProgressLine
@@ -18,7 +18,7 @@ from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
 from kcli.errors import Failure, Usage
 from kcli.files import documents
-from kcli.reassignments import batches, render, render_batches, render_preview
+from kcli.reassignments import batches, cordons, render, render_batches, render_preview
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
@@ -114,6 +114,7 @@ class Planner(NamedTuple):
     title            what the plan is for
     skip_leaderless  leave out, and name, partitions that have no leader to copy from; else the run waits for them
     explain          sentences about the goals that the plan does not reach
+    cordons          what is cordoned before anything moves
     """
 
     action: str
@@ -121,6 +122,7 @@ class Planner(NamedTuple):
     make_moves: Callable[[ReplicaLayout], Moves]
     skip_leaderless: bool = False
     explain: Callable[[Comparison], Iterable[str]] = lambda _: ()
+    cordons: Cordons = NO_CORDONS
 
 
 def planner_options(body: Callable[..., Report]) -> options.Body:
@@ -201,33 +203,51 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     print_text(render_preview.preview_text(planner.title, effects, comparison, notes, throttle))
 
     targets = tuple(TargetReplicas(*key, replicas, (ANY,) * len(replicas)) for key, replicas in moves.items())
-    plan = ReassignmentPlan(targets, current.cluster_id, {key: layout.partitions[key] for key in moves})
+    plan = ReassignmentPlan(
+        targets, current.cluster_id, {key: layout.partitions[key] for key in moves}, planner.cordons
+    )
+    data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
+    return write_and_execute(admin, plan, data, plan_options, failures)
+
+
+def write_and_execute(
+    admin: Admin | None,
+    plan: ReassignmentPlan,
+    preview_data: Mapping[str, object],
+    plan_options: PlanOptions,
+    failures: tuple[str, ...] = (),
+) -> Report:
+    """Do what the options say with a plan whose effects have been shown."""
+    new_cordons = cordons.additions(admin, plan.cordons) if admin else []
+    for change in new_cordons:
+        print_text(f"\nThe plan first cordons {change.name}.\n")
+    has_changes = bool(plan.targets or new_cordons)
     # Plans from snapshots are compared with one another, so an empty one is a result, too.
-    plan_file = plan_options.plan_file if moves or admin is None else None
+    plan_file = plan_options.plan_file if has_changes or admin is None else None
     if plan_file is not None:
         write_plan(plan_file, plan)
         print_text(f"\nThe plan is in {plan_file}.\n")
     data = {
-        "action": planner.action,
+        "action": preview_data["action"],
         "clusterId": plan.cluster_id,
         "plan": render.document(plan.targets),
         "planFile": plan_file,
-        "preview": render_preview.preview_data(effects, comparison, notes),
+        **preview_data,
         "applied": None,
     }
-    if admin is None or not _is_confirmed(admin, moves, plan_options):
+    if admin is None or not (has_changes and _is_confirmed(admin, plan, plan_options)):
         if admin is not None:
             warn_of_throttles(admin)
-        return Report(_next_step(plan_options) if moves else "", data, failures)
+        return Report(_next_step(plan_options) if has_changes else "", data, failures)
     resume = () if plan_options.plan_file is None else ("apply", plan_options.plan_file)
     report = batches.carry_out(admin, plan, plan_options.apply_options, Task(resume))
     return report._replace(data={**data, "applied": report.data}, failures=(*report.failures, *failures))
 
 
-def _is_confirmed(admin: Admin, moves: Moves, plan_options: PlanOptions) -> bool:
-    if not (plan_options.is_carried_out and moves):
+def _is_confirmed(admin: Admin, plan: ReassignmentPlan, plan_options: PlanOptions) -> bool:
+    if not plan_options.is_carried_out:
         return False
-    return plan_options.yes or ask("\nCarry it out?", subject=Subject(admin, {topic for topic, _ in moves}))
+    return plan_options.yes or ask("\nCarry it out?", subject=Subject(admin, {target.topic for target in plan.targets}))
 
 
 def _next_step(plan_options: PlanOptions) -> str:

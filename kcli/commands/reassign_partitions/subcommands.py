@@ -7,6 +7,7 @@ MODULES = {
     "set-rf": "planners",
     "balance": "planners",
     "place": "planners",
+    "demote": "demote",
     "snapshot": "snapshot",
     "apply": "apply",
     "throttle": "throttle",

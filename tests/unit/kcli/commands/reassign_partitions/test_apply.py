@@ -21,6 +21,11 @@ RULES = json.loads((SCHEMAS / "placement-rules.schema.json").read_text())
 ORDERS = [{"topic": "orders", "partition": number} for number in range(3)]
 AUDIT = [{"topic": "audit", "partition": 0}]
 THROTTLES = "leader.replication.throttled.rate"
+CORDON_OF_3 = {"3": {"cordoned.log.dirs": "*"}}
+
+
+def set_settings(world: World) -> dict[str, dict[str, str]]:
+    return {resource: settings for resource, settings in world.settings.items() if settings}
 
 
 @pytest.fixture
@@ -150,7 +155,7 @@ def test_throttles_of_a_killed_client_are_cleared(script: Script, tmp_path: Path
     script(f"set 1 {THROTTLES}=5\nset orders follower.replication.throttled.replicas=0:4")
     _, err, _ = run(["reassign", "apply", "plan.json", "--interval", "1"], script.world, tmp_path)
     assert "Throttles are set on broker 1 and topic orders, and no reassignment is in progress." in err
-    assert not any(script.world.settings.values())
+    assert set_settings(script.world) == CORDON_OF_3
 
 
 def test_partitions_move_in_the_order_of_the_plan(world: World, tmp_path: Path) -> None:
@@ -181,7 +186,7 @@ def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) 
     settings = settings_at(2, world, "4")
     data, code = run_json("apply plan.json --throttle auto --interval 1", world, tmp_path)
     assert (code, settings[THROTTLES], data["throttle"]) == (0, "10000001", 10_000_001)
-    assert not any(world.settings.values())
+    assert set_settings(world) == CORDON_OF_3
 
 
 @pytest.mark.parametrize("option", ["", "--throttle=9", "--throttle=auto"])
@@ -192,7 +197,7 @@ def test_a_run_keeps_a_rate_that_is_set_from_elsewhere(option: str, script: Scri
     _, err, code = run(f"reassign apply plan.json --batch-size 1 --interval 1 {option}".split(), script.world, tmp_path)
     assert (code, err.count("The throttle has been set to 5.0 kB/s from elsewhere")) == (0, 1)
     assert (of_broker[THROTTLES], of_topic["follower.replication.throttled.replicas"]) == ("5000", "2:4")
-    assert not any(script.world.settings.values())
+    assert set_settings(script.world) == CORDON_OF_3
 
 
 def test_throttle_changes_the_rate_of_the_moves_in_progress(script: Script, tmp_path: Path) -> None:

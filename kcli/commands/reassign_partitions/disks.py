@@ -1,0 +1,152 @@
+"""kcli reassign drain BROKER:DIRECTORY and balance --disks: plans that move replicas within their brokers."""
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
+from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
+from kcli.errors import Failure, Usage, few_of
+from kcli.reassignments.model import ClusterLayout
+from kcli.reassignments.output import print_text
+from kcli.reassignments.plan import replica_placement
+from kcli.reassignments.plan.disks import DiskMove, balance_directories, drain_directories
+from kcli.report import Report
+from kcli.text.tables import table_text
+from kcli.text.units import count_of, format_size
+
+HEADINGS = ("BROKER", "DIRECTORY", "REPLICAS", "SIZE", "CAPACITY")
+THROTTLE_ADVICE = "Write a --plan-file, and give it to 'kcli reassign --execute --replica-alter-log-dirs-throttle'."
+
+
+class DirectoryChange(NamedTuple):
+    """The number and the size of the replicas in a log directory, before and after a plan."""
+
+    broker: int
+    path: str
+    replicas: tuple[int, int]
+    size: tuple[int, int]
+    capacity: int | None
+
+
+def drain_disks(admin: Admin | None, paths_by_broker: Cordons, plan_options: PlanOptions) -> Report:
+    cluster, log_dirs = _read_directories(admin, plan_options)
+    if missing := paths_by_broker.keys() - log_dirs.keys():
+        raise Failure(
+            f"The log directories of broker {min(missing)} are unknown", "To see the brokers:", command=("brokers",)
+        )
+    moves = [
+        move for broker, paths in paths_by_broker.items() for move in drain_directories(broker, log_dirs[broker], paths)
+    ]
+    names = ", ".join(f"{broker}:{path}" for broker, paths in paths_by_broker.items() for path in paths)
+    shown = {broker: log_dirs[broker] for broker in paths_by_broker}
+    return _show_and_execute(admin, "drain", f"Drain {names}", cluster, shown, moves, plan_options, paths_by_broker)
+
+
+def balance_disks(admin: Admin | None, topic: str | None, max_bytes: int | None, plan_options: PlanOptions) -> Report:
+    cluster, log_dirs = _read_directories(admin, plan_options)
+    topics = None if topic is None else replica_placement.matching_topics(cluster.layout, topic)
+    moves = balance_directories(log_dirs, topics, math.inf if max_bytes is None else max_bytes)
+    shown = {broker: directories for broker, directories in log_dirs.items() if len(directories) > 1}
+    return _show_and_execute(admin, "balance", "Balance disks", cluster, shown, moves, plan_options)
+
+
+def _read_directories(
+    admin: Admin | None, plan_options: PlanOptions
+) -> tuple[ClusterLayout, dict[int, tuple[LogDirectory, ...]]]:
+    if admin is None or plan_options.add_brokers:
+        raise Usage("Moves between log directories are planned without --snapshot and --add-brokers")
+    if plan_options.apply_options.is_throttled:
+        raise Usage("--throttle limits only what is copied between brokers", THROTTLE_ADVICE)
+    cluster, _ = read_cluster(admin, plan_options)
+    return cluster, {broker: directories for broker, directories in cluster.log_dirs.items() if directories}
+
+
+def _show_and_execute(
+    admin: Admin | None,
+    action: str,
+    title: str,
+    cluster: ClusterLayout,
+    log_dirs: Mapping[int, Sequence[LogDirectory]],
+    moves: Sequence[DiskMove],
+    plan_options: PlanOptions,
+    cordons: Cordons = NO_CORDONS,
+) -> Report:
+    moves, failures = _possible_moves(cluster, moves)
+    changes = _directory_changes(log_dirs, moves)
+    print_text(_preview_text(title, moves, changes))
+    destinations = defaultdict[TopicPartition, dict[int, str]](dict)
+    for move in moves:
+        destinations[move.key][move.broker] = move.destination
+    former = {key: cluster.layout.partitions[key] for key in destinations}
+    targets = tuple(
+        TargetReplicas(*key, replicas, tuple(destinations[key].get(broker, ANY) for broker in replicas))
+        for key, replicas in former.items()
+    )
+    plan = ReassignmentPlan(targets, cluster.cluster_id, former, cordons)
+    data = {"action": action, "directories": [_change_data(change) for change in changes]}
+    return write_and_execute(admin, plan, data, plan_options, failures)
+
+
+def _possible_moves(cluster: ClusterLayout, moves: Iterable[DiskMove]) -> tuple[list[DiskMove], tuple[str, ...]]:
+    """No assignment may name a broker that is down or cordoned. A log that no partition has is about to be deleted."""
+    layout = cluster.layout
+    open_brokers = layout.brokers.keys() - layout.cordoned
+    assigned = [move for move in moves if move.broker in layout.partitions.get(move.key, ())]
+    blocked = {move.key for move in assigned if not open_brokers.issuperset(layout.partitions[move.key])}
+    names = few_of([f"{topic}-{partition}" for topic, partition in sorted(blocked)])
+    failure = f"Left out, because a broker with one of their replicas is down or cordoned: {names}."
+    return [move for move in assigned if move.key not in blocked], (failure,) if blocked else ()
+
+
+def _directory_changes(
+    log_dirs: Mapping[int, Sequence[LogDirectory]], moves: Iterable[DiskMove]
+) -> list[DirectoryChange]:
+    added_replicas, added_bytes = Counter[tuple[int, str]](), Counter[tuple[int, str]]()
+    for move in moves:
+        for path, sign in ((move.source, -1), (move.destination, 1)):
+            added_replicas[move.broker, path] += sign
+            added_bytes[move.broker, path] += sign * move.size
+    changes = []
+    for broker, directories in sorted(log_dirs.items()):
+        for directory in (directory for directory in directories if not directory.error_code):
+            key, count, size = (
+                (broker, directory.path),
+                len(directory.replicas),
+                sum(row.size for row in directory.replicas),
+            )
+            capacity = directory.total_bytes if directory.total_bytes > 0 else None
+            changes.append(
+                DirectoryChange(*key, (count, count + added_replicas[key]), (size, size + added_bytes[key]), capacity)
+            )
+    return changes
+
+
+def _preview_text(title: str, moves: Sequence[DiskMove], changes: Sequence[DirectoryChange]) -> str:
+    if not changes:
+        return f"{title}: nothing has to move, since no broker has more than one log directory.\n"
+    summary = f"{count_of(len(moves), 'replica')} to move, {format_size(sum(move.size for move in moves))} to copy"
+    rows = [
+        (
+            str(change.broker),
+            change.path,
+            " -> ".join(map(str, dict.fromkeys(change.replicas))),
+            " -> ".join(map(format_size, dict.fromkeys(change.size))),
+            "-" if change.capacity is None else format_size(change.capacity),
+        )
+        for change in changes
+    ]
+    return f"{title}: {summary if moves else 'nothing has to move'}.\n\n{table_text(HEADINGS, rows)}"
+
+
+def _change_data(change: DirectoryChange) -> dict[str, object]:
+    return {
+        "broker": change.broker,
+        "path": change.path,
+        "capacity": change.capacity,
+        "before": {"replicas": change.replicas[0], "bytes": change.size[0]},
+        "after": {"replicas": change.replicas[1], "bytes": change.size[1]},
+    }

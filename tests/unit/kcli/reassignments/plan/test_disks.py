@@ -1,0 +1,62 @@
+"""Plans that move replicas between the log directories of a broker."""
+
+from collections.abc import Sequence
+from random import Random
+
+import pytest
+
+from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.errors import Failure
+from kcli.reassignments.plan.disks import DiskMove, balance_directories, drain_directories
+
+GB = 10**9
+
+
+def directory(path: str, capacity_gb: int, *sizes_gb: int) -> LogDirectory:
+    replicas = tuple(StoredReplica(path[1:], index, size * GB, 0, False) for index, size in enumerate(sizes_gb))
+    return LogDirectory(path, 0, replicas, capacity_gb * GB, (capacity_gb - sum(sizes_gb)) * GB)
+
+
+def after(directories: Sequence[LogDirectory], moves: Sequence[DiskMove]) -> list[LogDirectory]:
+    destinations = {move.key: move.destination for move in moves}
+    places = [(destinations.get(replica[:2], row.path), replica) for row in directories for replica in row.replicas]
+    result = []
+    for row in directories:
+        replicas = tuple(replica for path, replica in places if path == row.path)
+        result.append(row._replace(replicas=replicas, usable_bytes=row.total_bytes - sum(r.size for r in replicas)))
+    return result
+
+
+def used_gb(directories: Sequence[LogDirectory]) -> list[int]:
+    return [(row.total_bytes - row.usable_bytes) // GB for row in directories]
+
+
+def test_a_drain_fills_the_other_directories_by_their_capacities() -> None:
+    disks = [directory("/a", 100, *[10] * 6), directory("/b", 100), directory("/c", 200)]
+    assert used_gb(after(disks, drain_directories(1, disks, ["/a"]))) == [0, 20, 40]
+
+
+def test_a_drain_fills_no_cordoned_directory_and_no_disk_to_its_end() -> None:
+    disks = [directory("/a", 100, 50), directory("/b", 100, 48), directory("/c", 100)._replace(is_cordoned=True)]
+    with pytest.raises(Failure, match=r"No other log directory of broker 1 has room for a-0 \(50.0 GB\)"):
+        drain_directories(1, disks, ["/a"])
+
+
+def test_a_balance_keeps_to_its_topics_and_bytes() -> None:
+    disks = [directory("/a", 100, 10, 10, 10, 10), directory("/b", 100)]
+    assert used_gb(after(disks, balance_directories({1: disks}))) == [20, 20]
+    assert used_gb(after(disks, balance_directories({1: disks}, max_bytes=15 * GB))) == [30, 10]
+    assert balance_directories({1: disks}, topics={"other"}) == []
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_a_balance_fills_directories_alike_and_a_second_one_moves_nothing(seed: int) -> None:
+    rng = Random(seed)
+    disks = [
+        directory(path, rng.choice([2000, 4000]), *(rng.randint(1, 9) for _ in range(rng.randint(60, 200))))
+        for path in ("/a", "/b", "/c")
+    ]
+    balanced = after(disks, balance_directories({1: disks}))
+    level = sum(used_gb(disks)) * GB / sum(row.total_bytes for row in disks)
+    assert max(1 - row.usable_bytes / row.total_bytes for row in balanced) <= 1.05 * level
+    assert balance_directories({1: balanced}) == []
