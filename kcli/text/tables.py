@@ -16,13 +16,27 @@ def table_lines(
     right     the numbers of the columns that are aligned to the right, counted from 0
     spacious  each column is wider than its heading, by at least a gap
     """
-    table = [*rows] if headings is None else [headings, *rows]
-    widths = column_widths(table)
-    if spacious and headings:
-        widths = [max(width, _width(heading + GAP)) for width, heading in zip(widths, headings, strict=True)]
+    if headings is None:
+        return _padded_lines([*rows], right)
+    import tabulate  # takes 15 ms
+
+    alignment = ["right" if column in right else "left" for column in range(len(headings))]
+    table = [*rows]
+    # The room after a heading is a setting of the whole process.
+    default_padding, tabulate.MIN_PADDING = tabulate.MIN_PADDING, len(GAP) if spacious else 0
+    try:
+        text = tabulate.tabulate(table, headings, "plain", disable_numparse=True, colalign=alignment if table else None)
+    finally:
+        tabulate.MIN_PADDING = default_padding
+    return [line.rstrip(" ") for line in text.split("\n")]
+
+
+def _padded_lines(rows: Sequence[Sequence[str]], right: Container[int]) -> list[str]:
+    """Bare rows may be those of all partitions of a cluster, for which tabulate would take six times as long."""
+    widths = column_widths(rows)
     return [
         GAP.join(_pad(cell, widths[column], to_right=column in right) for column, cell in enumerate(row)).rstrip(" ")
-        for row in table
+        for row in rows
     ]
 
 
