@@ -1,7 +1,12 @@
 """docs/reference.md has the commands and options of today."""
 
+import re
+from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
+from kcli.cli import COMMANDS, run
 from tests.support.reference import reference
 
 PAGE = Path(__file__).parent.parent / "docs" / "reference.md"
@@ -13,3 +18,34 @@ def test_the_reference_is_current(rewrite: bool) -> None:
     if rewrite:
         PAGE.write_text(page)
     assert PAGE.read_text() == page
+
+
+def help_texts(path: str, capsys: pytest.CaptureFixture[str]) -> Iterator[tuple[str, str]]:
+    """The help of a command, and of each sub-command that a user can find from there."""
+    assert run([*path.split(), "--help"]) == 0
+    text = capsys.readouterr().out
+    yield path, text
+    for name in re.findall(r"^  (\S+)", section(text, "Commands"), re.MULTILINE):
+        yield from help_texts(f"{path} {name}", capsys)
+
+
+def section(help_text: str, title: str) -> str:
+    return help_text.partition(f"\n{title}:\n")[2].partition("\n\n")[0]
+
+
+def test_it_has_every_command_and_option_of_the_help(capsys: pytest.CaptureFixture[str]) -> None:
+    _, *parts = re.split(r"^###+ kcli (.*)$", PAGE.read_text(), flags=re.MULTILINE)
+    described = dict(zip(parts[::2], parts[1::2], strict=True))
+    helps = {path: text for name in COMMANDS for path, text in help_texts(name, capsys)}
+    assert {"reassign-partitions drain", "dead-letters replay", "acls check", "topics undo"} <= set(helps)
+    assert set(described) == set(helps)
+    for path, text in helps.items():
+        options = set(re.findall(r"^  (?:-\w, )?(--?[\w.-]*\w)", text, re.MULTILINE))
+        assert "--help" in options, path
+        assert options - {"--help"} <= set(re.findall(r"(?:`|, )(--?[\w.-]*\w)", described[path])), path
+
+
+def test_each_option_is_one_row_in_plain_words() -> None:
+    rows = [line for line in PAGE.read_text().splitlines() if line.startswith("|")]
+    assert [row for row in rows if len(re.findall(r"(?<!\\)\|", row)) != 3 or not row.endswith("|")] == []
+    assert [row for row in rows if re.search(r" RANGE|x[<>]=?\d|\[required|\[default", row)] == []
