@@ -1,7 +1,7 @@
 """A network in memory with the guarantees of TCP, random delays, links that can be cut, and hosts that can crash.
 
     net = MemoryNetwork(rng)
-    a, b = net.host("a"), net.host("b")      # each is a server/kcli_server/ports.Network
+    a, b = net.host("a"), net.host("b")      # each is a kcli_server.ports.Network
     net.cut("a", "b")                        # what a sends, b does not get (one way); mend() or mend("a", "b") ends it
     net.crash("b")                           # the process died: its kernel resets all its connections
     net.crash("b", power=True)               # the host died: nothing is sent; a finds out when it sends, and b is back

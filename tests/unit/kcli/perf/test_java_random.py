@@ -1,4 +1,4 @@
-"""Java's random numbers: the expected ones are those of Kafka's tool (tests/golden/records/perf-keys.record)."""
+"""Java's random numbers: the expected ones are those of Kafka's tool."""
 
 import pytest
 

@@ -1,0 +1,45 @@
+"""The pages of the repository as a Markdown parser reads them: their links, anchors and texts in backquotes."""
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from functools import cache
+from itertools import pairwise
+from pathlib import Path
+
+from markdown_it import MarkdownIt
+from markdown_it.token import Token
+
+ROOT = Path(__file__).parents[2]
+PAGES = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
+
+
+@cache
+def blocks(text: str) -> list[Token]:
+    """The paragraphs, headings, table cells and other blocks of a page, in order."""
+    return MarkdownIt().enable("table").parse(text)
+
+
+def _spans(text: str) -> Iterator[Token]:
+    for block in blocks(text):
+        yield from block.children or ()
+
+
+def links(text: str) -> list[str]:
+    """The targets of links and pictures."""
+    return [str(span.attrs[name]) for span in _spans(text) for name in ("href", "src") if name in span.attrs]
+
+
+def quoted(text: str) -> list[str]:
+    """What stands in backquotes, outside of code blocks."""
+    return [span.content for span in _spans(text) if span.type == "code_inline"]
+
+
+def anchors(text: str) -> set[str]:
+    """The anchors that GitHub gives to the headings. Headings with the same words are numbered."""
+    counts: Counter[str] = Counter()
+    for opening, heading in pairwise(blocks(text)):
+        if opening.type == "heading_open":
+            words = "".join(span.content for span in heading.children or ())
+            counts[re.sub(r"[^\w -]", "", words.lower()).replace(" ", "-")] += 1
+    return {f"{name}-{number}" if number else name for name, count in counts.items() for number in range(count)}
