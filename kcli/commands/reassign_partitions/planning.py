@@ -35,6 +35,7 @@ from kcli.text.units import count_of
 from kcli.topics.plan.selection import MIN_ISR
 
 MAX_ADDED_BROKERS = 1000
+WITHOUT_SNAPSHOT = "repeat this on the cluster, without --snapshot, to see the command."
 
 
 def _parse_window(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
@@ -131,10 +132,16 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
     @wraps(body)
     def connect(connection: Connection, plan_options: PlanOptions, **values: Any) -> Report:
         plan_options.check()
-        if plan_options.snapshot is not None:
+        if plan_options.snapshot is None:
+            with options.open_admin(connection) as admin:
+                return body(admin=admin, plan_options=plan_options, **values)
+        try:
             return body(admin=None, plan_options=plan_options, **values)
-        with options.open_admin(connection) as admin:
-            return body(admin=admin, plan_options=plan_options, **values)
+        except Failure as failure:
+            # A suggested command would go to the default cluster, which need not be that of the snapshot.
+            if failure.command:
+                failure.advice, failure.command = f"{failure.advice} {WITHOUT_SNAPSHOT}", ()
+            raise
 
     return options.together(
         *OPTIONS,
