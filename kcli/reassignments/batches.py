@@ -28,7 +28,7 @@ from kcli.reassignments.plan.copies import Copy, busiest_writes, throttle_warnin
 from kcli.reassignments.plan.next_batch import ClusterState, Pace, RunState
 from kcli.reassignments.plan.partition_status import log_dir_statuses, replica_sizes
 from kcli.reassignments.plan.throttles import Routes, brokers_on, replication_routes
-from kcli.reassignments.rates import write_rates
+from kcli.reassignments.rates import current_write_rates
 from kcli.reassignments.run_throttle import RunThrottle
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.report import Report
@@ -73,7 +73,6 @@ class Task(NamedTuple):
     title   what it is. Then the moves are shown first, and the user is asked. None: that has been done
     yes     do not ask
     advises whether to print the commands of `kcli reassign` that resume it and roll it back
-    rates   the write rates, if they have been measured for the plan and the user has seen the warnings about them
     """
 
     resume: tuple[str, ...] = ()
@@ -83,7 +82,6 @@ class Task(NamedTuple):
     title: str | None = None
     yes: bool = False
     advises: bool = True
-    rates: Mapping[TopicPartition, int] | None = None
     # A rollback first gives brokers these cordons again, since no replica can move to a cordoned place.
     former_cordons: Cordons = NO_CORDONS
 
@@ -170,13 +168,11 @@ class _Run:
 
     def _measure_write_rates(self) -> dict[TopicPartition, int]:
         """That takes a moment, so it is done only if there is a throttle which the writes could use up."""
-        if self._task.rates is not None:
-            return dict(self._task.rates)
         cluster = self._first.cluster
         keys = [target.key for target in self._plan.targets if {*target.replicas} - {*cluster.replicas[target.key]}]
         if not (keys and self._options.is_throttled):
             return {}
-        return write_rates(self._admin, {key: cluster.leaders[key] for key in keys})
+        return current_write_rates(self._admin, {key: cluster.leaders[key] for key in keys})
 
     def _copies(self) -> dict[TopicPartition, Copy]:
         """What the plan copies, from the replicas that its partitions had when this run began."""
@@ -206,7 +202,7 @@ class _Run:
             return
         if self._task.title is not None:
             self._show_moves(self._task.title)
-        if self._task.rates is None and self._options.throttle >= 0:
+        if self._options.throttle >= 0:
             for warning in throttle_warnings(self._copies().values(), self._options.throttle):
                 print_message(f"Warning: {warning}")
         if self._task.title is None or self._task.yes or not sys.stdin.isatty():

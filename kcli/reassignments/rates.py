@@ -7,7 +7,14 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import EARLIEST, EARLIEST_LOCAL, LATEST, LogPosition
 from kcli.reassignments import queries
-from kcli.reassignments.plan.rates import MIN_SAMPLED_BYTES, LogHistory, LogSample, window_rate, write_rate
+from kcli.reassignments.plan.rates import (
+    MIN_SAMPLED_BYTES,
+    LogHistory,
+    LogSample,
+    sampled_rate,
+    window_rate,
+    write_rate,
+)
 
 WINDOW_MS = 3_600_000
 # The time between two samples of a log.
@@ -31,8 +38,7 @@ def write_rates(
     if not large:
         return rates
     sampled_ms = max(histories[key].sample.time_ms for key in large)
-    time.sleep(max(0, sampled_ms + SAMPLE_MS - _now_ms()) / 1000)
-    samples = _samples(admin, large)
+    samples = _later_samples(admin, large, sampled_ms)
     growing = [key for key, sample in samples.items() if sample.end > histories[key].sample.end]
     recent = _positions(admin, dict.fromkeys(growing, sampled_ms - MAX_TIMESTAMP_AGE_MS))
     for key, sample in samples.items():
@@ -40,6 +46,27 @@ def write_rates(
         if (rate := write_rate(histories[key], sample, window_ms, has_recent_timestamp=is_recent)) is not None:
             rates[key] = rate
     return rates
+
+
+def current_write_rates(admin: Admin, leaders: Mapping[TopicPartition, int | None]) -> dict[TopicPartition, int]:
+    """The bytes per second that are written to these partitions now. Small logs are absent, like unknown ones.
+
+    This is what a move has to keep up with: the mean of a window would also count a load that has ended.
+    """
+    live_leaders = {key: leader for key, leader in leaders.items() if leader is not None}
+    histories = _histories(admin, live_leaders, WINDOW_MS)
+    large = {key: live_leaders[key] for key, history in histories.items() if history.sample.size >= MIN_SAMPLED_BYTES}
+    if not large:
+        return {}
+    samples = _later_samples(admin, large, max(histories[key].sample.time_ms for key in large))
+    return {key: rate for key, later in samples.items() if (rate := sampled_rate(histories[key], later)) is not None}
+
+
+def _later_samples(
+    admin: Admin, leaders: Mapping[TopicPartition, int], sampled_ms: int
+) -> dict[TopicPartition, LogSample]:
+    time.sleep(max(0, sampled_ms + SAMPLE_MS - _now_ms()) / 1000)
+    return _samples(admin, leaders)
 
 
 def _histories(admin: Admin, leaders: Mapping[TopicPartition, int], window_ms: int) -> dict[TopicPartition, LogHistory]:

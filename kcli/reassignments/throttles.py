@@ -16,7 +16,7 @@ from kcli.reassignments.plan.copies import Copy, joint_throttle_warnings
 from kcli.reassignments.plan.partition_status import leaders_by_partition
 from kcli.reassignments.plan.throttles import Routes
 from kcli.reassignments.queries import change_settings
-from kcli.reassignments.rates import write_rates
+from kcli.reassignments.rates import current_write_rates
 from kcli.report import Report
 from kcli.text.quantities import parse_rate
 from kcli_protocol.errors import ErrorCode
@@ -68,7 +68,7 @@ def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
     if not routes:
         return
     leaders = leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in routes})))
-    rates = write_rates(admin, {key: leaders.get(key) for key in routes})
+    rates = current_write_rates(admin, {key: leaders.get(key) for key in routes})
     copies = [
         Copy(key, leaders.get(key), route.destinations, len(route.sources) - 1, write_rate=rates.get(key, 0))
         for key, route in routes.items()

@@ -1,7 +1,7 @@
 """What all planners share: their options, and the way from a cluster or a snapshot to a plan that is carried out."""
 
 import sys
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import wraps
 from typing import Any, NamedTuple
 
@@ -9,7 +9,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
-from kcli.client.model import ConfigResource
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, TargetReplicas
 from kcli.command_line import options, suggestions
 from kcli.command_line.confirmation import Subject, ask
@@ -26,13 +26,14 @@ from kcli.reassignments.options import with_apply_options
 from kcli.reassignments.output import print_text
 from kcli.reassignments.plan import obstacles
 from kcli.reassignments.plan.comparison import Comparison, compare
+from kcli.reassignments.plan.partition_status import leaders_by_partition
 from kcli.reassignments.plan.preview import copy_warnings, preview
-from kcli.reassignments.rates import WINDOW_MS
+from kcli.reassignments.queries import min_in_sync_replicas
+from kcli.reassignments.rates import WINDOW_MS, current_write_rates
 from kcli.reassignments.throttles import warn_of_throttles
 from kcli.report import Report
 from kcli.text.quantities import parse_duration_ms
 from kcli.text.units import count_of
-from kcli.topics.plan.selection import MIN_ISR
 
 MAX_ADDED_BROKERS = 1000
 WITHOUT_SNAPSHOT = "repeat this on the cluster, without --snapshot, to see the command."
@@ -165,23 +166,11 @@ def settled_layout(admin: Admin, window_ms: int | None) -> ClusterLayout:
         return query_layout(admin, window_ms=window_ms or WINDOW_MS)
 
 
-def query_min_isr(admin: Admin, topics: Collection[str]) -> dict[str, int]:
-    resources = [ConfigResource("topic", name) for name in sorted(topics)]
-    configs = admin.describe_configs(resources, [MIN_ISR]) if topics else {}
-    return {
-        resource.name: int(setting.value)
-        for resource, settings in configs.items()
-        if isinstance(settings, tuple)
-        for setting in settings
-        if setting.name == MIN_ISR and setting.value is not None
-    }
-
-
 def read_cluster(admin: Admin | None, plan_options: PlanOptions) -> tuple[ClusterLayout, Mapping[str, int]]:
     """The cluster or the snapshot that the options name, and min.insync.replicas of its topics."""
     if admin is not None:
         cluster = settled_layout(admin, plan_options.window_ms)
-        return cluster, query_min_isr(admin, {topic for topic, _ in cluster.layout.partitions})
+        return cluster, min_in_sync_replicas(admin, {topic for topic, _ in cluster.layout.partitions})
     return read_snapshot(str(plan_options.snapshot))
 
 
@@ -203,7 +192,15 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     moves = {key: replicas for key, replicas in moves.items() if key not in skipped}
 
     throttle = plan_options.apply_options.throttle if plan_options.apply_options.throttle > 0 else None
-    effects = preview(layout, moves, throttle=throttle, min_isr=min_isr, disks=layout.disks)
+    rates = None if admin is None or throttle is None else _rates_of_copies(admin, layout, moves)
+    effects = preview(
+        layout if rates is None else layout._replace(rates=rates),
+        moves,
+        throttle=throttle,
+        moves_per_broker=plan_options.apply_options.pace.moves_per_broker,
+        min_isr=min_isr,
+        disks=layout.disks,
+    )
     effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves)))
     comparison = compare(layout, moves)
     notes = [*obstacles.added_brokers(current.layout, layout), *planner.explain(comparison)]
@@ -249,6 +246,13 @@ def write_and_execute(
     resume = () if plan_options.plan_file is None else ("apply", plan_options.plan_file)
     report = batches.carry_out(admin, plan, plan_options.apply_options, Task(resume))
     return report._replace(data={**data, "applied": report.data}, failures=(*report.failures, *failures))
+
+
+def _rates_of_copies(admin: Admin, layout: ReplicaLayout, moves: Moves) -> dict[TopicPartition, int]:
+    """What is written now to the partitions that get new replicas."""
+    keys = [key for key, replicas in moves.items() if {*replicas} - {*layout.partitions[key]}]
+    leaders = leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in keys}))) if keys else {}
+    return current_write_rates(admin, {key: leaders.get(key) for key in keys})
 
 
 def _is_confirmed(admin: Admin, plan: ReassignmentPlan, plan_options: PlanOptions) -> bool:

@@ -5,8 +5,9 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.commands.reassign_partitions.plan.snapshots import snapshot_document, snapshot_text
-from kcli.commands.reassign_partitions.planning import query_min_isr, settled_layout, window_option
+from kcli.commands.reassign_partitions.planning import settled_layout, window_option
 from kcli.reassignments.plan.obstacles import unknown_weights
+from kcli.reassignments.queries import min_in_sync_replicas
 from kcli.report import Report
 
 EXAMPLES = """
@@ -23,5 +24,7 @@ EXAMPLES = """
 def snapshot(admin: Admin, window_ms: int | None) -> Report:
     """Print the brokers and partitions with their sizes and write rates as JSON, to make plans without the cluster."""
     cluster = settled_layout(admin, window_ms)
-    document = snapshot_document(cluster, query_min_isr(admin, {topic for topic, _ in cluster.layout.partitions}))
+    document = snapshot_document(
+        cluster, min_in_sync_replicas(admin, {topic for topic, _ in cluster.layout.partitions})
+    )
     return Report(snapshot_text(document), document, advice="\n".join(unknown_weights(cluster.layout)) or None)

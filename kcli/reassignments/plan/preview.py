@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
 from kcli.reassignments.model import BrokerChange, BrokerLoad, MovePreview, ReplicaLayout, Replicas
-from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
+from kcli.reassignments.plan.copies import MOVES_PER_BROKER, Copy, copy_seconds, throttle_warnings
 from kcli.reassignments.plan.replica_placement import BrokerLoads
 
 LOW_DISK_SPACE = 0.05  # of a disk: a warning is given if less than this stays free
@@ -17,6 +17,7 @@ def preview(
     moves: Mapping[TopicPartition, Replicas],
     *,
     throttle: int | None = None,
+    moves_per_broker: int = MOVES_PER_BROKER,
     min_isr: Mapping[str, int] = {},
     disks: Mapping[int, tuple[int, int]] = {},
 ) -> MovePreview:
@@ -47,7 +48,8 @@ def preview(
     seconds = None
     if throttle is not None:
         planned = [_copy(layout, key, replicas) for key, replicas in moves.items()]
-        seconds, warnings = copy_seconds(planned, throttle), (*warnings, *throttle_warnings(planned, throttle))
+        seconds = copy_seconds(planned, throttle, moves_per_broker)
+        warnings = (*warnings, *throttle_warnings(planned, throttle))
     return MovePreview(rows, len(moves), copies, sum(incoming.values()), seconds, warnings)
 
 
