@@ -1,42 +1,38 @@
 """The load of each broker as the page shows it: the picture of the preview of `kcli reassign balance`."""
 
-from collections import Counter
 from collections.abc import Mapping
 
 from kcli.doctor.model import Snapshot
 from kcli.doctor.plan.layout import are_sizes_known, replica_layout
 from kcli.monitor.json_output import Row
+from kcli.reassignments.plan.comparison import broker_weights
 
 
 def balance_rows(snapshot: Snapshot) -> list[Row]:
     """A row for each live broker. `bars` has the length of each bar, from 0 to 1; what is unknown is None."""
     layout = replica_layout(snapshot)
-    sizes, rates, leaders = Counter[int](), Counter[int](), Counter[int]()
-    for key, replicas in layout.partitions.items():
-        leaders.update(replicas[:1])
-        for broker in replicas:
-            sizes[broker] += layout.sizes.get(key, 0)
-            rates[broker] += layout.rates.get(key, 0)
-    has_capacities = all(broker in layout.disks and layout.disks[broker].capacity for broker in layout.brokers)
-    fullness = {
-        broker: sizes[broker] / (layout.disks[broker].capacity if has_capacities else 1) for broker in layout.brokers
+    weights = broker_weights(layout)
+    capacities = {broker: disk.capacity for broker, disk in layout.disks.items() if disk.capacity}
+    if capacities.keys() != weights.keys():
+        capacities = dict.fromkeys(weights, 1)
+    bars = {
+        "diskBytes": _bars({broker: (weight.size or 0) / capacities[broker] for broker, weight in weights.items()}),
+        "bytesInPerSecond": _bars({broker: weight.traffic or 0 for broker, weight in weights.items()}),
+        "leaders": _bars({broker: weight.leaders for broker, weight in weights.items()}),
     }
     return [
         {
             "id": broker,
             "cordoned": broker in layout.cordoned,
-            "diskBytes": sizes[broker] if are_sizes_known(snapshot) else None,
-            "bytesInPerSecond": rates[broker] if layout.rates else None,
-            "leaders": leaders[broker],
-            "bars": {
-                "diskBytes": _bar(fullness, broker),
-                "bytesInPerSecond": _bar(rates, broker),
-                "leaders": _bar(leaders, broker),
-            },
+            "diskBytes": weight.size if are_sizes_known(snapshot) else None,
+            "bytesInPerSecond": weight.traffic,
+            "leaders": weight.leaders,
+            "bars": {field: lengths[broker] for field, lengths in bars.items()},
         }
-        for broker in sorted(layout.brokers)
+        for broker, weight in sorted(weights.items())
     ]
 
 
-def _bar(values: Mapping[int, float], broker: int) -> float:
-    return values[broker] / max(values.values()) if values[broker] else 0.0
+def _bars(values: Mapping[int, float]) -> dict[int, float]:
+    highest = max(values.values(), default=0) or 1
+    return {broker: value / highest for broker, value in values.items()}

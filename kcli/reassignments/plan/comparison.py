@@ -37,11 +37,11 @@ class Comparison(NamedTuple):
 
 def compare(layout: ReplicaLayout, moves: Moves) -> Comparison:
     """A broker that the plan empties has no share in the balance afterwards."""
-    before = Balance(layout, _weights(layout), _skew(layout))
+    before = Balance(layout, broker_weights(layout), _skew(layout))
     if not moves:
         return Comparison(before, before)
     new_layout = layout.after(moves)
-    weights = _weights(new_layout)
+    weights = broker_weights(new_layout)
     emptied = {broker for broker, weight in weights.items() if not weight.replicas and before.weights[broker].replicas}
     skew = _skew(new_layout._replace(cordoned=layout.cordoned | emptied))
     return Comparison(before, Balance(new_layout, weights, skew))
@@ -51,7 +51,7 @@ def _skew(layout: ReplicaLayout) -> Skew | None:
     return measure_skew(layout) if layout.brokers.keys() - layout.cordoned else None
 
 
-def _weights(layout: ReplicaLayout) -> dict[int, Weight]:
+def broker_weights(layout: ReplicaLayout) -> dict[int, Weight]:
     sizes, rates, led_rates = (defaultdict[int, list[int | None]](list) for _ in range(3))
     for key, replicas in layout.partitions.items():
         size, rate = layout.sizes.get(key), layout.rates.get(key)
