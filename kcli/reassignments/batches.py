@@ -367,7 +367,12 @@ class _Run:
         remaining = len(self._decision.state.targets) - len(self._decision.done) - len(keys)
         remaining -= len(self._decision.moving) + len(self._decision.state.failed)
         print_message(render_batches.submitted(keys, remaining))
-        responses = self._admin.alter_partition_reassignments({target.key: target.replicas for target in batch})
+        targets = {target.key: target.replicas for target in batch}
+        responses = (
+            cordons.reassign_after_lift(self._admin, targets)
+            if self._task.former_cordons
+            else self._admin.alter_partition_reassignments(targets)
+        )
         refused = {key: refusal.message for key, refusal in responses.items() if refusal is not None}
         moving = tuple(key for key in keys if key not in refused)
         state = self._decision.state.after_submission(keys, refused)

@@ -1,12 +1,13 @@
 """Cordon what a plan drains, so that no new partition is placed there, and lift that cordon in a rollback."""
 
-from collections.abc import Collection, Iterable
+import time
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.brokers.cordons import cordoned_log_dirs
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, SettingChange
+from kcli.client.model import ConfigResource, SettingChange, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
 from kcli.command_line.progress import print_message
 from kcli.errors import Failure, Refused, few_of
@@ -14,6 +15,8 @@ from kcli.reassignments import queries
 
 # This is metadata.version 4.3-IV0.
 FIRST_LEVEL_WITH_CORDONS = 30
+# Apache Kafka confirms the change of a cordon before its broker has applied it, and has told the controller.
+LIFT_TIMEOUT_S, LIFT_POLL_S = 5.0, 0.05
 
 
 class CordonChange(NamedTuple):
@@ -89,7 +92,32 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
 def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> None:
     for change in changes:
         _set_cordons(admin, change)
+        deadline = time.monotonic() + LIFT_TIMEOUT_S
+        while _is_still_cordoned(admin, change) and time.monotonic() < deadline:
+            time.sleep(LIFT_POLL_S)
         print_message(f"Lifted the cordon of {change.name}.")
+
+
+def _is_still_cordoned(admin: Admin, change: CordonChange) -> bool:
+    directories = queries.describe_log_dirs(admin, [change.broker])[change.broker] or ()
+    return ALL_LOG_DIRS not in change.after and any(
+        row.is_cordoned and row.path not in change.after for row in directories
+    )
+
+
+def reassign_after_lift(
+    admin: Admin, targets: Mapping[TopicPartition, Sequence[int]]
+) -> dict[TopicPartition, Refused | None]:
+    """Submit reassignments, and repeat those that the controller refuses because it still knows a lifted cordon."""
+    responses = dict(admin.alter_partition_reassignments(targets))
+    deadline = time.monotonic() + LIFT_TIMEOUT_S
+    while time.monotonic() < deadline:
+        early = {key: targets[key] for key, refusal in responses.items() if refusal and "cordoned" in refusal.message}
+        if not early:
+            break
+        time.sleep(LIFT_POLL_S)
+        responses |= admin.alter_partition_reassignments(early)
+    return responses
 
 
 def _set_cordons(admin: Admin, change: CordonChange) -> None:

@@ -1,0 +1,40 @@
+"""Cordons that a drain sets, on clusters that are old or slow."""
+
+from pathlib import Path
+
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+from tests.support.world import Script, World
+
+CLUSTER = "broker 1 2\ntopic orders 2:2:2\nsteps 1"
+DRAIN = "kcli reassign drain 2 --yes --interval 1"
+
+
+class LateController(World):
+    """Its controller refuses so many reassignments, because it has not heard yet that a cordon is lifted."""
+
+    refusals_left = 0
+
+    def alter_partition_reassignments(self, targets, *, allow_factor_change=True):
+        if not self.refusals_left:
+            return super().alter_partition_reassignments(targets, allow_factor_change=allow_factor_change)
+        self.refusals_left -= 1
+        message = "The manual partition assignment includes broker 2, but all its log directories are cordoned."
+        return dict.fromkeys(targets, Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message))
+
+
+def test_a_rollback_waits_until_the_controller_knows_that_the_cordon_is_lifted(tmp_path: Path) -> None:
+    script, world = Script(tmp_path), LateController()
+    script.world = world
+    script(f"{CLUSTER}\n{DRAIN}")
+    world.refusals_left = 2
+    assert "exit" not in script("kcli reassign rollback --interval 1")
+    assert (world.topics["orders"].partitions[0].replicas, world.settings["2"]) == ((2,), {})
+
+
+def test_a_cluster_before_kafka_4_3_is_drained_without_a_cordon(tmp_path: Path) -> None:
+    script = Script(tmp_path)
+    features = script.world.features
+    features["metadata.version"] = features["metadata.version"]._replace(level=29)
+    assert "cordon" not in script(f"{CLUSTER}\n{DRAIN}").lower()
+    assert script.world.topics["orders"].partitions[0].replicas == (1,)
