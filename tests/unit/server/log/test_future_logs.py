@@ -1,5 +1,6 @@
 """Copies of logs in other directories: created, found again, discarded, and put in place; no crash loses records."""
 
+from functools import cache
 from random import Random
 
 import pytest
@@ -35,11 +36,16 @@ def copied(log: PartitionLog, copy: PartitionLog) -> None:
     copy.advance_log_start(log.log_start_offset)
 
 
+@cache
+def original_content() -> bytes:
+    _, original, _ = moving(Node())
+    return content(original)
+
+
 def whole(log: PartitionLog | None) -> None:
     assert log is not None
     assert (log.log_start_offset, log.leo, log.topic_id, log.failed) == (3, 2 * COUNT, TOPIC, False)
-    _, original, _ = moving(Node())
-    assert content(log) == content(original)
+    assert content(log) == original_content()
 
 
 def names(disk: MemoryDisk) -> list[str]:
