@@ -35,6 +35,8 @@ class ForkServer:
     def __init__(self, program: str) -> None:
         self._program, self._lock = program, threading.Lock()
         self._process: subprocess.Popen[str] | None = None
+        # The test that needs the first start may have changed the environment.
+        self._environment = dict(os.environ)
 
     def start(
         self, args: Sequence[str], cwd: Path, environment: Mapping[str, str], streams: Sequence[Path]
@@ -60,7 +62,9 @@ class ForkServer:
             if self._process is None:
                 command = [sys.executable, "-m", __name__, self._program]
                 pipe = subprocess.PIPE
-                self._process = subprocess.Popen(command, cwd=ROOT, stdin=pipe, stdout=pipe, text=True)
+                self._process = subprocess.Popen(
+                    command, cwd=ROOT, env=self._environment, stdin=pipe, stdout=pipe, text=True
+                )
             assert self._process.stdin
             assert self._process.stdout
             # A test that is stopped by its time-out leaves a response unread: each has the id of its request.

@@ -11,6 +11,9 @@ from hypothesis import settings
 
 SEEDS = 2
 EXAMPLES = 10
+REASON = "it starts a process"
+
+process_was_refused = threading.Event()
 
 
 def pytest_configure() -> None:
@@ -19,7 +22,7 @@ def pytest_configure() -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Of a test with a parameter `seed`, keep the cases with its first seeds."""
+    """Leave out slow tests. Of a test with a parameter `seed`, keep the cases with its first seeds."""
     seeds_by_test: dict[str, list[object]] = {}
     kept, deselected = [], []
     for item in items:
@@ -27,7 +30,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         first_seeds = seeds_by_test.setdefault(item.nodeid.partition("[")[0], [])
         if seed not in first_seeds and len(first_seeds) < SEEDS:
             first_seeds.append(seed)
-        (kept if seed in first_seeds else deselected).append(item)
+        (kept if seed in first_seeds and not item.get_closest_marker("slow") else deselected).append(item)
     items[:] = kept
     config.hook.pytest_deselected(items=deselected)
 
@@ -41,11 +44,24 @@ def no_processes() -> Iterator[None]:
         yield
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call() -> Iterator[None]:
+    """An event loop catches the exception that skips a test, which then fails for lack of its process."""
+    process_was_refused.clear()
+    try:
+        return (yield)
+    except Exception:
+        if process_was_refused.is_set():
+            pytest.skip(REASON)
+        raise
+
+
 def _skipping(start_process: Callable[..., Any]) -> Callable[..., Any]:
     def start_or_skip(*args: Any, **options: Any) -> Any:
         # An exception in another thread would not end the test.
         if threading.current_thread() is threading.main_thread():
-            pytest.skip("it starts a process")
+            process_was_refused.set()
+            pytest.skip(REASON)
         return start_process(*args, **options)
 
     return start_or_skip

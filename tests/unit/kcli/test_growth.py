@@ -84,6 +84,7 @@ def executed(layout: ReplicaLayout) -> object:
     ],
     ids=["drain", "set-rf", "place", "balance", "preview", "execute", "generate", "elect"],
 )
+@pytest.mark.slow
 def test_twice_the_topics_are_about_twice_the_work(work: Callable[[ReplicaLayout], object]) -> None:
     few, many = (cluster(topics) for topics in (100, 200))
     assert steps(lambda: work(many)) < 2.1 * steps(lambda: work(few))

@@ -150,6 +150,7 @@ def samples(key: int) -> list[tuple[Decoder, bytes]]:
 
 
 @pytest.mark.parametrize("key", KEYS, ids=lambda key: APIS[key][0])
+@pytest.mark.slow
 def test_every_truncated_message_is_malformed(key: int) -> None:
     for decode, data in samples(key):
         assert decode(data, 0)[1] == len(data)

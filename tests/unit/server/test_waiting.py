@@ -86,6 +86,7 @@ async def longest(world: OneNode, requests: Sequence[Any], version: int | None =
     return turns.longest
 
 
+@pytest.mark.slow
 async def test_a_turn_of_the_loop_has_a_part_of_what_is_asked_about_thousands_of_topics() -> None:
     world = OneNode()
     await world.start()
@@ -119,6 +120,7 @@ async def test_a_turn_of_the_loop_has_a_part_of_what_is_asked_about_thousands_of
     assert not [what for what, calls in found.items() if calls > MOST], found
 
 
+@pytest.mark.slow
 async def test_a_turn_of_the_loop_has_a_part_of_what_is_asked_about_thousands_of_groups() -> None:
     world = OneNode(properties="offsets.topic.num.partitions=4\noffsets.topic.replication.factor=1\n")
     await world.start()

@@ -136,6 +136,7 @@ def lose_the_first_segment(log: PartitionLog) -> None:
 
 @pytest.mark.parametrize("encrypted", [False, True], ids=["plain", "TLS"])
 @pytest.mark.parametrize("loop", LOOPS)
+@pytest.mark.slow
 def test_a_slow_client_needs_only_a_portion_of_memory(tmp_path: Path, loop: str, encrypted: bool) -> None:
     got, before = received(tmp_path, loop, lambda log: None, encrypted=encrypted)
     assert got == before

@@ -81,6 +81,7 @@ def test_rejected_connections_do_not_count_towards_the_connection_rate():
 
 
 @pytest.mark.parametrize("key", ["producer_byte_rate", "controller_mutation_rate"])
+@pytest.mark.slow
 def test_many_client_ids_do_not_fill_the_memory(key):
     found = meters((ANYTHING,), **{key: 1.0})
     for number in range(40 * MIN_CLEANUP_SIZE):

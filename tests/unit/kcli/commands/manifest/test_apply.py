@@ -152,6 +152,7 @@ def test_nothing_is_revoked_after_a_grant_was_refused(place):
 
 
 @pytest.mark.parametrize("command", [APPLY, UNDO], ids=["apply", "undo"])
+@pytest.mark.slow
 def test_the_same_command_continues_after_a_kill_at_any_change(place, tmp_path_factory, command):
     """The kills are just before each change, and just after it."""
     original = place.manifest("export")

@@ -63,6 +63,7 @@ def random_condition(rng, depth):
     return rng.choice([*forms, f"{column} IN ({low}, {high})"])
 
 
+@pytest.mark.slow
 def test_no_record_that_a_condition_selects_is_left_out(needs, duck):
     rng, narrowed = random.Random(1), 0
     records = 'WITH orders AS (FROM range(3) p(partition), range(10) o("offset")) '
