@@ -10,7 +10,10 @@ HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
 
 
 def table(cluster: Cluster, controller: int | None, cordons: Cordons) -> str:
-    """controller: the active one, which may not be a broker; None: there is none, or it is unknown"""
+    """The table of the cluster's brokers, with a mark at the active controller.
+
+    `controller` need not be a broker. It is None if no controller is active, or if that is unknown.
+    """
     rows = [
         (
             f"{broker.id}{ACTIVE if broker.id == controller else ''}",

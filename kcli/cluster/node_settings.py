@@ -148,7 +148,7 @@ def assign_addresses(
 def _registry_ports(
     nodes: Sequence[Node], places: NodeAddresses, other_ports: set[int], allocate_port: Callable[[int], int]
 ) -> dict[int, int]:
-    """node -> port, for the brokers that are to serve a schema registry. Raises Failure."""
+    """The registry port of each broker that is to serve a schema registry. Raises Failure."""
     brokers = [node for node in nodes if node.port is not None]
     ports = {node.id: node.registry_port for node in brokers if node.registry_port is not None}
     if places.registry_port:
@@ -173,7 +173,7 @@ def _allocator_avoiding(ports: Collection[int], allocate_port: Callable[[int], i
 
 
 def _consecutive_ports(option: str, first: int | None, nodes: Sequence[int]) -> dict[int, int]:
-    """node -> port, from `first` on; empty for 0 and None. Raises Failure."""
+    """A port for each node, counted from `first` on, or no ports if `first` is 0 or None. Raises Failure."""
     if not first:
         return {}
     last = first + len(nodes) - 1
@@ -316,7 +316,7 @@ def node_of(settings: Mapping[str, str]) -> Node:
 
 
 def parse_listeners(text: str) -> dict[str, tuple[str, int]]:
-    """name -> host and port. Raises ValueError."""
+    """The host and the port of each listener, by its name. Raises ValueError."""
     listeners = {}
     for listener in filter(None, text.split(",")):
         name, _, rest = listener.strip().partition("://")

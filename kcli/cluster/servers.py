@@ -92,7 +92,7 @@ def launch_server(command: Sequence[str], log: str, folder: str, inherited: Sequ
 
 
 class StartupEvent(Enum):
-    """What a starting server reports. WAITS: for a majority of the controllers."""
+    """What a starting server reports. WAITS means that it waits for a majority of the controllers."""
 
     READY = "ready"
     WAITS = "waits"

@@ -47,7 +47,7 @@ class Subject(NamedTuple):
 
 
 def _numbers(offsets: "Mapping[TopicPartition, CommittedOffset | ShareStart | Refused | None] | Refused") -> object:
-    """A group's offsets without what changes by itself, such as the lag; None: they are unknown."""
+    """A group's offsets without what changes by itself, such as the lag, or None if they are unknown."""
     if isinstance(offsets, Refused):
         return None
     return {key: value.offset for key, value in offsets.items() if value and not isinstance(value, Refused)}

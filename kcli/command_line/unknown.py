@@ -26,7 +26,7 @@ def lines_by_reason(names: Mapping[str, Collection[str]]) -> tuple[str, ...]:
 
 
 def item_name(item: FailedItem) -> str:
-    """orders-2, broker 1, or the name of a group."""
+    """The name of an item in messages, such as orders-2, broker 1, or the name of a group."""
     if isinstance(item, tuple):
         return f"{item[0]}-{item[1]}"
     return f"broker {item}" if isinstance(item, int) else item

@@ -40,7 +40,7 @@ Fact = Union[str, int, ByteSize, Duration, Timestamp, Sequence[str], Sequence[in
 
 
 class ConnectionProblem(NamedTuple):
-    """Why an address, or a broker, could not be contacted. `kind`: one of NO_NAME, NO_ANSWER, NO_LOGIN, TOO_SLOW."""
+    """Why an address or a broker could not be contacted. `kind` is NO_NAME, NO_ANSWER, NO_LOGIN or TOO_SLOW."""
 
     kind: str
     message: str
@@ -65,7 +65,7 @@ class UnreadPartition(NamedTuple):
 
 
 class GroupProgress(NamedTuple):
-    """A consumer group. `committed`: its offsets; `unread`: the partitions with unread records."""
+    """A consumer group, with its committed offsets and the partitions in which it has unread records."""
 
     group: str
     state: str
@@ -90,7 +90,7 @@ class DeadLetterSetup(NamedTuple):
 
 
 class TopicUse(NamedTuple):
-    """Signs that a topic is in use. `has_readers`: a group has offsets for it, or has it assigned."""
+    """Signs that a topic is in use. It has readers if a group has offsets for it, or has it assigned."""
 
     name: str
     was_written: bool
@@ -107,7 +107,7 @@ class ResourceUse(NamedTuple):
 
 
 class BrokerProcess(NamedTuple):
-    """A broker's process on this machine. None: the system does not say, or says it only to the process's owner.
+    """A broker's process on this machine. A field is None if the system does not report it to this user.
 
     open_files   files and sockets
     memory_maps  files that are mapped into memory: a log has two or three for each segment
@@ -163,7 +163,8 @@ NO_EARLIER_SNAPSHOTS = EarlierSnapshots()
 class Snapshot(NamedTuple):
     """The state of a cluster at one time. A field that is None or empty was not requested, or could not be read.
 
-    now_ms                 the time by this machine's clock; seen_ms: the same by a monotonic clock
+    now_ms                 the time by this machine's clock
+    seen_ms                the same time by a monotonic clock
     addresses              the addresses that the user gave, each with its problem if it has one
     clusters               the id of the cluster at each of them
     cluster                the cluster with its brokers; those that are fenced are registered, but not alive
@@ -181,7 +182,8 @@ class Snapshot(NamedTuple):
     hanging_transactions   open transactions that no coordinator will end
     blocking_transactions  open transactions that hold up readers of committed records
     quotas                 of users and clients
-    dead_letters           the groups that name a topic for them; share_version: the feature's level, if there are any
+    dead_letters           the groups that name a topic for their dead letters
+    share_version          the level of the feature share.version, if there are such groups
     unknown                the parts of the snapshot that could not be read, with the reasons
     """
 

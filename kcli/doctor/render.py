@@ -47,7 +47,7 @@ def _quoted(name: str) -> str:
 
 
 def format_message(text: str, facts: Mapping[str, Fact], mark: Callable[[str], str] = _quoted) -> str:
-    """Replace the placeholders of a finding's message or advice by its facts. mark: writes a Name"""
+    """Replace the placeholders of a finding's message or advice by its facts. `mark` formats each Name."""
     return PLACEHOLDER.sub(lambda placeholder: _format_fact(facts[placeholder[1]], placeholder[2], mark), text)
 
 

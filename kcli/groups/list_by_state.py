@@ -9,7 +9,10 @@ from kcli.report import Report
 
 
 def list_by_state(admin: Admin, kind: lookup.GroupKind, state: str | None) -> Report:
-    """List the groups of a kind. state: a filter; empty: show the column of states; None: do not"""
+    """List the groups of a kind.
+
+    `state` names the states to list. If it is empty, all groups are listed with their states; if None, without them.
+    """
     states = plan.parse_states(state, kind.states) if state else None
     failed: lookup.Failed = {}
     listed = [group for group in lookup.list_groups(admin, failed, kind) if states is None or group.state in states]

@@ -164,5 +164,5 @@ def _page(rows: Sequence[Row], name_field: str, query: QueryParams) -> Row:
 
 
 def _number(text: str) -> int | None:
-    """A number in a query; None: it is not one, or too large."""
+    """A number in a query, or None if the text is not a number or is too large."""
     return int(text) if text.isdecimal() and len(text) <= MAX_DIGITS else None

@@ -190,7 +190,7 @@ def alerts(rules: Iterable[AlertRule], active: Mapping[Alert, ActiveAlert], sent
 
 
 def moves(poll: Poll) -> Row:
-    """The reassignments in progress; null: the cluster does not report them."""
+    """The reassignments in progress, or null if the cluster does not report them."""
     return {
         "moves": None
         if poll.moves is None

@@ -43,7 +43,7 @@ class PollStatus(NamedTuple):
 
 
 def poll_once(admin: Admin, interval_s: float) -> ClusterState:
-    """The state after two polls with this interval between them; 0: after one poll, without rates."""
+    """The state after two polls with this interval between them. With 0, there is one poll and no rates."""
     poller, before = Poller(admin), None
     if interval_s:
         before = poller.poll()

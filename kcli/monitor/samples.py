@@ -77,7 +77,7 @@ def unpack(data: bytes) -> dict[int, float]:
 
 
 def pick(data: bytes, wanted_ids: Sequence[int | None]) -> list[float | None]:
-    """The values of some series of a packed sample; None: it has no value."""
+    """The values of some series of a packed sample, with None for a series that has no value."""
     ids, values = _columns(data)
     positions = [None if id_ is None else bisect_left(ids, id_) for id_ in wanted_ids]
     return [

@@ -28,7 +28,8 @@ class Disk(NamedTuple):
 class Poll(NamedTuple):
     """What the cluster answered at one time.
 
-    at_ms               the time since 1970; clock_ms: the same by a monotonic clock, which rates are computed with
+    at_ms               the time since 1970
+    clock_ms            the same time by a monotonic clock, which rates are computed with
     took_ms             how long the poll took
     quorum_unavailable  whether no active controller answers: too few controllers are up to elect one
     starts, ends        the offsets of partitions, if their leaders answered

@@ -43,7 +43,10 @@ class Payloads(NamedTuple):
 
 
 def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = False) -> Payloads:
-    """Random letters: `size` bytes, or a uniformly random size up to `largest`. `wide`: for compression."""
+    """Payloads of `size` random letters, or of a uniformly random size from `size` to `largest`.
+
+    With `wide`, they are cut from a larger pool, so that a compression codec does not find them repeated.
+    """
     rng = random.Random(seed)
     max_size = max(size, largest)
     size_of_pool = (WIDE_POOL_BYTES if wide else POOL_BYTES) + max_size

@@ -66,13 +66,13 @@ class ApplyOptions(NamedTuple):
 class Task(NamedTuple):
     """What a plan is carried out for.
 
-    resume  the words of a command that resumes it, e.g. apply FILE; empty: `apply` with the journal's entry does
-    action  apply, or rollback
-    undoes  the entry of the journal that is rolled back
-    before  the replicas when the plan was first begun; empty: it has not been
-    title   what it is. Then the moves are shown first, and the user is asked. None: that has been done
-    yes     do not ask
-    advises whether to print the commands of `kcli reassign` that resume it and roll it back
+    resume   the words of a command that resumes it, e.g. apply FILE; if empty, `apply` with the journal's entry
+    action   apply, or rollback
+    undoes   the entry of the journal that is rolled back
+    before   the replicas when the plan was first begun; empty if this is its first run
+    title    the heading of the moves, which are shown before the user is asked; None if that has been done
+    yes      whether to go on without asking
+    advises  whether to print the commands of `kcli reassign` that resume it and roll it back
     """
 
     resume: tuple[str, ...] = ()

@@ -45,7 +45,11 @@ class CopyWatch:
         topics: Collection[Topic],
         now_ms: int,
     ) -> None:
-        """plan_copies: gives those of all partitions of the plan. topics: those whose replicas have to keep up"""
+        """Measure the copies. Once in each step, also adjust or follow the throttle, and warn of copies that lag.
+
+        plan_copies  returns the copies of all partitions of the plan
+        topics       the topics whose replicas have to keep up
+        """
         is_step = self._last_step is None or now_ms - self._last_step.time_ms >= STEP_MS
         if not (is_step or self._is_shown):
             return
@@ -76,7 +80,10 @@ class CopyWatch:
         self._warn_of_falling_behind(decision.waiting.keys())
 
     def _warn_of_falling_behind(self, waiting: Collection[TopicPartition]) -> None:
-        """waiting: partitions that wait for an offline broker, which the user knows already"""
+        """Warn of copies that fall behind, once for each throttle.
+
+        The partitions in `waiting` are left out, since the user already knows that they wait for an offline broker.
+        """
         rate = self._fixed_rate
         behind = [
             copy

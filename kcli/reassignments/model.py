@@ -82,7 +82,7 @@ class Placement(NamedTuple):
 
 
 class ReplicaMove(NamedTuple):
-    """A planned change of a partition's replicas. size: bytes of one replica; None if unknown"""
+    """A planned change of a partition's replicas. `size` is the bytes of one replica, or None if that is unknown."""
 
     key: TopicPartition
     before: Replicas
@@ -104,7 +104,7 @@ class BrokerLoad(NamedTuple):
 
 
 class BrokerChange(NamedTuple):
-    """A broker's load before and after the moves. free: free bytes on its disks afterwards; None if unknown"""
+    """A broker's load before and after the moves. `free` is the bytes left on its disks then, or None if unknown."""
 
     broker: int
     rack: str | None
@@ -115,7 +115,7 @@ class BrokerChange(NamedTuple):
 
 
 class MovePreview(NamedTuple):
-    """The effects of a plan. seconds: the time that the busiest broker needs; None without a throttle"""
+    """The effects of a plan. `seconds` is the time that the busiest broker needs, or None without a throttle."""
 
     brokers: tuple[BrokerChange, ...]
     partitions: int

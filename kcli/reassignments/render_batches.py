@@ -27,7 +27,7 @@ def skipped(keys: Sequence[TopicPartition]) -> tuple[str, ...]:
 
 
 def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
-    """The present and the new replicas of each partition. title: what the plan is for"""
+    """The present and the new replicas of each partition. `title` says what the plan is for."""
     copies, size = sum(row.copies for row in rows), sum(row.copies * (row.size or 0) for row in rows)
     unknown = sum(row.size is None and row.copies > 0 for row in rows)
     to_copy = f"{format_size(size)} to copy"
@@ -129,7 +129,7 @@ def throttle_adopted(rate: int | None, *, was_auto: bool) -> str:
 def stopped_for_others(
     under_replicated: Sequence[TopicPartition], cancelled: Sequence[TopicPartition], dead: Sequence[int]
 ) -> list[str]:
-    """Why the run stopped, and what was cancelled. dead: brokers that have died since the run began"""
+    """Why the run stopped, and what was cancelled. `dead` are the brokers that have died since the run began."""
     cause = ""
     if dead:
         brokers = f"broker {dead[0]} is" if len(dead) == 1 else f"brokers {', '.join(map(str, dead))} are"

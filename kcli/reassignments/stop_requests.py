@@ -10,7 +10,7 @@ MAX_SIGNALS = 3  # the third one also interrupts the clean-up
 
 
 class Stopped(Exception):
-    """A signal has arrived. exit_code: the one that shells expect then"""
+    """A signal has arrived. `exit_code` is the code that shells expect after this signal."""
 
     def __init__(self, exit_code: int) -> None:
         super().__init__(exit_code)

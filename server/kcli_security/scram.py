@@ -33,9 +33,10 @@ OTHER_IDENTITY = "Authentication failed: Client requested an authorization id th
 
 
 class LoginRefused(Exception):
-    """A log-in fails, as a message is invalid or the password is wrong.
+    """A login fails, because a message is invalid or the password is wrong.
 
-    The text is for the log. answer: for the client; None: the same message as for a wrong password
+    The text is for the log, and `answer` is for the client. If it is None, the client gets the message for a wrong
+    password.
     """
 
     def __init__(self, why: str, answer: str | None = None) -> None:

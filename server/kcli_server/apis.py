@@ -173,7 +173,7 @@ TABLE: Mapping[int, Api] = {
 
 @cache
 def advertised(plane: int) -> Mapping[int, tuple[int, int]]:
-    """api key -> (lowest, highest version) that listeners of this plane advertise.
+    """The lowest and the highest version that listeners of this plane advertise, by API key.
 
     Produce is advertised from version 0, although it is served from 3 on: librdkafka up to 2.8 believes that a broker
     without the oldest versions cannot compress (KIP-896, KAFKA-18659).

@@ -236,7 +236,7 @@ class LogIn:
         return Scram(name, ScramCredentials(self._broker), f"{self._rng.uuid().hex}{self._rng.uuid().hex}")
 
     def _logged_in(self, mechanism: str, user: AuthenticatedUser) -> int:
-        """Serve the client from now on. Returns the lifetime of the log-in in ms; 0: it does not expire."""
+        """Serve the client from now on. Returns the lifetime of the login in ms, or 0 if it does not expire."""
         self._count(Outcome.SUCCEEDED if self._logged_in_as is None else Outcome.REPEATED)
         self._timer.cancel()
         self._peer.limit_frames(None)

@@ -71,7 +71,7 @@ def options(
 ) -> tuple[str, ...]:
     """The options that lead to the same cluster from any shell and folder, whatever its variables and contexts are.
 
-    The arguments are those of `connection`. controllers: whether `bootstrap` is the address of controllers.
+    The arguments are those of `connection`. With `controllers`, `bootstrap` is the address of controllers.
     """
     prefixes = (BOOTSTRAP, *LOGIN, *registry_settings.LOGIN)
     relevant = [pair for pair in overrides if pair.partition("=")[0].strip().startswith(prefixes)]

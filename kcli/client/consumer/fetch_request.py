@@ -25,7 +25,8 @@ class FetchPosition(NamedTuple):
 class FetchLimits(NamedTuple):
     """How long a broker may wait for `min_bytes`, and how much it may return: in total, and for each partition.
 
-    `rack`: the location of the consumer, for leaders that know a closer replica (KIP-392); empty: read from the leader.
+    `rack` is the consumer's location, so that a leader can name a closer replica (KIP-392). Without it, the consumer
+    reads from the leader.
     """
 
     max_wait_ms: int

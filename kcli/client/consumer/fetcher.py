@@ -145,7 +145,7 @@ class Fetcher:
         return self._partitions[key].position
 
     def position_epoch(self, key: TopicPartition) -> int:
-        """The leader epoch of the batch before the position; NO_EPOCH: `poll` has not passed one."""
+        """The leader epoch of the batch before the position, or NO_EPOCH if `poll` has not passed one."""
         return self._partitions[key].position_epoch
 
     @property

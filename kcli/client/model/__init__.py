@@ -170,7 +170,7 @@ class SettingChange(NamedTuple):
 
 
 class QuorumReplica(NamedTuple):
-    """A voter or observer of the controller quorum. Timestamps: -1 if unknown"""
+    """A voter or observer of the controller quorum. A timestamp that is unknown is -1."""
 
     id: int
     directory_id: str

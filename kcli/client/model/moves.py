@@ -15,7 +15,7 @@ ReplicaKey = tuple[str, int, int]
 
 
 class LeaderChange(NamedTuple):
-    """A partition whose leader an election would change. leader: None if it has none"""
+    """A partition whose leader an election would change. `leader` is None if it has no leader now."""
 
     topic: str
     partition: int
@@ -39,7 +39,11 @@ class ElectionPreview(NamedTuple):
 
 
 class StoredReplica(NamedTuple):
-    """A replica on a broker's disk. lag: missing records. future: a copy that will replace the current replica"""
+    """A replica on a broker's disk.
+
+    lag     how many offsets it is behind
+    future  whether it is a copy that will replace the current replica
+    """
 
     topic: str
     partition: int
@@ -49,7 +53,7 @@ class StoredReplica(NamedTuple):
 
 
 class LogDirectory(NamedTuple):
-    """A log directory of a broker. error_code: 0, or why it is offline. Bytes: -1 if unknown."""
+    """A log directory of a broker. `error_code` says why it is offline, or is 0. A size that is unknown is -1."""
 
     path: str
     error_code: int
@@ -60,7 +64,7 @@ class LogDirectory(NamedTuple):
 
 
 class TargetReplicas(NamedTuple):
-    """The planned replicas of a partition. log_dirs: the log directory of each replica; ANY: the broker chooses"""
+    """The planned replicas of a partition, and the log directory of each. For ANY, the broker chooses a directory."""
 
     topic: str
     partition: int
@@ -73,7 +77,7 @@ class TargetReplicas(NamedTuple):
 
 
 class ReassignmentPlan(NamedTuple):
-    """The content of a reassignment file. cluster_id, former (the old replicas): only in files that kcli has written"""
+    """The content of a reassignment file. Only kcli's own files have `cluster_id`, and the old replicas as `former`."""
 
     targets: tuple[TargetReplicas, ...]
     cluster_id: str | None = None
@@ -93,7 +97,7 @@ class ReassignmentPlan(NamedTuple):
 
 
 class MoveStatus(NamedTuple):
-    """The progress of a partition. replicas: the current ones; empty if unknown"""
+    """The progress of a partition. `replicas` are the current replicas, or empty if they are unknown."""
 
     topic: str
     partition: int

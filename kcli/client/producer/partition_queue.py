@@ -220,7 +220,7 @@ class PartitionQueue:
             self._epoch_is_known = number is not None and number[:2] == (self.producer_id, self._epoch)
 
     def on_error(self, batch: QueuedBatch, error: int, now_ms: float) -> Outcome:
-        """Handle a result that is not IN_THE_LOG. RETRY: the batch stays in the queue; otherwise it has been removed.
+        """Handle a result that is not IN_THE_LOG. The batch stays in the queue only if the outcome is RETRY.
 
         error: NETWORK_EXCEPTION if there will be no response
         """

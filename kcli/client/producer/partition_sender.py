@@ -33,7 +33,7 @@ class ProduceOptions(NamedTuple):
 
 
 class PartitionSender:
-    """`on_result` gets the broker's result for each batch; NO_RESPONSE: there is none.
+    """`on_result` gets the broker's result for each batch, or NO_RESPONSE if there is none.
 
     Batches are sent and reported several at a time: in Python, the calls for a batch of 16 KB cost more than its bytes.
     """

@@ -34,7 +34,7 @@ BUFFERS = {"send.buffer.bytes": socket.SO_SNDBUF, "receive.buffer.bytes": socket
 
 
 class Session(NamedTuple):
-    """A connection that is ready for requests. The broker closes it after `lifetime_ms`; 0: unlimited."""
+    """A connection that is ready for requests. The broker closes it after `lifetime_ms`, unless that is 0."""
 
     socket: socket.socket
     lifetime_ms: int

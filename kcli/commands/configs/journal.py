@@ -12,7 +12,7 @@ Values = Mapping[str, str | float | None]
 
 
 class Change(NamedTuple):
-    """types and names are those of ConfigEntities.
+    """A change in the journal. `types` and `names` are those of ConfigEntities.
 
     former    the values before the change, None where nothing was set
     new       the values that were set, None where one was deleted; entries of older versions lack them

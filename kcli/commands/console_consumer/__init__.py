@@ -266,7 +266,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
 
 
 def _key_bytes(request: ConsumerRequest) -> bytes | None:
-    """The bytes of --key, by which a producer chooses the partition. None: they are not known."""
+    """The bytes of --key, by which a producer chooses the partition, or None if they are not known."""
     typed, named = request.key, request.printing.formats
     if typed is None or named.key_schema is not None:
         return None

@@ -47,7 +47,7 @@ class Origins:
         self.unreadable: set[str] = set()
 
     def partitions(self, topic: str) -> int:
-        """The number of partitions; 0: see `problems`. No topic is created. Raises Failure."""
+        """The number of partitions, or 0 for a reason that is in `problems`. No topic is created. Raises Failure."""
         if topic not in self._partitions:
             self._partitions[topic] = 0
             if len(topic) > MAX_NAME_LENGTH or is_internal(topic):

@@ -48,7 +48,10 @@ def parse_positions(texts: Iterable[str]) -> frozenset[Position]:
 
 
 class LetterFilter(NamedTuple):
-    """A letter needs one of `reasons` in its exception, message or stage, and one of `origins`. Empty: any."""
+    """Chooses letters that have one of `reasons` in their exception, message or stage, and one of `origins`.
+
+    An empty field excludes no letter.
+    """
 
     reasons: Sequence[str] = ()
     origins: Sequence[str] = ()

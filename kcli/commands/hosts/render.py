@@ -181,7 +181,7 @@ class HostNodeRow(NamedTuple):
 
     @property
     def free(self) -> dict[str, int]:
-        """directory -> free bytes on its disk"""
+        """The free bytes on the disk of each directory."""
         if self.host_state is None:
             return {}
         return {path: self.host_state.directories[path].free_bytes for path in self.member.directories}

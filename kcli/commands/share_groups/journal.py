@@ -13,7 +13,7 @@ Row = dict[str, object]
 
 
 def rows_of(group: str, starts: Mapping[TopicPartition, ShareStart | None]) -> list[Row]:
-    """startOffset null: the group had not read the partition."""
+    """The journal's rows for a group. `startOffset` is null if the group had not read the partition."""
     return [
         {"group": group, "topic": topic, "partition": partition, "startOffset": start and start.offset}
         for (topic, partition), start in sorted(starts.items())

@@ -27,7 +27,10 @@ class TopicSchemas:
         self.problems: list[str] = []
 
     def declared(self, topic: str, part: str, named: Collection[SchemaFacts]) -> Declared:
-        """The alternatives for a topic's keys or values, those of the latest version first. named: by the records"""
+        """The alternatives for a topic's keys or values, those of the latest version first.
+
+        `named` are the schemas that the topic's records name.
+        """
         subject = subjects.of_topic(topic, part)
         of_records = [schema for facts in named if (schema := self._named_schema(subject, facts))]
         contexts = sorted({schema.context for schema in of_records}) or [subjects.DEFAULT_CONTEXT]

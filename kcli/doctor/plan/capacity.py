@@ -59,7 +59,7 @@ def _by_disk(snapshot: Snapshot, directories: Mapping[LogDirectoryKey, LogDirect
 
 
 def _full_disk(snapshot: Snapshot, directories: Mapping[LogDirectoryKey, LogDirectory]) -> Iterator[Finding]:
-    """Whether a disk is nearly full, or will be soon. `directories`: those on this disk."""
+    """Report a disk that is nearly full, or will be soon. `directories` are the log directories on this disk."""
     ((broker, path), disk), *_ = directories.items()
     used = 1 - disk.usable_bytes / disk.total_bytes
     earlier_space = snapshot.earlier.disk_space

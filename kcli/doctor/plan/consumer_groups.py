@@ -108,7 +108,7 @@ def _by_age(group: GroupProgress) -> tuple[bool, int, str]:
 
 
 def _oldest_unread_ms(group: GroupProgress) -> int | None:
-    """When the group's oldest unread record was written; None: that record was not read."""
+    """When the group's oldest unread record was written, or None if that record was not read."""
     return min((row.since_ms for row in group.unread if row.since_ms is not None and _is_old(row)), default=None)
 
 

@@ -32,7 +32,7 @@ def clocks(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _difference(clock: ClockReading) -> int:
-    """How far a clock is ahead of this machine's, in ms; negative: behind. The time of the request does not count."""
+    """How many ms a clock is ahead of this machine's, or behind if negative. The request's duration does not count."""
     if clock.reported_ms > clock.after_ms:
         return clock.reported_ms - clock.after_ms
     return min(0, clock.reported_ms - clock.before_ms)

@@ -48,7 +48,10 @@ def _space_for_logs(snapshot: Snapshot, layout: ReplicaLayout) -> dict[int, int]
 
 
 def _limits(settings: Mapping[str, str | None]) -> tuple[int, int] | None:
-    """How many ms and bytes a replica keeps on its own disk; -1: no limit. None: retention does not decide its size."""
+    """How many ms and bytes a replica keeps on its own disk, with -1 for no limit.
+
+    The result is None if retention does not decide the replica's size.
+    """
     if "delete" not in (settings.get("cleanup.policy") or ""):
         return None
 

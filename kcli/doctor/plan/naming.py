@@ -7,7 +7,7 @@ from kcli.doctor.model import Name
 
 
 def partition_names(partitions: Iterable[TopicPartition]) -> list[Name]:
-    """orders-0, orders-1, as Kafka writes them; those of internal topics last."""
+    """The names of partitions as Kafka writes them, such as orders-0. Those of internal topics come last."""
     in_order = sorted(partitions, key=lambda partition: (partition[0].startswith("__"), partition))
     return [Name(f"{topic}-{index}") for topic, index in in_order]
 
@@ -22,5 +22,5 @@ def topic_regex(topics: Iterable[str]) -> str:
 
 
 def alter_topic(topic: str, option: str, change: str) -> tuple[str, ...]:
-    """The command that changes a setting of a topic. `option`: --add-config or --delete-config."""
+    """The command that changes a setting of a topic. `option` is --add-config or --delete-config."""
     return "configs", "--alter", "--entity-type", "topics", "--entity-name", topic, option, change

@@ -159,7 +159,7 @@ def _value(settings: Mapping[str, Setting], name: str) -> str | None:
 
 
 def _retention_ms(settings: Mapping[str, Setting]) -> str | None:
-    """How long a broker keeps records, in ms, whichever setting says so; None: unknown."""
+    """How long a broker keeps records, in ms, whichever setting says so, or None if that is unknown."""
     for name, unit_ms in RETENTION_UNITS.items():
         if (value := _value(settings, name)) is not None:
             return str(int(value) * unit_ms) if int(value) >= 0 else "-1"

@@ -53,7 +53,7 @@ class LogPiece:
         self._records_from = [*accumulate((batch.size for batch in reversed(batches)), initial=0)][::-1]
 
     def unread(self, offset: int) -> tuple[int, int | None]:
-        """The number of records from an offset on, and the timestamp of the first one; None: there is none."""
+        """The number of records from an offset on, and the timestamp of the first one, or None if there is none."""
         index = bisect_right(self._ends, offset)
         count, first_ms = self._batches[index].rest(offset)
         if count:
@@ -63,7 +63,11 @@ class LogPiece:
 
 
 class KnownLog(NamedTuple):
-    """What is known of a partition's log. `pieces` are in order; `newest_ms`: its newest timestamp, if requested."""
+    """What is known of a partition's log.
+
+    pieces     the known parts of the log, in the order of their offsets
+    newest_ms  its newest timestamp, if that was requested
+    """
 
     start: int
     end: int

@@ -72,7 +72,10 @@ def _send(fields: Fields) -> FormCommand:
 
 
 def _schema(fields: Fields, part: str) -> tuple[str, str | None]:
-    """The field `keySchema` or `valueSchema`: an id, then the type of a Protobuf message. Empty: the topic's latest."""
+    """The field `keySchema` or `valueSchema`: an id, then the type of a Protobuf message.
+
+    An empty field stands for the topic's latest schema.
+    """
     schema_id, _, message_type = text(fields, f"{part}Schema").partition(" ")
     if schema_id and not (schema_id.isascii() and schema_id.isdecimal()):
         raise Usage(f"'{schema_id}' is not the id of a schema")

@@ -48,7 +48,12 @@ class Traffic(NamedTuple):
 
 
 class AutoThrottle(NamedTuple):
-    """rate: bytes per second. rise: the factor of the next rise. rest: the steps until it may rise again"""
+    """The state of a throttle that adjusts itself step by step.
+
+    rate  the throttle, in bytes per second
+    rise  the factor of the next rise
+    rest  the number of steps until it may rise again
+    """
 
     rate: int
     rise: float = FAST_RISE
@@ -56,7 +61,7 @@ class AutoThrottle(NamedTuple):
 
     @staticmethod
     def above(writes: int) -> "AutoThrottle":
-        """The first rate. writes: the bytes per second that they take from the busiest throttle"""
+        """The first state. `writes` is the bytes per second that writes take from the busiest throttle."""
         return AutoThrottle(int(writes / MAX_WRITE_SHARE) + FIRST_SPARE_RATE)
 
     def after(self, traffic: Traffic) -> "AutoThrottle":

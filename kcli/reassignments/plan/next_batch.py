@@ -135,7 +135,7 @@ class Decision(NamedTuple):
 
 
 def decide(state: RunState, cluster: ClusterState, pace: Pace, now_ms: int) -> Decision:
-    """Decide what to do next. now_ms: from a monotonic clock"""
+    """Decide what to do next. `now_ms` comes from a monotonic clock."""
     done, moving, remaining = list[TopicPartition](), list[TopicPartition](), list[TargetReplicas]()
     missing_since, failed = dict(state.missing_since), dict(state.failed)
     for target in state.targets:

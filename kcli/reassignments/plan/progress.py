@@ -58,14 +58,14 @@ class Readings:
 
 
 def _rate_of_growth(sizes: Iterable[tuple[int, int]]) -> int:
-    """sizes: pairs of a time in ms and bytes"""
+    """The growth in bytes per second, from pairs of a time in ms and a size. Steps that shrink are left out."""
     steps = [(end_ms - start_ms, end - start) for (start_ms, start), (end_ms, end) in pairwise(sizes) if end >= start]
     elapsed_ms = sum(step_ms for step_ms, _ in steps)
     return 1000 * sum(growth for _, growth in steps) // elapsed_ms if elapsed_ms else 0
 
 
 class ProgressMeter:
-    """Follows the copies of a plan. bytes_to_copy: for each of its partitions, as known at the start"""
+    """Follows the copies of a plan. `bytes_to_copy` has each partition's bytes, as they are known at the start."""
 
     def __init__(self, bytes_to_copy: Mapping[TopicPartition, int]) -> None:
         self._totals, self._lacking = dict(bytes_to_copy), dict(bytes_to_copy)

@@ -20,9 +20,9 @@ class ClusterIdentity:
         self._topic_ids: dict[str, UUID] = {}
 
     def check(self, metadata: MetadataResponse) -> None:
-        """Check that the cluster and its topics still have the same ids.
+        """Raise Replaced if the cluster or one of its topics has another id than before.
 
-        Raises Replaced. Brokers before Kafka 2.8 have no topic ids.
+        Topics are not checked on brokers before Kafka 2.8, which have no topic ids.
         """
         self._cluster_id = self._cluster_id or metadata.cluster_id
         if metadata.cluster_id and metadata.cluster_id != self._cluster_id:

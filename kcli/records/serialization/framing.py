@@ -61,12 +61,12 @@ def schema_id_of(data: bytes | None, headers: Headers, part: str = VALUE) -> int
 
 
 def prefix(schema_id: int, indexes: Sequence[int] | None = None) -> bytes:
-    """What precedes a payload. indexes: for Protobuf"""
+    """The bytes that precede a payload and name its schema. Only Protobuf has message `indexes`."""
     return ID_MAGIC + schema_id.to_bytes(ID_PREFIX_BYTES - 1) + _index_bytes(indexes)
 
 
 def header_value(guid: str, indexes: Sequence[int] | None = None) -> bytes:
-    """The value of the header that names a schema. indexes: for Protobuf"""
+    """The value of the header that names a schema. Only Protobuf has message `indexes`."""
     return GUID_MAGIC + bytes.fromhex(guid.replace("-", "")) + _index_bytes(indexes)
 
 

@@ -48,7 +48,7 @@ class TopicPartitionLogInfo:
 
 @dataclass(slots=True)
 class GetReplicaLogInfoResponse:
-    """Version 0. truncated: there was more in the request than one response may hold."""
+    """Version 0. `truncated` says that the request asked for more than one response may hold."""
 
     throttle_time_ms: int = 0
     broker_epoch: int = 0

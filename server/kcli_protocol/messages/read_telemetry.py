@@ -13,7 +13,7 @@ from kcli_protocol.schema import Rows
 
 @dataclass(slots=True)
 class ReadTelemetryRequest:
-    """Version 0. client_instance_id: of one client; zero is all."""
+    """Version 0. `client_instance_id` selects one client, or all clients if it is zero."""
 
     from_number: int = 0
     max_bytes: int = 1_048_576
@@ -22,7 +22,7 @@ class ReadTelemetryRequest:
 
 @dataclass(slots=True)
 class TelemetryPush:
-    """Version 0. metrics: OTLP's MetricsData, compressed as compression_type says."""
+    """Version 0. `metrics` is OTLP's MetricsData, compressed as `compression_type` says."""
 
     number: int = 0
     timestamp_ms: int = 0
@@ -39,7 +39,7 @@ class TelemetryPush:
 
 @dataclass(slots=True)
 class ReadTelemetryResponse:
-    """Version 0. next_number: where to read on."""
+    """Version 0. `next_number` is where the next request continues."""
 
     throttle_time_ms: int = 0
     error_code: int = 0

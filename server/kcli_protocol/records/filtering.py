@@ -87,7 +87,10 @@ def _shift_timestamps(body: bytes, stays: Iterable[int], shift: int) -> tuple[li
 
 @cache
 def _places() -> Sequence[Sequence[tuple[int, int] | None]]:
-    """By the first two bytes of a record: its size, and the position of its timestamp. None: the length is longer."""
+    """A table of the size of a record and the position of its timestamp, indexed by the record's first two bytes.
+
+    An entry is None if the record's length takes more than two bytes.
+    """
     one_byte = [[((first >> 1) + 1, 2)] * 0x100 for first in range(0x80)]
     two_bytes = [[((low >> 1 | high << 6) + 2, 3) for high in range(0x80)] + [None] * 0x80 for low in range(0x80)]
     return [*one_byte, *two_bytes]

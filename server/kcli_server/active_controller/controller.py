@@ -82,7 +82,7 @@ class ActiveController:
 
     @property
     def kraft_version(self) -> int:
-        """1: the voters are in the metadata log. 0: they are configured."""
+        """The level of kraft.version, which is 1 if the voters are in the metadata log and 0 if they are configured."""
         return self._quorum.core.history.kraft_version
 
     def upgrade_refusal(self, version: int) -> str | None:

@@ -102,7 +102,8 @@ async def run_in_steps(steps: Generator[Step, None, T]) -> T:
 def split_topics(topics: Iterable[Any], max_partitions: int, field: str = "partitions") -> Iterator[list[Any]]:
     """Split topics of a request into lists with up to `max_partitions` partitions each.
 
-    A large topic is divided over several lists; a topic without partitions is in none. field: their list in a topic
+    A large topic is divided over several lists; a topic without partitions is in none.
+    `field` names the attribute of a topic that holds its partitions.
     """
     part, room = list[Any](), max_partitions
     for topic in topics:

@@ -60,7 +60,8 @@ class Broker:
 
     controller          the controller on this node, which knows the active one; `members` tracks the brokers for it
     controller_channel  sends requests to the active controller, on whichever node it is
-    loop_turns          for long work; request_turns: for short work, of which there may be hundreds at a time
+    loop_turns          the turns for long work
+    request_turns       the turns for short work, of which there may be hundreds at a time
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""CreatePartitions (key 37): add partitions to topics; validate_only: only check the request.
+"""CreatePartitions (key 37): add partitions to topics. With validate_only, the request is only checked.
 
 Errors, each topic its own: INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
 INVALID_REQUEST, NOT_CONTROLLER, POLICY_VIOLATION, THROTTLING_QUOTA_EXCEEDED,

@@ -1,4 +1,4 @@
-"""CreateTopics (key 19): create topics; validate_only: only check the request.
+"""CreateTopics (key 19): create topics. With validate_only, the request is only checked.
 
 Errors, each topic its own: INVALID_CONFIG, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
 INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, NOT_CONTROLLER, POLICY_VIOLATION, THROTTLING_QUOTA_EXCEEDED,

@@ -60,10 +60,12 @@ class _ConfiguredSubscription(NamedTuple):
 
 @dataclass(slots=True)
 class _ClientState:
-    """
-    version        of all subscriptions
-    requested_ms   when it last requested its subscription; pushed_ms: when it last pushed metrics
-    must_request   its last metrics were refused, and it has to request its subscription again
+    """What the broker remembers of a client that pushes metrics.
+
+    version       the version of all subscriptions from which `subscription` was computed
+    requested_ms  when it last requested its subscription
+    pushed_ms     when it last pushed metrics
+    must_request  whether its last metrics were refused, so that it has to request its subscription again
     """
 
     client: MetricsClient

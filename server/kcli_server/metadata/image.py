@@ -129,7 +129,7 @@ class Image:
         return self.features.get(METADATA_VERSION, OLDEST_METADATA_VERSION)
 
     def feature(self, name: str) -> int:
-        """The finalized level of a feature; 0: it is disabled."""
+        """The finalized level of a feature, or 0 if it is disabled."""
         return self.features.get(name, 0)
 
     def topic_of(self, topic_id: TopicId) -> Topic | None:

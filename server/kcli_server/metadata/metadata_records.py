@@ -141,7 +141,7 @@ class DelegationTokenRecord:
 
 @dataclass(frozen=True, slots=True)
 class UserScramCredentialRecord:
-    """mechanism is 1 SCRAM-SHA-256, 2 SCRAM-SHA-512."""
+    """A user's SCRAM credential. `mechanism` is 1 for SCRAM-SHA-256 and 2 for SCRAM-SHA-512."""
 
     name: str = ""
     mechanism: int = 0
@@ -159,7 +159,7 @@ class FeatureLevelRecord:
 
 @dataclass(frozen=True, slots=True)
 class QuotaEntity:
-    """entity_type is user, client-id or ip; entity_name None is the default of that type."""
+    """What a quota applies to. `entity_type` is user, client-id or ip; without a name, it is that type's default."""
 
     entity_type: str = ""
     entity_name: str | None = ""
@@ -184,7 +184,11 @@ class ProducerIdsRecord:
 
 @dataclass(frozen=True, slots=True)
 class BrokerRegistrationChangeRecord:
-    """fenced and in_controlled_shutdown: 1 sets, -1 clears, 0 leaves. Empty log_dirs and None cordoned leave them."""
+    """A change of a broker's registration.
+
+    In `fenced` and `in_controlled_shutdown`, 1 sets the flag, -1 clears it, and 0 leaves it as it is. The directories
+    stay as they are if `log_dirs` is empty, and the cordons if `cordoned_log_dirs` is None.
+    """
 
     broker_id: NodeId = NO_ID
     broker_epoch: BrokerEpoch = FIRST_BROKER_EPOCH

@@ -157,7 +157,7 @@ class ConnectionRegistry:
                 connection.close(None)
 
     def seconds_to_hold(self, connection: RegisteredConnection) -> float:
-        """How long to keep a new connection, without serving it, before it is closed. 0: it is served."""
+        """How long to keep a new connection, without serving it, before it is closed, or 0 if it is served."""
         seconds = self._seconds_to_hold(connection.host)
         if seconds:
             self.complain(f"refused a connection from {connection.host}: its connection_creation_rate is reached")

@@ -255,7 +255,7 @@ def _end_points(config: NodeConfig, network: Network) -> tuple[Endpoint, ...]:
 
 
 def _bootstrap_peers(config: NodeConfig) -> tuple[RaftPeer, ...]:
-    """controller.quorum.bootstrap.servers: their node ids are unknown until they answer."""
+    """The peers of controller.quorum.bootstrap.servers. Their node ids are unknown until they answer."""
     return tuple(RaftPeer(NodeId(-2 - n), host, port) for n, (host, port) in enumerate(config.bootstrap_servers))
 
 

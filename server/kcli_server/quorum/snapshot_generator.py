@@ -21,8 +21,13 @@ KEPT_SNAPSHOTS = 2
 
 @dataclass(frozen=True, slots=True)
 class SnapshotLimits:
-    """metadata.log.max.record.bytes.between.snapshots, metadata.log.max.snapshot.interval.ms (0: never by age),
-    metadata.max.retention.bytes and .ms (-1: without limit)."""
+    """When a snapshot is made, and how much of the metadata log is kept.
+
+    bytes_between    metadata.log.max.record.bytes.between.snapshots
+    interval_ms      metadata.log.max.snapshot.interval.ms; with 0, age alone never causes a snapshot
+    retention_bytes  metadata.max.retention.bytes, or -1 for no limit
+    retention_ms     metadata.max.retention.ms, or -1 for no limit
+    """
 
     bytes_between: int
     interval_ms: int

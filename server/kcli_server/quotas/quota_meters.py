@@ -40,7 +40,7 @@ class QuotaUsage(NamedTuple):
 
 class QuotaMeters:
     def __init__(self, windows: Windows, mutation_windows: Windows) -> None:
-        """quota.window.*, controller.quota.window.*"""
+        """`windows` are set by quota.window.*, and `mutation_windows` by controller.quota.window.*."""
         self.windows = windows
         self._mutation_windows = mutation_windows
         self._limits = QuotaLimits()
@@ -60,7 +60,7 @@ class QuotaMeters:
         return ClientQuotaMeter(self, existing_limits) if existing_limits else None
 
     def record_connection(self, address: str, now_ms: int) -> int:
-        """Count a new connection. Returns for how many ms it is held before it is closed; 0: it is accepted."""
+        """Count a new connection. Returns for how many ms it is held before it is closed, or 0 if it is accepted."""
         limit = self._limits.address_limit(CONNECTION_CREATION_RATE, address)
         if limit is None:
             return 0

@@ -44,7 +44,7 @@ class Rate:
         return sum(sample.value for sample in self._samples) / (duration_ms / 1000)
 
     def wait_ms(self, limit_per_second: float, now_ms: int) -> int:
-        """How long nothing may be recorded until the rate is down to the limit; 0: it is not exceeded."""
+        """How long nothing may be recorded until the rate is down to the limit, or 0 if it is not exceeded."""
         duration_ms, per_second = self._duration_ms(now_ms), self.per_second(now_ms)
         if not per_second > limit_per_second:
             return 0
@@ -80,7 +80,7 @@ class TokenBucket:
         self._full_at_ms = now_ms + (capacity - self._tokens) / per_second * 1000
 
     def wait_ms(self, per_second: float, now_ms: int) -> int:
-        """How long until tokens may be taken again; 0: now."""
+        """How long until tokens may be taken again, or 0 if they may be taken now."""
         missing = -self._refill(per_second, now_ms)
         return floor(missing / per_second * 1000 + 0.5) if missing > 0 else 0
 

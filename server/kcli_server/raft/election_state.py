@@ -16,7 +16,7 @@ FIRST_EPOCH = RaftEpoch(0)
 
 @dataclass(frozen=True, slots=True)
 class ElectionState:
-    """epoch, its leader if known, and the candidate that got this node's vote in it."""
+    """An epoch, its leader if known, and the candidate that got this node's vote in it."""
 
     epoch: RaftEpoch = FIRST_EPOCH
     leader_id: NodeId | None = None

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class RaftSettings:
-    """controller.quorum.* of the configuration; `listener` is the first of controller.listener.names."""
+    """The settings controller.quorum.* of the configuration; `listener` is the first of controller.listener.names."""
 
     election_timeout_ms: int = 1000
     election_backoff_max_ms: int = 1000

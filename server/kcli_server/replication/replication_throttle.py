@@ -46,7 +46,7 @@ class ReplicationThrottle:
             self.rate = rate
 
     def allowance(self, now_ms: int) -> int:
-        """The bytes that may be transferred now; 0: none, for the next `wait_ms`."""
+        """The bytes that may be transferred now. If this is 0, `wait_ms` says for how long."""
         if self.unlimited:
             return UNLIMITED
         allowance = self._update_allowance(now_ms)
@@ -58,7 +58,7 @@ class ReplicationThrottle:
             self._allowance = self._update_allowance(now_ms) - size
 
     def wait_ms(self, now_ms: int) -> int:
-        """After how many milliseconds to call again; 0: some bytes may be transferred now."""
+        """After how many milliseconds to call again, or 0 if some bytes may be transferred now."""
         if self.allowance(now_ms):
             return 0
         if not self.rate:

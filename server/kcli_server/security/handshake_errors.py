@@ -6,7 +6,10 @@ from kcli_server.security import certificate_names
 
 
 def reason(error: ssl.SSLError) -> str:
-    """`the certificate of CN=ann is refused: certificate has expired (on 2026-12-01)`"""
+    """Why a TLS handshake has failed.
+
+    An example is `the certificate of CN=ann is refused: certificate has expired (it ends on 2026-12-01)`.
+    """
     why = getattr(error, "verify_message", "") or (error.reason or str(error)).replace("_", " ").lower()
     certificate: bytes | None = getattr(error, "certificate", None)
     if not certificate or not isinstance(error, ssl.SSLCertVerificationError):

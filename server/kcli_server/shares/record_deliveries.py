@@ -58,7 +58,8 @@ class ShareGroupLimits(NamedTuple):
 
 
 class AcquireLimits(NamedTuple):
-    """
+    """How many records one fetch may acquire.
+
     max_records  the last record batch is returned as a whole even if it exceeds this, unless `strict`
     batch_size   ranges in the response have at least so many records
     """
@@ -161,7 +162,8 @@ class StateChange:
 
 
 class RecordDeliveries:
-    """
+    """The states of the records in flight.
+
     start_offset  the first record that is not in a final state
     end_offset    the first record that was never acquired
     """

@@ -10,7 +10,11 @@ from typing import NamedTuple
 
 
 class RecordState(IntEnum):
-    """ARCHIVED: rejected, given up after too many deliveries, or deleted. ARCHIVING: it gets a dead letter before."""
+    """The delivery state of a record.
+
+    A record is ARCHIVED if it was rejected, given up after too many deliveries, or deleted. It is ARCHIVING before
+    that while its dead letter is written.
+    """
 
     AVAILABLE = 0
     ACQUIRED = 1

@@ -99,7 +99,7 @@ class ShareMember:
         interval_ms: int,
         target: frozenset[TopicIdPartition] | None,
     ) -> list[Effect]:
-        """target None: unchanged."""
+        """Handle the response to a heartbeat. `target` is None if the assignment has not changed."""
         if error:
             return self._on_error(now_ms, error, message)
         self._delayed_since_ms = self._unconnected_since_ms = None

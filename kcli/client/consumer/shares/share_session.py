@@ -23,7 +23,7 @@ class ShareFetch(NamedTuple):
 
 
 class ShareAcknowledge(NamedTuple):
-    """epoch FINAL: this ends the session.
+    """A request that only acknowledges records. With the epoch FINAL, it ends the session.
 
     renewal    whether this extends the time of any records
     automatic  the application has not asked for this

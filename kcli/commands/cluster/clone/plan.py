@@ -45,7 +45,9 @@ class Origin(NamedTuple):
 
 
 class ClonedPartition(NamedTuple):
-    """start  the first offset that was chosen; None until the partition has a leader at the source
+    """A partition of a clone.
+
+    start  the first offset that was chosen; None until the partition has a leader at the source
     end    of the log after the last run; None if that did not finish
     """
 
@@ -54,7 +56,9 @@ class ClonedPartition(NamedTuple):
 
 
 class ClonedTopic(NamedTuple):
-    """id                 the source's, unless that has no topic ids
+    """A topic of a clone.
+
+    id                 the source's, unless that has no topic ids
     first_local_epoch  records from this leader epoch on were written here
     bounds             choose the starts of its partitions
     """

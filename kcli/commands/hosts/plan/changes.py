@@ -44,7 +44,7 @@ def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: st
 
 
 def setting_changes(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, tuple[str | None, str | None]]:
-    """name -> old and new value, for settings that change. Passwords are hidden."""
+    """The old and the new value of each setting that changes, by its name. Passwords are hidden."""
 
     def shown(name: str, value: str | None) -> str | None:
         return HIDDEN if value is not None and SECRET.search(name) else value

@@ -19,7 +19,7 @@ START_DIGEST = "KCLI_HOSTS"  # a variable in the environment of a server
 def files(
     cluster: HostsCluster, host: Host, program: str, *, python: str, keeper: str, systemd: bool
 ) -> dict[str, tuple[str, int]]:
-    """path -> text, mode
+    """The text and the mode of each file, by its path.
 
     program  the name of the program's folder, which contains its version; or its path, if kcli has not copied it
     python   the interpreter on the host

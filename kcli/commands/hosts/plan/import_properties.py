@@ -188,7 +188,7 @@ def _for_clients(
 
 
 def _listeners(path: str, settings: Mapping[str, str]) -> dict[str, tuple[str, int]]:
-    """name -> the advertised host, and the port. Raises Failure: a listener requires TLS or authentication."""
+    """Each listener's advertised host and port, by name. Raises Failure if one requires TLS or authentication."""
     old = f"{PLAINTEXT}://{settings.get('host.name', '')}:{settings.get('port') or description.PORT}"
     try:
         listeners = node_settings.parse_listeners(settings.get("listeners") or old)

@@ -18,7 +18,7 @@ MAX_LAG_MS = 5_000  # a voter that has lacked committed records for longer does 
 
 
 def first_voters(cluster: HostsCluster, states: Mapping[str, HostState]) -> dict[int, str]:
-    """node -> directory id, for the controllers of a new cluster; empty if the cluster has run before.
+    """The directory id of each controller of a new cluster; empty if the cluster has run before.
 
     The ids are the same in every call, so that hosts which are formatted at different times agree.
     """
@@ -43,7 +43,7 @@ def _directory_id(seed: str) -> str:
 
 
 def _controller_addresses(cluster: HostsCluster) -> dict[int, str]:
-    """node -> host:port"""
+    """The address of each controller as host:port, by its node id."""
     nodes = [host.members[0].node for host in cluster.voters]
     return {node.id: node_settings.bootstrap_servers([node._replace(port=node.controller_port)]) for node in nodes}
 

@@ -57,9 +57,9 @@ def place(brokers: Collection[Broker], count: int, factor: int, random_below: Ra
 def usable_brokers(
     brokers: Collection[Broker], chosen: Collection[int] | None, *, rack_aware: bool
 ) -> tuple[Broker, ...]:
-    """The brokers that may get replicas; without their racks if `rack_aware` is False. chosen: None for all
+    """The brokers that may get replicas; without their racks if `rack_aware` is False.
 
-    Raises Failure: some of them have a rack and some have not.
+    If `chosen` is None, all brokers may. Raises Failure if some of them have a rack and some have not.
     """
     usable = tuple(broker for broker in brokers if chosen is None or broker.id in chosen)
     if not rack_aware:

@@ -143,7 +143,10 @@ class _ReplicaBalancer:
         )
 
     def _move_by_way_of(self, between: int, source: int, destination: int) -> bool:
-        """Move a replica to the broker `between`, and another one from there to `destination`; False: not possible."""
+        """Move a replica to the broker `between`, and another one from there to `destination`.
+
+        Returns False if that is not possible.
+        """
         first = self._best_partition(source, between)
         if first is None:
             return False

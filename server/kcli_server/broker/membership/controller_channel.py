@@ -111,9 +111,9 @@ class ControllerChannel:
     async def forward(self, ctx: RequestContext, api_key: int, message: Any, *, repeated: bool = False) -> Any:
         """Forward a client's request to the active controller, which may be this node's own by then.
 
-        The controller may take as long as the client's request allows. `repeated`: an earlier attempt may have been
-        carried out. Raises Rejected: the controller refuses the envelope, as with CLUSTER_AUTHORIZATION_FAILED;
-        NOT_CONTROLLER: none was active in time.
+        The controller may take as long as the client's request allows. `repeated` says that an earlier attempt may have
+        been carried out. Raises Rejected if the controller refuses the envelope, as with CLUSTER_AUTHORIZATION_FAILED,
+        or with NOT_CONTROLLER if none was active in time.
         """
         version = ctx.api_version
         body = wire.encode_request(api_key, version, message)

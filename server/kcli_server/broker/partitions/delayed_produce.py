@@ -61,7 +61,7 @@ async def _when_replicated(
 
 
 def replication_error(partition: Partition, leader_epoch: LeaderEpoch, next_offset: int) -> ErrorCode:
-    """The error for batches that have waited for their replicas; NONE: they are committed.
+    """The error for batches that have waited for their replicas, or NONE if they are committed.
 
     leader_epoch  in which they were appended
     next_offset   the offset after the last batch

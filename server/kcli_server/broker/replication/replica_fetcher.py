@@ -52,7 +52,7 @@ Address = tuple[str, int]
 
 @dataclass(frozen=True, slots=True)
 class ReplicaFetcherSettings:
-    """replica.fetch.* and replica.socket.timeout.ms."""
+    """The settings replica.fetch.* and replica.socket.timeout.ms."""
 
     partition_bytes: int
     response_bytes: int

@@ -21,8 +21,10 @@ Handler = Callable[[Broker, RequestContext, Any], Any]
 def in_slices(
     rows: str, *, within: str = "", answers: str | None = None, most: int = ROWS_PER_TURN
 ) -> Callable[[Handler], Handler]:
-    """
-    rows     the request's list; within: the list that each of its rows has
+    """Decorate a handler so that it answers a long request in slices, one in each turn of the event loop.
+
+    rows     the name of the request's list
+    within   the name of the list that each of its rows has
     answers  the response's list, if it has another name; with `within`, its rows have a list `partitions`
     most     how many rows are handled in one turn; with `within`, how many rows of the inner lists
     """

@@ -68,9 +68,7 @@ class ClientQuotas:
         return self._meters.client_meter(principal.partition(":")[2], client_id or "") if self._quotas else None
 
     def seconds_to_hold(self, address: str) -> float:
-        """How long to hold a new connection from this address before closing it, because there are too many; 0: accept
-        it.
-        """
+        """How long to hold a new connection before closing it, if its address opens too many, or 0 to accept it."""
         return self._meters.record_connection(address, self._clock.now_ms()) / 1000 if self._quotas else 0.0
 
 

@@ -231,7 +231,7 @@ class ClassicGroup:
         return member
 
     def elect_leader(self) -> bool:
-        """Replace the leader by a member that has joined, if the leader has not. False: no member has joined."""
+        """Replace the leader by a member that has joined, if the leader has not. Returns False if none has joined."""
         joined = [member.member_id for member in self.members.values() if member.join_token != NO_TOKEN]
         if joined and self.leader not in joined:
             self.leader = joined[0]

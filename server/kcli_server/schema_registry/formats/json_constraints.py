@@ -45,8 +45,6 @@ class Constraint:
     kind      a type of JSON, a combination, `enum`, `const`, `not`, `if`, ANYTHING or NOTHING
     keywords  those of the schema that it is a part of
     branches  those of a combination, without duplicates
-
-    keywords: of the schema that it is a part of. branches: of a combination, without duplicates
     """
 
     def __init__(self, kind: str, keywords: Mapping[str, object], scope: "_Scope") -> None:
