@@ -48,5 +48,5 @@ class Brokers(SettingsKind):
 
     def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
         """Controllers set min.insync.replicas for all brokers themselves, and refuse to remove it (KIP-966)."""
-        kept = {MIN_ISR: ""} if name == ALL_BROKERS else {}
-        return super().removal(name, {**kept, **(desired or {})}, current)
+        protected_settings = {MIN_ISR: ""} if name == ALL_BROKERS else {}
+        return super().removal(name, {**protected_settings, **(desired or {})}, current)

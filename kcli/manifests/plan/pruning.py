@@ -66,10 +66,10 @@ def with_safeguards(plan: Plan, manifest: Manifest, own: Login, brokers: Login) 
 
 def _emptied_sections(manifest: Manifest, removals: Sequence[Change]) -> Iterator[str]:
     """Only `{}` says that a section is meant to be empty: no failed write, merge or pipe leaves that behind."""
-    kept = {resource.section for resource in manifest.resources if not kinds.is_internal(resource)}
+    declared_sections = {resource.section for resource in manifest.resources if not kinds.is_internal(resource)}
     for section in KINDS:
         deleted = {title(change.resource): None for change in removals if change.resource.section == section}
-        if not deleted or section in kept:
+        if not deleted or section in declared_sections:
             continue
         message = f"The files have no {section}, so they may be incomplete: --prune would delete {few_of(deleted)}."
         if section == TOPICS and EVERY in (manifest.scope or {}).get(TOPICS, ()):

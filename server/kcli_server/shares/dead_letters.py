@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
-from kcli_server.shares.record_deliveries import DeadRecords
+from kcli_server.shares.in_flight_batches import DeadRecords
 
 REJECTED = b"Offset rejected by client."
 DELIVERED_TOO_OFTEN = b"Offset delivery count exceeded the threshold."

@@ -21,10 +21,10 @@ Source: KIP-932; KIP-1222 (renew); KIP-1206 (strict limits); KIP-1191 (dead lett
 
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_server.shares.in_flight_batches import NO_MEMBER, DeadRecords, InFlightBatch, Range, StateChange
 from kcli_server.shares.state_batches import FINAL_STATES, RecordState, StateBatch, merge_adjacent
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)  # types of acknowledgements; gap: there is no such record
@@ -34,10 +34,8 @@ STATE_AFTER = {
     RELEASE: RecordState.AVAILABLE,
     REJECT: RecordState.ARCHIVED,
 }
-NO_MEMBER = ""
 MAX_BATCHES_BEHIND_LETTERS = 1_000
 INVALID_STATE_MESSAGE = "The record state is invalid. The acknowledgement of delivery could not be completed."
-Range = tuple[int, int]  # first and last offset
 
 
 class ShareGroupLimits(NamedTuple):
@@ -75,90 +73,12 @@ class AcquiredRecords(NamedTuple):
     delivery_count: int
 
 
-class DeadRecords(NamedTuple):
-    """Records that get dead letters, because a member has `rejected` them, or they were delivered too often."""
-
-    first_offset: int
-    last_offset: int
-    delivery_count: int
-    rejected: bool
-
-
 class Acknowledgement(NamedTuple):
     """The acknowledgement of a range of records, with one type for each record, or one for all."""
 
     first_offset: int
     last_offset: int
     types: Sequence[int]
-
-
-@dataclass(slots=True, eq=False)
-class InFlightBatch:
-    """Records with the same state.
-
-    acquired_range  the range that was first acquired together: its parts are merged again when their states are equal
-    lock_expiry_ms  when the time of the member ends
-    pending_change  is being written, and sets `next_state`
-    """
-
-    first_offset: int
-    last_offset: int
-    state: RecordState
-    delivery_count: int
-    acquired_range: Range
-    member_id: str = NO_MEMBER
-    lock_expiry_ms: int = 0
-    pending_change: "StateChange | None" = None
-    next_state: RecordState = RecordState.AVAILABLE
-
-    @property
-    def record_count(self) -> int:
-        return self.last_offset - self.first_offset + 1
-
-    @property
-    def is_available(self) -> bool:
-        return self.state is RecordState.AVAILABLE and self.pending_change is None
-
-    @property
-    def is_acquired(self) -> bool:
-        """Whether a member has the records, and has not acknowledged them."""
-        return self.state is RecordState.ACQUIRED and self.pending_change is None
-
-    @property
-    def is_final(self) -> bool:
-        return self.pending_change is None and self.state in FINAL_STATES
-
-    def can_merge_with(self, neighbour: "InFlightBatch") -> bool:
-        if self.pending_change is not None or neighbour.pending_change is not None:
-            return False
-        return self._mergeable_state() == neighbour._mergeable_state()
-
-    def _mergeable_state(self) -> tuple[object, ...]:
-        if self.state in FINAL_STATES:
-            return self.state, self.delivery_count
-        return self.state, self.delivery_count, self.acquired_range, self.member_id, self.lock_expiry_ms
-
-    def set_state(self, state: RecordState) -> None:
-        """The records are no longer acquired."""
-        self.state = state
-        self.member_id = NO_MEMBER
-        self.lock_expiry_ms = 0
-        self.pending_change = None
-
-
-@dataclass(slots=True, eq=False)
-class StateChange:
-    """What is to be written, as in WriteShareGroupState.
-
-    complete_count  the records from the start offset on that are not delivered again
-    dead_records    get their dead letters when the change is complete or rolled back
-    """
-
-    in_flight_batches: list[InFlightBatch] = field(default_factory=list)
-    start_offset: int = -1
-    complete_count: int = 0
-    state_batches: Sequence[StateBatch] = ()
-    dead_records: list[DeadRecords] = field(default_factory=list)
 
 
 class RecordDeliveries:

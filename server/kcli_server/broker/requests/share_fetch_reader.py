@@ -27,7 +27,8 @@ from kcli_server.log.log_reader import READ_AT_ONCE_BYTES
 from kcli_server.log.partition_log import LogSlice, PartitionLog
 from kcli_server.log.uncached_reads import LOADS_PER_READ, UncachedPart
 from kcli_server.request_context import RequestContext
-from kcli_server.shares.record_deliveries import AcquireLimits, Range
+from kcli_server.shares.in_flight_batches import Range
+from kcli_server.shares.record_deliveries import AcquireLimits
 from kcli_server.shares.share_sessions import ShareSession
 
 READ_BYTES = 64 * 1024  # the least that is read at a time

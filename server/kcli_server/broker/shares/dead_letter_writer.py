@@ -33,7 +33,7 @@ from kcli_server.metadata.image import Topic
 from kcli_server.net.node_client import Unreachable
 from kcli_server.ports import READS
 from kcli_server.shares.dead_letters import Source, batches_of, letters_of
-from kcli_server.shares.record_deliveries import DeadRecords
+from kcli_server.shares.in_flight_batches import DeadRecords
 
 logger = logging.getLogger(__name__)
 

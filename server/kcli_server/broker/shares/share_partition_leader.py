@@ -24,13 +24,8 @@ from kcli_server.broker.coordinators.share_state_client import ShareStateClient
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.partitions.purgatory import FetchWaiter, WatchedPartition
 from kcli_server.ports import Clock
-from kcli_server.shares.record_deliveries import (
-    Acknowledgement,
-    DeadRecords,
-    RecordDeliveries,
-    ShareGroupLimits,
-    StateChange,
-)
+from kcli_server.shares.in_flight_batches import DeadRecords, StateChange
+from kcli_server.shares.record_deliveries import Acknowledgement, RecordDeliveries, ShareGroupLimits
 from kcli_server.shares.share_coordinator_shard import NONE_YET, SharePartitionKey
 from kcli_server.shares.state_batches import StateBatch as Known
 

@@ -5,7 +5,7 @@ import pytest
 from kcli_protocol.records import batch, body
 from kcli_protocol.records.batch import Record
 from kcli_server.shares.dead_letters import DeadLetterTopic, Source, batches_of, letters_of
-from kcli_server.shares.record_deliveries import DeadRecords
+from kcli_server.shares.in_flight_batches import DeadRecords
 
 SOURCE = Source("workers", "orders", 3)
 DEAD = DeadRecords(10, 12, delivery_count=2, rejected=True)

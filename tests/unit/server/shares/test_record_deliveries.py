@@ -3,6 +3,7 @@
 import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_server.shares.in_flight_batches import DeadRecords
 from kcli_server.shares.record_deliveries import (
     ACCEPT,
     GAP,
@@ -13,7 +14,6 @@ from kcli_server.shares.record_deliveries import (
     Acknowledgement,
     AcquiredRecords,
     AcquireLimits,
-    DeadRecords,
     RecordDeliveries,
     ShareGroupLimits,
 )
