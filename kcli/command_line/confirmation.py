@@ -11,7 +11,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import cluster_names
-from kcli.command_line.options import print_notice
+from kcli.command_line.options import output_format, print_notice
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused, Setup
 
@@ -55,7 +55,7 @@ def _numbers(offsets: "Mapping[TopicPartition, CommittedOffset | ShareStart | Re
 
 def is_interactive() -> bool:
     """Whether a user at a terminal reads text output: then plans are shown, and questions asked."""
-    return sys.stdin.isatty() and click.get_current_context().params.get("output", "text") == "text"
+    return sys.stdin.isatty() and output_format() == "text"
 
 
 def show_plan(lines: Sequence[str]) -> None:

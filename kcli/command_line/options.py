@@ -76,6 +76,7 @@ __all__ = [
     "now_ms",
     "open_admin",
     "output",
+    "output_format",
     "print_notice",
     "setting_names",
     "together",
@@ -106,6 +107,11 @@ def output(body: Callable[..., Report]) -> Body:
     choice = click.Choice(["text", "json", "yaml"])
     option = click.option("--output", type=choice, default="text", help="text is what Kafka prints. Default: text.")
     return option(print_report)
+
+
+def output_format() -> str:
+    """The value of --output of the running command, or "text" if it has no such option."""
+    return str(click.get_current_context().params.get("output", "text"))
 
 
 def _serialize(data: object, output: str) -> str:

@@ -95,7 +95,7 @@ def command(request: ConsumerPerfRequest) -> Report:
     unused = sorted(GROUP_MEMBER_SETTINGS & connection.settings.keys()) if task.group is None else []
     if unused:
         click.echo(f"Ignored, since without --group there is no group: {', '.join(unused)}", err=True)
-    text = click.get_current_context().params.get("output", "text") == "text"
+    text = options.output_format() == "text"
     if text and not request.shared.hide_header:
         click.echo(render.DETAILED_HEADER if request.shared.show_detailed_stats else render.HEADER)
     bar = progress.ProgressBar(records, options.print_notice)

@@ -126,7 +126,7 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest)
         request.record_header_key_size,
         request.record_header_size,
     )
-    text = click.get_current_context().params.get("output", "text") == "text"
+    text = options.output_format() == "text"
 
     bar = progress.ProgressBar(num_records, options.print_notice)
 

@@ -142,7 +142,7 @@ def _window(watch: bool) -> render.Window | None:
 
 def _print_table(report: Report) -> None:
     """Print one of several tables; as data, a line."""
-    if click.get_current_context().params["output"] == "text":
+    if options.output_format() == "text":
         is_terminal = sys.stdout.isatty()
         click.echo(CLEAR if is_terminal else "", nl=False)
         print_safely(report.text, nl=not is_terminal)

@@ -409,11 +409,7 @@ def _report(run: ProducerResult, request: ProducerPerfRequest, connection: Conne
     lines = [render.total(run.stats.latencies, run.stats.bytes, run.elapsed_ms)]
     if run.steady:
         lines.append(render.total(run.steady.latencies, run.steady.bytes, run.steady_elapsed_ms, steady=True))
-    if (
-        run.latencies_from_due is not None
-        and run.latencies_from_due.records
-        and click.get_current_context().params["output"] == "text"
-    ):
+    if run.latencies_from_due is not None and run.latencies_from_due.records and options.output_format() == "text":
         click.echo("\n".join(lines))  # scripts take the last line of standard output for the totals
         click.echo(render.corrected(run.latencies_from_due, request.throughput), err=True)
         lines.clear()

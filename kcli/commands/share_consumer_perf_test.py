@@ -77,7 +77,7 @@ def command(request: SharePerfRequest) -> Report:
     settings = ShareSettings.of(connection.settings, request.group)
     # A wrong pattern is reported before the run.
     format_local_time(options.now_ms(), request.shared.date_format)
-    text = click.get_current_context().params.get("output", "text") == "text"
+    text = options.output_format() == "text"
     if text and not request.shared.hide_header:
         click.echo(render.SHARED)
 

@@ -4,10 +4,8 @@ import functools
 from collections.abc import Callable
 from typing import Any
 
-import click
-
 from kcli.client.model.moves import PlanProgress
-from kcli.command_line import printing
+from kcli.command_line import options, printing
 from kcli.command_line.progress import ProgressLine, line_width, print_message
 from kcli.errors import Failure, Refused, exception_class
 from kcli.reassignments import render_batches
@@ -25,7 +23,7 @@ class PlainFailure(Failure):
 
 def is_text_output() -> bool:
     """Whether --output is text, for people; else it is data."""
-    return bool(click.get_current_context().params.get("output", "text") == "text")
+    return options.output_format() == "text"
 
 
 def print_text(text: str) -> None:

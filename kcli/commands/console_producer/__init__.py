@@ -200,7 +200,7 @@ def command(request: ProducerRequest) -> Report:
         request.sync,
         skips_invalid=request.skip_message_on_error,
         prints_offsets=request.print_offsets,
-        reports_json=click.get_current_context().params["output"] == "json",
+        reports_json=options.output_format() == "json",
     )
     return sender.run(connection, settings)
 

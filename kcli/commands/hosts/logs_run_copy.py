@@ -55,7 +55,7 @@ def run(line: str, names: Sequence[str], path: str) -> Report:
     The exit code is 1 if the command fails on a host; it still runs on the others. Several words are joined to one
     command, as ssh does it; text in quotes does not change.
     """
-    is_text = click.get_current_context().params["output"] == "text"
+    is_text = options.output_format() == "text"
     return _run_on_hosts(choose_hosts(read_cluster(path), names), lambda _: line, is_text=is_text)
 
 

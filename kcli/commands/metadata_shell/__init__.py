@@ -45,7 +45,7 @@ def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -
     """
     from kcli.server_files import metadata_image, metadata_tree  # the server's code, which --help does not need
 
-    output = click.get_current_context().params["output"]
+    output = options.output_format()
     if not words and output != "text":
         raise Usage(f"--output {output} needs a command", "E.g. kcli metadata-shell --output json tree /image")
     read, path = metadata_image.load_directory, directory

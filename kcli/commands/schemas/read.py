@@ -72,7 +72,7 @@ def show(registry: Readable, subject: str | None, version: int | str | None, sch
 
     With --id, SUBJECT may be a context, which has ids of its own.
     """
-    with_heading = click.get_current_context().params["output"] == "text"
+    with_heading = options.output_format() == "text"
     context = subject or ""
     if schema_id and not split(context)[1] and version is None:
         if not (schema_id.isascii() and schema_id.isdigit()):
