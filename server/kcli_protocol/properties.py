@@ -23,7 +23,8 @@ _BLANKS = "".join(map(chr, range(33)))  # the characters that String.trim remove
 
 
 class Property(NamedTuple):
-    """
+    """One setting of a properties file.
+
     line     where it starts, from 1
     read_as  its encoding, if the file does not determine it and it matters
     """

@@ -28,7 +28,8 @@ class Token(NamedTuple):
 
 
 class TokenEndpoint(NamedTuple):
-    """
+    """Where a client gets its tokens, and how it asks.
+
     trust           TLS settings with Kafka's names; empty: trust the system's certificates
     backoff_ms      the first pause before a request is repeated; each further one is twice as long
     backoff_max_ms  no request starts later than this after the first one

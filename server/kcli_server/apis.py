@@ -30,7 +30,8 @@ BOTH = BROKER | CONTROLLER
 
 @dataclass(frozen=True, slots=True)
 class Api:
-    """
+    """One row of the table of APIs.
+
     handler             a module in kcli_server/handlers
     rights              the authorization that it needs
     forwarded           answered by the active controller; brokers forward it (KIP-590)

@@ -42,7 +42,8 @@ class ActiveController:
     """The controller's shell on one node; `active` while this node leads the metadata quorum."""
 
     def __init__(self, quorum: MetadataQuorum, clock: Clock, max_idle_ms: int, *, ignores_case: bool = False) -> None:
-        """
+        """Create the controller of this node.
+
         max_idle_ms   metadata.max.idle.interval.ms; 0 for no such records
         ignores_case  whether the file system of this node ignores the case of names
         """

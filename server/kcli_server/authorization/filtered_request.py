@@ -10,7 +10,8 @@ from kcli_server.authorization.access_check import AccessCheck, refusal_message
 
 
 class FilteredRequest(NamedTuple):
-    """
+    """A request without the parts that its client has no rights for.
+
     request            for the handler; None: nothing is left of it
     complete_response  turns the handler's response into that for the client
     complete_portion   does that with a portion of the rows, if the response is sent in portions; `complete_response`,

@@ -55,7 +55,8 @@ class PartitionChangeQueue:
         urgent_done: Callable[[], None],
         all_done: Callable[[], None],
     ) -> None:
-        """
+        """Create an empty queue.
+
         apply        handles one partition: topic id, index, and whether this node cannot have had a replica before
         turn_ended   called after each turn, for work that is expensive for one partition and cheap for many
         urgent_done  called when no urgent partition is left, if that took more than one turn

@@ -15,7 +15,8 @@ from kcli_server.ports import Disk
 
 
 class BatchRequirements(NamedTuple):
-    """
+    """What a topic demands of the batches that it accepts.
+
     keyed             each record must have a key
     max_record_bytes  the largest record, after decompression; None: any
     codec, level      the compression to apply; None: keep the batch's own

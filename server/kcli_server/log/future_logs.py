@@ -25,7 +25,8 @@ logger = logging.getLogger(__name__)
 
 class FutureLogs:
     def __init__(self, logs: dict[PartitionName, PartitionLog], times: Callable[[], tuple[int, int]]) -> None:
-        """
+        """Begin without any log that moves to another directory.
+
         logs    the logs of all directories; a replacement changes it
         times   (monotonic, wall) milliseconds
         """

@@ -93,7 +93,8 @@ class LogManager:
         workers: Workers | None = None,
         on_offline: Callable[[LogDir], None] = lambda directory: None,
     ) -> None:
-        """
+        """Create the manager of the logs in some directories.
+
         paths          absolute
         metadata_dir   where the metadata log is; default the first path; may be none of `paths`
         workers        by default heavy work is done at once, by the caller

@@ -43,7 +43,8 @@ class SegmentLocation:
 
 @dataclass(frozen=True, slots=True)
 class CheckedSegment:
-    """
+    """The result of reading a segment up to its first damage.
+
     end        the position where the sound part ends
     leo        the next offset
     epochs     of the whole log up to there, as is the producer state

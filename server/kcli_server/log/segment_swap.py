@@ -42,7 +42,8 @@ class SegmentSwap:
         run: Callable[[ThreadJob], None],
         on_done: Callable[[], None],
     ) -> None:
-        """
+        """Prepare to replace some segments of a log by one new one.
+
         old     neighbouring segments of the log
         new     synced; its files have the suffix of the compaction that wrote them
         on_done called once everything is durable; not if the log fails or is closed

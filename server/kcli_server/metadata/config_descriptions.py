@@ -36,7 +36,8 @@ class ConfigSynonym(NamedTuple):
 
 
 class DescribedConfig(NamedTuple):
-    """
+    """A setting as DescribeConfigs reports it.
+
     value          None for sensitive settings
     type           a `definition.Type`; 0 for an unknown setting
     documentation  None for an unknown setting

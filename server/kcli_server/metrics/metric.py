@@ -28,7 +28,8 @@ WITH_PERCENT = ("SocketServer", "KafkaRequestHandlerPool")
 
 @dataclass(frozen=True)
 class Metric:
-    """
+    """A metric, with its names for JMX and for Prometheus.
+
     bean       the start of the object names: domain, type and name
     attribute  Value, or Count for a counter; for objects without a name, the attribute's own name
     jmx_only   not for Prometheus: a text that no dashboard uses, or a value that it has under another name

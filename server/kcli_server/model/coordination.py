@@ -61,7 +61,8 @@ class Cancel:
 
 @dataclass(frozen=True, slots=True)
 class Decision(Generic[R_co]):
-    """
+    """What a coordinator has decided about a request.
+
     records   appended as one batch, all or none
     response  sent when they are committed. None: the request waits, and an Answer follows later
     effects   Timer and Cancel take effect at once, Answer at the commit. Other kinds are passed to the coordinator at

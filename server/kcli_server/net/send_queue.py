@@ -40,7 +40,8 @@ class SendQueue:
     def __init__(
         self, transport: asyncio.WriteTransport, on_sent: Callable[[], None], on_read_error: Callable[[Rejected], None]
     ) -> None:
-        """
+        """Create the empty queue of one connection.
+
         on_sent        is called when the queue is no longer full
         on_read_error  is called when stored records cannot be read: the answer is incomplete, so nothing may follow it
         """

@@ -95,7 +95,8 @@ class MetadataQuorum:
         cluster_id: str,
         connect: Callable[[OnEvent], RaftPeers],
     ) -> None:
-        """
+        """Join the core of the quorum with this node's log, image and connections.
+
         loader   has the image of the latest snapshot; what was committed after it is read from the log
         connect  creates the connections to other nodes; its argument processes the events from there
         """

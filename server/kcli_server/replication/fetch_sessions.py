@@ -84,7 +84,8 @@ class IdleState(Protocol):
 
 @dataclass(slots=True, eq=False)
 class FetchSession:
-    """
+    """The partitions that a client fetches again and again, so that its requests need name only changes.
+
     awake     the partitions that a request reads, in turn; for a consumer, all of them
     polls     the shell's waiting requests of this session: they are notified of what wakes
     reader    whatever the shell keeps about the authorization to read all of it; None: check again

@@ -19,7 +19,8 @@ _RULE = re.compile(r"(?:DEFAULT|RULE:\[(\d+):([^\]]*)\](?:\(([^)]*)\))?(?:s/([^/
 
 
 class Rule(NamedTuple):
-    """
+    """A rule that turns a Kerberos principal into a user's name.
+
     parts        how many parts a principal must have; 0: any number, in the default realm
     form         the name before the replacement, with $1 for the first part and $0 for the realm
     condition    a pattern that this name must match

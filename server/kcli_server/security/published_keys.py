@@ -69,7 +69,8 @@ class PublishedKeys:
     def __init__(
         self, read: Callable[[], KeySet], refresh_s: float, backoff_s: float, backoff_max_s: float, *, now: bool = False
     ) -> None:
-        """
+        """Create the cache of a provider's keys.
+
         read           reads the keys; called in a thread. Raises SecurityError
         refresh_s      the age at which the keys are refreshed
         backoff_s      the pause after the first failure; it doubles with each further one, up to `backoff_max_s`

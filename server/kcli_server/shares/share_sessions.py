@@ -20,7 +20,8 @@ LAST_EPOCH = (1 << 31) - 1
 
 @dataclass(slots=True, eq=False)
 class ShareSession:
-    """
+    """What a broker remembers between the requests of one member of a share group.
+
     epoch       expected in the member's next request
     unreported  partitions that the next response must contain, even if there is nothing new
     """

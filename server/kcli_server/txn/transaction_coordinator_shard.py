@@ -23,7 +23,8 @@ MAX_DECISION_BYTES = 256 * 1024  # records of one decision; the next one continu
 
 
 class TransactionCoordinatorShard(TransactionStateManager):
-    """
+    """The decisions of the transaction coordinator for one partition of its topic.
+
     belongs_here   whether a transactional id belongs to this shard by the current rule
     ended_counts   counts ended transactions by their final state
     """

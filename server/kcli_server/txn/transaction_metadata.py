@@ -57,7 +57,8 @@ class TopicPartition(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class TransactionMetadata:
-    """
+    """The state of one transactional id.
+
     partitions            of the transaction that is open or being ended
     updated_ms            wall clock time of the latest record
     started_ms            wall clock time when the first partition was added

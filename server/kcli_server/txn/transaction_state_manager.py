@@ -19,7 +19,8 @@ R = TypeVar("R")
 
 @dataclass(frozen=True, slots=True)
 class TransactionSettings:
-    """
+    """The settings of the transaction coordinator.
+
     max_timeout_ms       the longest transaction timeout that a client may request
     expiration_ms        transactional.id.expiration.ms
     overdue_interval_ms  between two checks for transactions that have timed out

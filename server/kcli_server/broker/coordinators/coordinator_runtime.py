@@ -45,7 +45,8 @@ class CoordinatorRuntime(Generic[C]):
         migration: LegacyGroupMigration | None = None,
         counts: Counter[str] | None = None,
     ) -> None:
-        """
+        """Create the runtime for the shards of one coordinator's topic.
+
         make_core   creates the core for a partition, which decides
         partitions  how many partitions the topic gets when it is created
         perform     see `CoordinatorShard`

@@ -65,7 +65,8 @@ TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 
 @dataclass(frozen=True, slots=True)
 class CoordinatorSettings:
-    """
+    """The settings of a coordinator's shards.
+
     load_bytes         how much to read at a time while loading
     commit_timeout_ms  how long a response waits for replicas before it is COORDINATOR_NOT_AVAILABLE
     codec              the compression of the batches, by Kafka's number
@@ -86,7 +87,8 @@ class ShardState(Enum):
 
 
 class CoordinatorShard(Generic[C]):
-    """
+    """The state of a coordinator for one partition of its topic, and the writes to that partition.
+
     core   decides; used only by decisions and by replay
     epoch  the leader epoch of the partition, which is the epoch of the coordinator
     """

@@ -59,7 +59,8 @@ class ControllerChannel:
         clock: Clock,
         node_id: int,
     ) -> None:
-        """
+        """Create the channel to the active controller, which may be on this node.
+
         local             the handlers of this node's controller, by API key
         answer_forwarded  answers a client's request, given as header and body, by this node's controller
         """

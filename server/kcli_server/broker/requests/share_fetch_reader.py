@@ -66,7 +66,8 @@ class ReadBatches(NamedTuple):
 
 @dataclass(slots=True)
 class ShareFetchReader:
-    """
+    """Reads the partitions of one ShareFetch request.
+
     rows         the result for each partition
     throttle_ms  how long the client is throttled, because its quota is used up; it gets no records then
     """
