@@ -6,6 +6,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.errors import few_lines, few_of
 from kcli.reassignments.model import ReplicaMove, Replicas
+from kcli.reassignments.render_preview import amount_to_copy
 from kcli.text.tables import table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
 
@@ -30,9 +31,7 @@ def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
     """The present and the new replicas of each partition. `title` says what the plan is for."""
     copies, size = sum(row.copies for row in rows), sum(row.copies * (row.size or 0) for row in rows)
     unknown = sum(row.size is None and row.copies > 0 for row in rows)
-    to_copy = f"{format_size(size)} to copy"
-    if unknown:
-        to_copy += f", and {count_of(unknown, 'partition')} of unknown size"
+    to_copy = amount_to_copy(size, unknown)
     summary = f"{title}: {count_of(len(rows), 'partition')} to change, {count_of(copies, 'new replica')}, {to_copy}."
     cells = [
         (

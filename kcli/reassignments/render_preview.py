@@ -43,7 +43,8 @@ def preview_text(
     """The preview of a plan, whose purpose the title names."""
     sections = [[f"{title}: Nothing has to move."]]
     if effects.partitions:
-        sections = [_costs(title, effects, throttle), _picture(comparison), _measure_table(comparison)]
+        costs = _costs(title, effects, _copies_of_unknown_size(comparison), throttle)
+        sections = [costs, _picture(comparison), _measure_table(comparison)]
     sections.append([line for note in (*_busiest_receiver(effects), *notes) for line in _wrapped(note)])
     sections.append([line for warning in effects.warnings for line in _wrapped(f"Warning: {warning}")])
     return "\n".join("".join(f"{line}\n" for line in lines) for lines in sections if lines)
@@ -53,14 +54,28 @@ def _wrapped(sentence: str) -> list[str]:
     return textwrap.wrap(sentence, COLUMNS, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
 
 
-def _costs(title: str, effects: MovePreview, throttle: int | None) -> list[str]:
+def _costs(title: str, effects: MovePreview, unknown_sizes: int, throttle: int | None) -> list[str]:
     """One sentence, whose lines break only between its parts."""
     partitions, replicas = count_of(effects.partitions, "partition"), count_of(effects.replicas, "new replica")
-    parts = [f"{partitions} to change", replicas, f"{format_size(effects.size)} to copy"]
+    parts = [f"{partitions} to change", replicas, amount_to_copy(effects.size, unknown_sizes)]
     if effects.seconds is not None and throttle is not None:
         parts.append(f"at least {format_duration(effects.seconds)} at {format_size(throttle)}/s")
     sentence = f"{title}: {', '.join(part.replace(' ', NO_BREAK) for part in parts)}."
     return [line.replace(NO_BREAK, " ") for line in _wrapped(sentence)]
+
+
+def _copies_of_unknown_size(comparison: Comparison) -> int:
+    before, after = comparison.before.layout, comparison.after.layout
+    unknown = before.partitions.keys() - before.sizes.keys()
+    return sum(not {*after.partitions[key]} <= {*before.partitions[key]} for key in unknown)
+
+
+def amount_to_copy(known_bytes: int, unknown_sizes: int) -> str:
+    """The bytes that a plan copies, and the number of partitions that it copies without knowing their size."""
+    if not unknown_sizes:
+        return f"{format_size(known_bytes)} to copy"
+    unknown = f"{count_of(unknown_sizes, 'partition')} of unknown size"
+    return f"{format_size(known_bytes)} to copy, and {unknown}" if known_bytes else f"{unknown} to copy"
 
 
 def _busiest_receiver(effects: MovePreview) -> list[str]:

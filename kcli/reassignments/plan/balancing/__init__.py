@@ -37,7 +37,7 @@ def balance(
     """The changes that balance a cluster, the most useful ones first. Planning again after them changes nothing.
 
     topics     only these may change; None: all
-    max_bytes  the plan copies no more than this
+    max_bytes  the plan copies no more than this, and so no partition whose size is unknown
     report     gets a few words about the progress, many times during a long search
     """
     moves = Moves()
@@ -84,8 +84,9 @@ def _balance_once(
     if leaders_only:
         return _moves(numbered, numbered.replicas, balance_leaders(numbered.replicas), [], movable)
     replicas = ReplicaSpread(numbered, max_bytes=max_bytes)
-    replicas.repair_racks(movable)
-    search = Search(replicas, movable, lambda: report(f"{len(replicas.log):,} moves of replicas tried"))
+    copyable = [partition for partition in movable if max_bytes == math.inf or numbered.keys[partition] in layout.sizes]
+    replicas.repair_racks(copyable)
+    search = Search(replicas, copyable, lambda: report(f"{len(replicas.log):,} moves of replicas tried"))
     search.balance()
     leaders = _make_room_for_leaders(search, balance_leaders)
     return _moves(numbered, replicas.holders, leaders, [move.partition for move in replicas.log], movable)

@@ -102,6 +102,17 @@ def test_a_plan_keeps_its_limit_of_bytes_and_uses_it(share):
     assert balance_of(before.after(moves)).disk <= balance_of(before).disk - 1.4 * share
 
 
+def test_a_plan_with_a_limit_of_bytes_copies_no_partition_of_unknown_size():
+    cluster = uneven_cluster(3, empty_brokers=3, misplaced=0.2)
+    before = cluster._replace(sizes=dict([*cluster.sizes.items()][::2]))
+
+    def copied_partitions(moves):
+        return {key for key, replicas in moves.items() if {*replicas} - {*before.partitions[key]}}
+
+    assert copied_partitions(balance(before)) - before.sizes.keys()
+    assert set() < copied_partitions(balance(before, max_bytes=1000 * GB)) <= before.sizes.keys()
+
+
 def test_the_first_half_of_a_plan_does_most_of_the_good():
     before = uneven_cluster(4, brokers=12, partitions=700)
     moves = balance(before)
