@@ -70,18 +70,28 @@ class ProgressMeter:
     def __init__(self, bytes_to_copy: Mapping[TopicPartition, int]) -> None:
         self._totals, self._lacking = dict(bytes_to_copy), dict(bytes_to_copy)
         self._moving = dict[TopicPartition, tuple[Copy, Readings]]()
+        self._new_replica_sizes = dict[tuple[str, int, int], int]()
         self._overall = Readings()
         self._done = 0
         self._last = Reading(0, sum(bytes_to_copy.values()), sum(bytes_to_copy.values()))
 
     def record(self, moving: Iterable[Copy], done: Collection[TopicPartition], sizes: ReplicaSizes) -> None:
-        """Take a reading. A partition whose leader has not answered keeps its last figures."""
+        """Take a reading. A partition whose leader has not answered keeps its last figures.
+
+        So does a new replica whose broker no longer answers. Until it does, the rate and the time left are unknown.
+        """
         previous, self._moving = self._moving, {}
         for copy in moving:
             size = None if copy.leader is None else sizes.sizes.get((*copy.key, copy.leader))
             if size is None or not copy.destinations:
                 continue
-            lacking = sum(max(0, size - sizes.sizes.get((*copy.key, broker), 0)) for broker in copy.destinations)
+            lacking = 0
+            for replica in ((*copy.key, broker) for broker in copy.destinations):
+                if replica in sizes.sizes:
+                    self._new_replica_sizes[replica] = sizes.sizes[replica]
+                elif replica in self._new_replica_sizes:
+                    self._overall = Readings()
+                lacking += max(0, size - self._new_replica_sizes.get(replica, 0))
             self._totals[copy.key], self._lacking[copy.key] = size * len(copy.destinations), lacking
             readings = previous[copy.key][1] if copy.key in previous else Readings()
             readings.add(Reading(sizes.time_ms, self._totals[copy.key], lacking))

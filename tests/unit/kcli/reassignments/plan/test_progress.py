@@ -64,3 +64,11 @@ def test_a_partition_whose_leader_is_silent_keeps_its_figures():
     record(meter, 0, 120, 30)
     meter.record([COPY], [], ReplicaSizes(1000, {(*A, 2): 30}))
     assert meter.progress(None)[2:4] == (30, 120)
+
+
+def test_a_new_replica_on_a_broker_that_stops_answering_keeps_what_it_has_copied():
+    meter = copied_for(10, written=0, copied=6 * MB)
+    meter.record([COPY], [], ReplicaSizes(11_000, {(*A, 1): 100 * MB}))
+    assert meter.progress(None) == PlanProgress(0, 1, 60 * MB, 100 * MB, None, None)
+    record(meter, 12, 100 * MB, 65 * MB)
+    assert meter.progress(None) == PlanProgress(0, 1, 65 * MB, 100 * MB, 5 * MB, 7)
