@@ -89,7 +89,11 @@ def drain(admin: Admin | None, places: Cordons, successor: int | None, plan_opti
     def make_moves(layout: ReplicaLayout) -> Moves:
         return replica_placement.drain(layout, brokers, successor)
 
-    planner = Planner("drain", title, make_moves, skip_leaderless=True, cordons=places)
+    def explain(comparison: Comparison) -> Iterator[str]:
+        if successor is not None:
+            yield from obstacles.held_by_successor(comparison.before.layout, brokers, successor)
+
+    planner = Planner("drain", title, make_moves, skip_leaderless=True, explain=explain, cordons=places)
     return show_and_execute(admin, planner, plan_options)
 
 

@@ -34,6 +34,13 @@ def added_brokers(layout: ReplicaLayout, grown: ReplicaLayout) -> Iterator[str]:
         yield f"This plan is for a cluster that also has {_brokers(added)}."
 
 
+def held_by_successor(layout: ReplicaLayout, leaving: Collection[int], successor: int) -> Iterator[str]:
+    """A sentence about the replicas that `drain --to` has to give to other brokers than the one that was named."""
+    shared = [key for key, row in layout.partitions.items() if successor in row and not {*row}.isdisjoint(leaving)]
+    if shared:
+        yield f"Broker {successor} already has {_partitions(shared)}, so other brokers get these replicas."
+
+
 def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: bool = False) -> Iterator[str]:
     """What keeps a cluster from being balanced after a plan.
 
