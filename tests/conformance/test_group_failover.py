@@ -33,12 +33,13 @@ def leader_of_offsets(cluster: Cluster) -> int:
 def test_a_group_outlives_its_coordinator(tmp_path: Path) -> None:
     with Cluster(tmp_path, brokers=3, properties=PROPERTIES) as cluster:
         topic = create_topic(cluster.bootstrap, partitions=2, replicas=3)
-        for partition in range(2):
-            produce(cluster.bootstrap, topic, VALUES, partition=partition)
         changes: list[Any] = []
         a, b = (Rd(cluster.bootstrap, topic, "g", "range", **{"session.timeout.ms": 20_000}) for _ in range(2))
         with closing(a), closing(b):
             until(lambda: shared(2, a, b), WAIT_S, "two consumers to share")
+            # Only now: a member that is alone at first would read both partitions.
+            for partition in range(2):
+                produce(cluster.bootstrap, topic, VALUES, partition=partition)
             until(lambda: share(a, b) is not None and len(a.values) == len(b.values) == 100, WAIT_S, "all values")
             for each in (a, b):
                 each.consumer.commit(asynchronous=False)

@@ -90,6 +90,8 @@ class Surrounding:
 
     def without_home(self) -> Self:
         """A container whose user has only a number: no name, no HOME."""
+        if os.getuid() != 0:
+            pytest.skip("only root can become a user who has no entry in /etc/passwd")
         del self.environment["HOME"]
         return self.another_user()
 

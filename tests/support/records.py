@@ -5,7 +5,7 @@ A record is one text. Its steps, in the order in which they are played in one em
     === # a comment on the step below
     === file NAME            the lines below are a file in the work folder
     === node NAME=VALUE      a setting of the broker, in its server.properties
-    === sh COMMAND           a shell command in the work folder; `$PY -m tests.support.NAME` is a program of the tests
+    === sh COMMAND           a shell command in the work folder; `"$PY" -m tests.support.NAME` is a program of the tests
     === run TOOL ARGS        a call of kafka-TOOL; the lines before `--- out` are its standard input
     --- out                  what Kafka's tool printed on standard output
     --- err                  and on standard error (left out where that was empty)
