@@ -1,9 +1,11 @@
 """kcli copy with a real broker; librdkafka writes the sources and reads both sides. Kills: tests/chaos/copying.py."""
 
 import json
+from contextlib import closing
 
 import confluent_kafka
 import jsonschema
+import kafka
 import pytest
 
 from kcli.commands.copy import copier
@@ -70,9 +72,15 @@ def test_a_record_that_the_target_refuses_is_named_and_left(broker, copy, kcli) 
 def interrupted_copy(broker, copy, kcli) -> tuple[str, str]:
     """The target accepts 70 records, refuses the next one, accepts 30, and then refuses too many; now it would not."""
     source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, cleanup_policy="compact")
-    too_many = [b"later"] * (copier.MAX_REFUSED + 1)
-    for values, key in ((VALUES[:70], b"key"), ([b"no key"], None), (VALUES[70:], b"key"), (too_many, None)):
+    for values, key in ((VALUES[:70], b"key"), ([b"no key"], None), (VALUES[70:], b"key")):
         produce(broker.bootstrap, source, values, key=key, config={"linger.ms": 500, "compression.type": "gzip"})
+    # These have to be one batch. librdkafka may split them, if its metadata arrives during the flush.
+    with closing(
+        kafka.KafkaProducer(bootstrap_servers=broker.bootstrap, linger_ms=10_000, batch_size=1 << 20)
+    ) as sender:
+        for _ in range(copier.MAX_REFUSED + 1):
+            sender.send(source, b"later", partition=0)
+        sender.flush()
     failed = copy(f"{source} --to-topic {target}", exit_code=1)
     assert failed["failed"][0].startswith(f"Cannot write to {target}-0: more than 1000 records are refused.")
     assert kcli(f"configs --alter --topic {target} --add-config cleanup.policy=delete")[2] == 0
