@@ -34,7 +34,9 @@ def balance(
     leaders_only: bool = False,
     report: Callable[[str], None] = lambda _: None,
 ) -> Moves:
-    """The changes that balance a cluster, the most useful ones first. Planning again after them changes nothing.
+    """The changes that balance a cluster, the most useful ones first.
+
+    Planning again after them changes nothing, unless `max_bytes` has cut the plan short.
 
     topics     only these may change; None: all
     max_bytes  the plan copies no more than this, and so no partition whose size is unknown
