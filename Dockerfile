@@ -1,4 +1,4 @@
-# An image that stands in for apache/kafka: docs/containers.md. `make containers` follows these lines without an engine.
+# An image that stands in for apache/kafka: docs/guides/containers.md. `make containers` follows these lines without an engine.
 FROM python:3.12-slim AS build
 COPY . /src
 RUN python -m venv /opt/kcli \

@@ -19,7 +19,7 @@ PATH = re.compile(
     rf"(?<![\w./~$*<>}}-])((?:{'|'.join(FOLDERS)}|kcli_[a-z]+)/[\w./-]*[\w/]|\w[\w/]*/\w+\.py)(?![\w/-]*[*{{<])"
 )
 
-# Placeholders in capitals, and the files that the recipes of docs/development.md create.
+# Placeholders in capitals, and the files that the recipes of docs/internals/development.md create.
 EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|describe_things|disks.js")
 
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.relative_to(ROOT).as_posix())

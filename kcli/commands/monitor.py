@@ -71,7 +71,7 @@ def check_options(given: Given) -> None:
     help="Allow changes from the page: for editors, or else for users who open the printed address.",
 )
 @click.option(
-    "--alerts", "alert_file", metavar="FILE", help="Rules for alerts, and where to send them (docs/monitor.md)."
+    "--alerts", "alert_file", metavar="FILE", help="Rules for alerts, and where to send them (docs/guides/monitor.md)."
 )
 @click.option("--terminal", is_flag=True, help="Show brokers, topics, groups, findings and records here, live.")
 @click.option("--once", is_flag=True, help="Print the present state, and end.")

@@ -19,7 +19,7 @@ ROOT = Path(__file__).parents[2]
 MACHINES: dict[str, dict[str, list[str]]] = {
     "first steps": {
         "README.md": [r"^Created topic first\.$", r"^1\n2\n3$"],
-        "docs/records.md": [
+        "docs/guides/records.md": [
             r'^CreateTime:\d+\tbob\t\{"id": 2\}$',
             r"^Searched 1004 records of 1 partition, written from \S+ to \S+: 1 record matches\.$",
             r"^\d+ 0/1003 ann  $",
@@ -28,7 +28,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         ],
     },
     "by hand": {
-        "docs/cluster-by-hand.md": [
+        "docs/guides/cluster-by-hand.md": [
             r'"id": 3, "endpoints": \["CONTROLLER://localhost:9393"',
             r"^hello\nProcessed a total of 1 messages$",
             r"Topic: first\s+Partition: 0\s+Leader: \d\s+Replicas: \d,\d,\d\s+Isr: \d,\d,\d\s",
@@ -36,53 +36,61 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         ],
     },
     "three brokers": {
-        "docs/doctor.md": [r"^\w+ +(brokers|listeners): Broker 2 ", r"^The exit code is 2\.$"],
-        "docs/monitor.md": [r"^brokers +3 up, controller: \d$"],
-        "docs/reassignment.md": [
+        "docs/guides/doctor.md": [r"^\w+ +(brokers|listeners): Broker 2 ", r"^The exit code is 2\.$"],
+        "docs/guides/monitor.md": [r"^brokers +3 up, controller: \d$"],
+        "docs/reference/reassignment.md": [
             r"^Drain broker 2: 6 partitions to change",
             r"orders-\d \d,\d -> \d,\d.* apply, done$",
             r"^orders-\d +[01],[01] +(2,[01]|[01],2) ",
         ],
-        "docs/security.md": [
+        "docs/guides/security.md": [
             r"^User:ann may READ TOPIC orders: ",
             r"^Completed updating config for broker-logger 0\.$",
         ],
     },
     "schemas": {
-        "docs/schema-registry.md": [
+        "docs/guides/schema-registry.md": [
             r'^\{"id":7\}$',
             r"^purchases-value +AVRO +2 +2 +BACKWARD$",
             r"^Schema 4711: AVRO; legacy-value version 3$",
         ],
     },
     "manifests": {
-        "docs/manifest.md": [
+        "docs/guides/manifest.md": [
             r"^\+ topic orders\.state \(partitions 12, replicas 3, ",
             r"^~ topic orders\.created: retention\.ms 1d -> 7d$",
             r"^The exit code is 2\.$",
         ],
     },
     "several clusters": {
-        "docs/local-cluster.md": [
+        "docs/guides/local-cluster.md": [
             r"^Balance: \d+ partitions to change",
             r"^Drain broker 3: \d+ partitions to change",
             r"^  brokers  localhost:23000,localhost:23001,localhost:23002$",
         ],
-        "docs/hosts.md": [],
-        "docs/clone.md": [r"^  orders-0  offsets 900 to 999, 100 new$", r"^order 950$", r"offsets 900 to 1000, 1 new$"],
+        "docs/guides/hosts.md": [],
+        "docs/guides/clone.md": [
+            r"^  orders-0  offsets 900 to 999, 100 new$",
+            r"^order 950$",
+            r"offsets 900 to 1000, 1 new$",
+        ],
     },
     "one broker": {
-        "docs/dead-letters.md": [r"^2 from invoices: TimeoutException$", r"^Left out 2 letters replayed before"],
-        "docs/copy.md": [r"^Source: 1000 records, checksum (\w{8})\nTarget: 1000 records, checksum \1$"],
-        "docs/looking-into-logs.md": [
+        "docs/guides/dead-letters.md": [r"^2 from invoices: TimeoutException$", r"^Left out 2 letters replayed before"],
+        "docs/guides/copy.md": [r"^Source: 1000 records, checksum (\w{8})\nTarget: 1000 records, checksum \1$"],
+        "docs/guides/looking-into-logs.md": [
             r"^timestamp: \d+ offset: 999$",
             r"^Offset 13 is in the batch at position \d+\.$",
             r"^name:\n  orders$",
         ],
-        "docs/measuring.md": [r"^50000 records sent, ", r"^batch\.size +- +131072$"],
-        "docs/sql.md": [r"^paid +12\.5$", r'"value":\{"id":2,"status":"open","amount":3\.?0?\}', r"^Copied 2 rows\.$"],
-        "docs/metrics.md": [r'^"time","kafka\.server:type=ReplicaManager,name=LeaderCount:Value"\n\d+,\d+$'],
-        "docs/connecting.md": [r"^50 commands are in .*\n.* is not on your PATH\.", r"^4\.\d\.\d$"],
+        "docs/guides/measuring.md": [r"^50000 records sent, ", r"^batch\.size +- +131072$"],
+        "docs/guides/sql.md": [
+            r"^paid +12\.5$",
+            r'"value":\{"id":2,"status":"open","amount":3\.?0?\}',
+            r"^Copied 2 rows\.$",
+        ],
+        "docs/reference/metrics.md": [r'^"time","kafka\.server:type=ReplicaManager,name=LeaderCount:Value"\n\d+,\d+$'],
+        "docs/guides/connecting.md": [r"^50 commands are in .*\n.* is not on your PATH\.", r"^4\.\d\.\d$"],
     },
 }
 SECONDS = 200  # far more than the pages of any machine take, also on a busy computer

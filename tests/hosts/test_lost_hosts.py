@@ -1,4 +1,4 @@
-"""Replacing a lost host with the commands that docs/hosts.md describes."""
+"""Replacing a lost host with the commands that docs/guides/hosts.md describes."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""python -m tests.perf.fast_paths: what each fast path of our broker gains, by switching it off (docs/fast-paths.md).
+"""python -m tests.perf.fast_paths: what each fast path of our broker gains, by switching it off.
 
 Clusters of our own nodes, one as it is and one for each path without it, do the same work in turn. What counts is the
 CPU time of the broker processes for each GB: other work on the machine spoils it least.

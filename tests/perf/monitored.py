@@ -1,4 +1,4 @@
-"""python -m tests.perf.monitored: the cost of monitoring for our broker (docs/metrics.md).
+"""python -m tests.perf.monitored: the cost of monitoring for our broker (docs/reference/metrics.md).
 
 Two nodes do the same work in turn: one without a metrics listener, and one whose metrics a monitor reads every 15 s,
 as Prometheus is mostly told to. What counts is the CPU time of the processes: other work on the machine spoils

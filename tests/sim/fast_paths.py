@@ -1,4 +1,4 @@
-"""Which fast paths a simulated cluster switches off (docs/fast-paths.md)."""
+"""Which fast paths a simulated cluster switches off (docs/internals/fast-paths.md)."""
 
 from random import Random
 

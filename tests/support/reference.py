@@ -13,7 +13,8 @@ from kcli.command_line.jopt_simple import ToolWithSubcommands
 HEAD = """# All commands and their options
 
 This page is generated from `--help` by `pytest tests/test_reference.py --rewrite`. Commands are named like Kafka's
-scripts, without `kafka-` and `.sh`, and have the same options. [commands.md](commands.md) says what kcli adds.
+scripts, without `kafka-` and `.sh`, and have the same options.
+[reference/overview.md](reference/overview.md) says what kcli adds.
 """
 
 # An option of so many commands is described once.

@@ -1,4 +1,6 @@
-"""kcli docker-wrapper: what the scripts of the image call (kafka.docker.KafkaDockerWrapper); see docs/containers.md.
+"""kcli docker-wrapper: what the scripts of the image call (kafka.docker.KafkaDockerWrapper).
+
+docs/guides/containers.md describes the image.
 
 Kafka's class has a command line of its own, and users' entry points call it through kafka-run-class.sh. So it is a
 command here, too, which the help does not list.

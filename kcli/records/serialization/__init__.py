@@ -18,7 +18,7 @@ UNKNOWN_FIELDS = "fields that the schema lacks; they are left out"
 
 
 class Notation(enum.Enum):
-    """How data with a schema is written as JSON. docs/record-formats.md has a table."""
+    """How data with a schema is written as JSON. docs/reference/record-formats.md has a table."""
 
     READABLE = enum.auto()  # unions without their type, dates as text, Protobuf fields by the names in the schema
     NUMERIC = enum.auto()  # the same for calculations: decimals and Protobuf's 64-bit integers are numbers

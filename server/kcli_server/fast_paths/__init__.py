@@ -1,5 +1,6 @@
 """Fast paths: shorter code for the most frequent requests. Each has the same result as the normal code, or does
 nothing.
 
-No other module depends on them: `fast.paths.off` switches each one off. docs/fast-paths.md says what each gains.
+No other module depends on them: `fast.paths.off` switches each one off.
+docs/internals/fast-paths.md says what each gains.
 """

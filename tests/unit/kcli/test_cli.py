@@ -55,7 +55,7 @@ def test_every_command_has_examples(tmp_path: Path) -> None:
 
 
 def test_the_readme_lists_every_command_once() -> None:
-    table = (ROOT / "docs/commands.md").read_text().partition("| command |")[2].partition("\n\n")[0]
+    table = (ROOT / "docs/reference/overview.md").read_text().partition("| command |")[2].partition("\n\n")[0]
     named = re.findall(r"`([a-z0-9-]+)`", "".join(line.split("|")[1] for line in table.splitlines()[2:]))
     assert sorted(cli.ALIASES.get(name, name) for name in named) == sorted(cli.COMMANDS)
 

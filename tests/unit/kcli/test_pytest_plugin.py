@@ -1,4 +1,4 @@
-"""The pytest plugin, used by a separate pytest run: the example of docs/pytest.md and others."""
+"""The pytest plugin, used by a separate pytest run: the example of docs/guides/test-your-application.md and others."""
 
 import os
 import re
@@ -47,7 +47,7 @@ def run(folder: Path, site: Path, test: str, *options: str) -> "subprocess.Compl
 
 
 def test_the_example_in_the_docs_passes(tmp_path: Path, installed: Path) -> None:
-    (example,) = EXAMPLE.findall((ROOT / "docs" / "pytest.md").read_text())
+    (example,) = EXAMPLE.findall((ROOT / "docs/guides/test-your-application.md").read_text())
     result = run(tmp_path, installed, example)
     assert result.returncode == 0, result.stdout + result.stderr
 

@@ -203,7 +203,7 @@ def _listeners(path: str, settings: Mapping[str, str]) -> dict[str, tuple[str, i
     if secured := [name for name in listeners if protocols.get(name, name) not in (PLAINTEXT, "CONTROLLER")]:
         raise Failure(
             f"{path}: its listener {secured[0]} requires TLS or authentication, which kcli hosts does not set up.",
-            "A cluster from a description accepts every client that can connect to it. See docs/security.md",
+            "A cluster from a description accepts every client that can connect to it. See docs/guides/security.md",
         )
     return {name: (advertised.get(name, address)[0], address[1]) for name, address in listeners.items()}
 

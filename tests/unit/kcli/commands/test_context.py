@@ -14,7 +14,7 @@ from kcli.commands.context import aligned
 from kcli_protocol.properties import parse_to_dict
 from tests.support.world import run
 
-PAGE = (Path(__file__).parents[4] / "docs" / "connecting.md").read_text()
+PAGE = (Path(__file__).parents[4] / "docs/guides/connecting.md").read_text()
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/context.schema.json").read_text())
 
 

@@ -1,4 +1,4 @@
-"""kcli log and dump-log. docs/looking-into-logs.md has their output."""
+"""kcli log and dump-log. docs/guides/looking-into-logs.md has their output."""
 
 import json
 import os
@@ -13,7 +13,7 @@ from kcli.cli import run
 from tests.support import segments
 
 ROOT = Path(__file__).parents[4]
-FIXTURES, PAGE = ROOT / "tests/fixtures/log", ROOT / "docs/looking-into-logs.md"
+FIXTURES, PAGE = ROOT / "tests/fixtures/log", ROOT / "docs/guides/looking-into-logs.md"
 SCHEMA = jsonschema.Draft202012Validator(json.loads((ROOT / "schemas/output/dump-log.schema.json").read_text()))
 STEM = "00000000000000000000"
 

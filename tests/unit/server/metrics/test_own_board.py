@@ -1,4 +1,4 @@
-"""The board and the alerts of docs/metrics.md ask for what nodes tell."""
+"""The board and the alerts of docs/reference/metrics.md ask for what nodes tell."""
 
 import json
 import re
@@ -11,7 +11,7 @@ NAME = re.compile(r"\b(?:kafka|kcli|process)_[a-z0-9_]+")
 
 
 def test_the_dashboard_uses_existing_metrics(names: set[str]) -> None:
-    board = json.loads((DOCS / "monitoring/grafana.json").read_text())
+    board = json.loads((DOCS / "reference/grafana.json").read_text())
     asked = {
         name for panel in board["panels"] for each in panel.get("targets", ()) for name in NAME.findall(each["expr"])
     }
@@ -20,4 +20,4 @@ def test_the_dashboard_uses_existing_metrics(names: set[str]) -> None:
 
 
 def test_the_page_lists_existing_metrics(names: set[str]) -> None:
-    assert {*NAME.findall((DOCS / "metrics.md").read_text())} - LATER <= names
+    assert {*NAME.findall((DOCS / "reference/metrics.md").read_text())} - LATER <= names

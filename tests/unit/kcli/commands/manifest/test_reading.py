@@ -194,7 +194,7 @@ def test_patterns_are_no_regular_expressions(name, is_managed):
 
 
 def test_the_schema_accepts_the_example_of_the_manual_and_refuses_a_wrong_section():
-    example = re.search(r"```yaml\n(.*?)```", (SCHEMAS.parent / "docs/manifest.md").read_text(), re.DOTALL)[1]
+    example = re.search(r"```yaml\n(.*?)```", (SCHEMAS.parent / "docs/guides/manifest.md").read_text(), re.DOTALL)[1]
     SCHEMA.validate(yaml.safe_load(example))
     assert read(example).problems == ()
     assert not SCHEMA.is_valid({"topic": {}})
