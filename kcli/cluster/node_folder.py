@@ -6,6 +6,7 @@ clean stop). It may be copied, moved, or mounted elsewhere; a copy has its own d
 
 import fcntl
 import os
+import shutil
 import signal
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -20,6 +21,7 @@ from kcli.cluster.properties_file import with_changes
 from kcli.cluster.servers import StartingServer
 from kcli.errors import Failure
 from kcli_protocol.properties import format_properties
+from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS
 
 STOP_TIMEOUT_S = 60.0
 SIGNAL_TIMEOUT_S = 5.0
@@ -51,7 +53,8 @@ class NodeFolder:
         self.data = os.path.join(path, "data")
         self.log = os.path.join(path, "server.log")
         self._process_record = os.path.join(path, "process")
-        self._blocked_addresses = os.path.join(path, "cuts")
+        self._blocked_addresses = os.path.join(path, BLOCKED_ADDRESSES)
+        self.commands = os.path.join(path, COMMANDS)
 
     def load_settings(self) -> dict[str, str]:
         return properties.load(self.settings)
@@ -94,7 +97,8 @@ class NodeFolder:
     def start(self) -> StartingServer:
         """Start the node. Raises Failure; no process is left then."""
         self.prepare_data()
-        command = [*servers.server_command(self.settings), "--cuts", self._blocked_addresses]
+        self._open_channel()
+        command = [*servers.server_command(self.settings), "--local", self.path]
         with processes.defer_interrupts(), ExitStack() as pipe:
             read_end, write_end = os.pipe()  # the node waits until it is recorded: this process may be killed before
             pipe.callback(os.close, read_end)
@@ -110,6 +114,18 @@ class NodeFolder:
                 raise
             os.write(write_end, b"\n")
         return starting
+
+    def _open_channel(self) -> None:
+        """Make an empty folder for commands: those that an earlier process did not take are not for the next one."""
+        with writing(self.commands):
+            if self.has_channel:
+                shutil.rmtree(self.commands)
+            os.mkdir(self.commands)
+
+    @property
+    def has_channel(self) -> bool:
+        """Whether the node receives commands (`node_commands`). Those that earlier releases have started do not."""
+        return os.path.isdir(self.commands)
 
     def wait_ready(self, starting: StartingServer, tick: Callable[[], None]) -> None:
         """Wait until the node serves clients. Raises Failure."""

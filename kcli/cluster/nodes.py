@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Sequence
 
 from kcli.client.model import LocalNode
-from kcli.cluster import network_partition, node_settings, ports, processes, servers
+from kcli.cluster import network_partition, node_commands, node_settings, ports, processes, servers
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPING, NodeFolder
 from kcli.cluster.offline import pending_snapshot
@@ -20,7 +20,8 @@ from kcli.errors import Failure
 
 POLL_S = 0.05
 PORT_RELEASE_S = 2.0  # how long the system may keep a port of a node that has just ended
-BLOCKED_ADDRESSES_S = 0.25  # nodes read their blocked addresses ten times a second
+# Nodes that earlier releases have started confirm nothing, but read their blocked addresses ten times a second.
+BLOCKED_ADDRESSES_S = 0.25
 
 
 class PortTaken(Failure):
@@ -220,6 +221,9 @@ def _responds(folder: NodeFolder, node: LocalNode) -> bool:
 def set_partition(cluster: LocalCluster, sides: Sequence[Sequence[int]], nodes: Sequence[LocalNode]) -> None:
     """Cut the nodes of each side off from the others; no sides: end the partition. Returns when it is in force."""
     cluster.set_partition_text(network_partition.format_sides(sides))
-    for folder in cluster.folders():
+    folders = cluster.folders()
+    for folder in folders:
         folder.set_blocked_addresses(network_partition.blocked_addresses(folder.node, sides, nodes))
-    time.sleep(BLOCKED_ADDRESSES_S)
+    node_commands.reload_nodes([folder for folder in folders if folder.has_channel])
+    if any(folder.is_alive for folder in folders if not folder.has_channel):
+        time.sleep(BLOCKED_ADDRESSES_S)

@@ -1,6 +1,6 @@
-"""python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD] [--wait-for FD]: run a node.
+"""python -m kcli_server CONFIG [--override NAME=VALUE ...] [--local DIR] [--ready FD] [--wait-for FD]: run a node.
 
---cuts names a file of addresses that the node must not reach. It simulates a broken network.
+--local names the node's folder in a local cluster, through which `kcli cluster` controls it (`local_control`).
 --ready is a file descriptor that the parent process has opened. The node writes `ready` there when it serves clients,
 and `waits` before that if it needs other controllers to start. If it ends, it closes the descriptor without a message.
 --wait-for is one from which the node first reads a byte. If it is closed without one, the parent process has died
@@ -27,17 +27,17 @@ from kcli_protocol.properties import MAX_BYTES
 from kcli_server.background.workers import SystemWorkers
 from kcli_server.config import ConfigError, NodeConfig, load
 from kcli_server.garbage_collection import GarbageCollection
+from kcli_server.local_control.controlled_node import ControlledNode
 from kcli_server.log.meta_properties import UnusableDirectory
 from kcli_server.log.open_files import MAX_OPEN_FILES
 from kcli_server.log.os_disk import OsDisk
 from kcli_server.net.connection_limits import INT_MAX
-from kcli_server.net.partitioned_network import PartitionedNetwork
 from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.node import CannotStart, Node
-from kcli_server.ports import Disk, Network
+from kcli_server.ports import Disk
 from kcli_server.system_ports import SystemClock, SystemRng
 
-USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--cuts FILE] [--ready FD] [--wait-for FD]"
+USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--local DIR] [--ready FD] [--wait-for FD]"
 STARTUP_GC_THRESHOLDS = 10_000, 10, 1_000  # the garbage collector runs rarely: objects that are made at the start stay
 THREAD_TURN_S = 0.000_5  # the longest that the event loop waits for a thread to release the interpreter lock
 OWN_FILES = MAX_OPEN_FILES + 100  # segments, and 100 for indexes, checkpoints, other nodes and listeners
@@ -117,7 +117,7 @@ def _divide_open_files() -> tuple[int, int]:
 class _Options(NamedTuple):
     path: str
     overrides: Mapping[str, str]
-    cuts: str | None
+    folder: str | None
     ready: int | None
     wait_for: int | None
 
@@ -125,14 +125,14 @@ class _Options(NamedTuple):
 def _arguments(arguments: Sequence[str]) -> _Options:
     """Parse the server's command line. Raises ConfigError."""
     rest = list(arguments)
-    path, overrides, cuts, ready, wait_for = None, {}, None, None, None
+    path, overrides, folder, ready, wait_for = None, {}, None, None, None
     while rest:
         word = rest.pop(0)
         if word == "--override" and rest and "=" in rest[0]:
             name, _, value = rest.pop(0).partition("=")
             overrides[name] = value
-        elif word == "--cuts" and rest:
-            cuts = rest.pop(0)
+        elif word == "--local" and rest:
+            folder = rest.pop(0)
         elif word == "--ready" and rest and rest[0].isdigit():
             ready = int(rest.pop(0))
         elif word == "--wait-for" and rest and rest[0].isdigit():
@@ -143,7 +143,7 @@ def _arguments(arguments: Sequence[str]) -> _Options:
             raise ConfigError(USAGE)
     if path is None:
         raise ConfigError(USAGE)
-    return _Options(path, overrides, cuts, ready, wait_for)
+    return _Options(path, overrides, folder, ready, wait_for)
 
 
 def _config(path: str, overrides: Mapping[str, str]) -> NodeConfig:
@@ -188,44 +188,29 @@ def _run(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
 
 
 async def _serve(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
-    cuts = options.cuts
-    if cuts is None:
-        return await _serve_over(TcpNetwork(), config, disk, options.ready)
-    network = PartitionedNetwork(TcpNetwork(), lambda: _read_cuts(cuts))
-    network.update()
-    watcher = asyncio.ensure_future(network.watch())
-    try:
-        return await _serve_over(network, config, disk, options.ready)
-    finally:
-        watcher.cancel()
-
-
-def _read_cuts(path: str) -> str:
-    try:
-        return OsDisk().read(path).decode()
-    except FileNotFoundError:
-        return ""
-
-
-async def _serve_over(network: Network, config: NodeConfig, disk: Disk, ready: int | None) -> str | None:
     workers, (connections, files) = SystemWorkers(disk), _divide_open_files()
+    local = None if options.folder is None else ControlledNode(options.folder, TcpNetwork())
     try:
         node = Node(
             config,
             clock=SystemClock(),
-            network=network,
+            network=TcpNetwork() if local is None else local.network,
             disk=disk,
             rng=SystemRng(),
             workers=workers,
             most_connections=connections,
             most_open_files=files,
         )
-        return await _run_node(node, config, ready)
+        if local is not None:
+            local.open(node)
+        return await _run_node(node, config, options.ready, local)
     finally:
+        if local is not None:
+            local.close()
         workers.close()
 
 
-async def _run_node(node: Node, config: NodeConfig, ready: int | None) -> str | None:
+async def _run_node(node: Node, config: NodeConfig, ready: int | None, local: ControlledNode | None) -> str | None:
     gc.set_threshold(*STARTUP_GC_THRESHOLDS)
     sys.setswitchinterval(THREAD_TURN_S)
     stop = asyncio.Event()
@@ -243,6 +228,8 @@ async def _run_node(node: Node, config: NodeConfig, ready: int | None) -> str | 
         logger.info("node %d was told to stop before it was ready", config.node_id)
         return None
     await starting
+    if local is not None:
+        local.on_ready()
     if ready is not None:
         _notify_parent(ready, b"ready\n")
         os.close(ready)

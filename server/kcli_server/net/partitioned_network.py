@@ -6,8 +6,6 @@ does not affect clients.
 An unreachable address refuses nothing, it is only silent: a new connection waits as long as its caller does, and an
 open connection neither sends nor receives. When the partition ends, everything continues, as TCP does when the cable is
 plugged in again.
-
-The addresses are lines `host:port` in a file, which is read every INTERVAL_S.
 """
 
 import asyncio
@@ -18,7 +16,6 @@ from typing import Any, TypeVar, cast
 
 from kcli_server.ports import Listening, Network, Tls
 
-INTERVAL_S = 0.1
 MAX_HELD_BYTES = 64 << 20  # of unsent data; then the connection is closed, as TCP gives up as well
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
@@ -28,10 +25,10 @@ log = logging.getLogger(__name__)
 
 
 class PartitionedNetwork:
-    """The Network port, around another one. `read` returns the text of the file."""
+    """The Network port, around another one."""
 
-    def __init__(self, network: Network, read: Callable[[], str]) -> None:
-        self._network, self._read = network, read
+    def __init__(self, network: Network) -> None:
+        self._network = network
         self.cut: frozenset[Address] = frozenset()
         self._changed = asyncio.Event()
         self.connections: set[_HeldTransport] = set()
@@ -59,15 +56,9 @@ class PartitionedNetwork:
         transport.set_silent(transport.address in self.cut)  # it may have become unreachable meanwhile
         return cast(P, cast(_HeldProtocol, protocol).inner)
 
-    async def watch(self) -> None:
-        """Follow the file, until cancelled."""
-        while True:
-            self.update()
-            await asyncio.sleep(INTERVAL_S)
-
-    def update(self) -> None:
-        """Read the file, and apply it."""
-        cut = frozenset(_address(line) for line in self._read().split())
+    def update(self, addresses: str) -> None:
+        """Make these addresses unreachable, and all others reachable. Each is a line `host:port`."""
+        cut = frozenset(_address(line) for line in addresses.split())
         if cut == self.cut:
             return
         if cut:

@@ -67,22 +67,15 @@ class World:
     """An echo at one port, and a network that can be cut off from it."""
 
     def __init__(self) -> None:
-        self.text = ""
-        self.looked = asyncio.Event()
-        self.cuts = PartitionedNetwork(TcpNetwork(), self.read)
+        self.cuts = PartitionedNetwork(TcpNetwork())
         self.echoes: list[Echo] = []
-
-    def read(self) -> str:
-        self.looked.set()
-        return self.text
 
     def echo(self) -> Echo:
         self.echoes.append(Echo())
         return self.echoes[-1]
 
     def cut(self, *ports: int) -> None:
-        self.text = "".join(f"{HOST}:{port}\n" for port in ports)
-        self.cuts.update()
+        self.cuts.update("".join(f"{HOST}:{port}\n" for port in ports))
 
 
 def played(scene: Callable[[World, int], Awaitable[None]]) -> None:
@@ -161,21 +154,5 @@ def test_a_connection_with_too_much_unsent_data_is_closed() -> None:
         caller.transport.write(b"x")
         assert caller.transport.is_closing()
         world.cut()
-
-    played(scene)
-
-
-def test_changes_of_the_file_are_applied() -> None:
-    async def scene(world: World, port: int) -> None:
-        watching = asyncio.ensure_future(world.cuts.watch())
-        caller = await world.cuts.dial(Caller, HOST, port)
-        world.text = f"{HOST}:{port}\n"
-        world.looked.clear()
-        await world.looked.wait()
-        assert world.cuts.cut
-        caller.transport.write(b"held")
-        world.text = ""
-        await caller.until(b"held")
-        watching.cancel()
 
     played(scene)

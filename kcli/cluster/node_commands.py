@@ -1,0 +1,110 @@
+"""Send a command to the running nodes of a local cluster through their folders, and wait until each has confirmed it.
+
+What has to outlast a restart is a file that nodes read at their start, and again at `reload_nodes`. The commands
+themselves are in `kcli_server/local_control/controlled_node.py`.
+"""
+
+import json
+import os
+import signal
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from kcli.cluster.atomic_files import reading, writing
+from kcli.cluster.node_folder import RUNNING, NodeFolder
+from kcli.errors import Failure
+from kcli_server.model.cluster_folder import COMMAND_SUFFIX, RELOAD, REPLY_SUFFIX, UNFINISHED_SUFFIX
+
+TIMEOUT_S = 30.0
+FIRST_POLL_S, LONGEST_POLL_S = 0.001, 0.02
+
+
+def reload_nodes(folders: Sequence[NodeFolder]) -> None:
+    """Put changed files into force. A node that is stopped or paused reads them before it serves again."""
+    send_command(folders, RELOAD)
+
+
+def send_command(
+    folders: Sequence[NodeFolder],
+    name: str,
+    arguments: Mapping[str, object] | None = None,
+    *,
+    timeout_s: float = TIMEOUT_S,
+    tick: Callable[[], None] = lambda: None,
+) -> dict[int, Any]:
+    """Let all running nodes carry out a command at the same time, and return the result of each.
+
+    A node that does not run, or that ends or is paused before it replies, is missing in the result.
+
+    tick    called now and then, to show progress
+    raises  Failure: a node refuses the command, or does not reply in time
+    """
+    running = [folder for folder in folders if folder.state().status == RUNNING]
+    check_channels(running)
+    command_id = f"{time.time_ns()}-{os.urandom(4).hex()}"
+    paths = {folder: os.path.join(folder.commands, command_id) for folder in running}
+    try:
+        for folder, path in paths.items():
+            _write_command(path + COMMAND_SUFFIX, json.dumps({"name": name, "arguments": dict(arguments or {})}))
+            if folder.state().pid is not None:
+                folder.signal(signal.SIGURG)
+        return _wait_for_replies(paths, name, timeout_s, tick)
+    finally:
+        for path in paths.values():
+            for suffix in (COMMAND_SUFFIX, REPLY_SUFFIX):
+                with suppress(FileNotFoundError, PermissionError):
+                    os.remove(path + suffix)
+
+
+def check_channels(folders: Sequence[NodeFolder]) -> None:
+    """Raise Failure if a node runs that an earlier release of kcli has started: it receives no commands."""
+    for folder in folders:
+        if not folder.has_channel and folder.is_alive:
+            raise Failure(
+                f"Node {folder.node} was started by an earlier release of kcli, and cannot do this.",
+                "Restart the nodes: kcli cluster rolling-restart",
+            )
+
+
+def _write_command(path: str, text: str) -> None:
+    """Write a command as a whole. It is not synced, as it means nothing after a crash."""
+    with writing(path):
+        with open(path + UNFINISHED_SUFFIX, "w", encoding="ascii") as file:
+            file.write(text)
+        os.replace(path + UNFINISHED_SUFFIX, path)
+
+
+def _wait_for_replies(
+    paths: Mapping[NodeFolder, str], name: str, timeout_s: float, tick: Callable[[], None]
+) -> dict[int, Any]:
+    results, waiting = {}, list(paths)
+    deadline, pause_s = time.monotonic() + timeout_s, FIRST_POLL_S
+    while waiting:
+        folder = waiting[0]
+        reply = _read_reply(paths[folder] + REPLY_SUFFIX)
+        if reply is None and folder.state().status == RUNNING:
+            if time.monotonic() >= deadline:
+                raise Failure(
+                    f"Node {folder.node} has not confirmed the command {name} within {timeout_s:g} s.",
+                    f"See its log: {folder.log}",
+                )
+            tick()
+            time.sleep(pause_s)
+            pause_s = min(2 * pause_s, LONGEST_POLL_S)
+            continue
+        waiting.remove(folder)
+        if reply is not None and "error" in reply:
+            raise Failure(f"Node {folder.node} cannot do this: {reply['error']}.", f"See its log: {folder.log}")
+        if reply is not None:
+            results[folder.node] = reply["result"]
+    return results
+
+
+def _read_reply(path: str) -> dict[str, Any] | None:
+    try:
+        with reading(path), open(path, encoding="ascii") as file:
+            return dict(json.load(file))
+    except FileNotFoundError:
+        return None

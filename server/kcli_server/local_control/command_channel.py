@@ -1,0 +1,85 @@
+"""The node's end of the channel for commands: it takes them from a folder, carries them out, and writes replies.
+
+The sender wakes the node with SIGURG, which a process ignores until it has a handler. A sender in another container
+cannot send signals, so the node also lists the folder every UNSIGNALLED_S. `model/cluster_folder` has the formats.
+"""
+
+import asyncio
+import json
+import logging
+import os
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from typing import Any
+
+from kcli_protocol.errors import Rejected
+from kcli_server.model.cluster_folder import COMMAND_SUFFIX, REPLY_SUFFIX, UNFINISHED_SUFFIX
+
+UNSIGNALLED_S = 1.0
+
+log = logging.getLogger(__name__)
+
+
+class CommandChannel:
+    """Commands run side by side, so that a long one does not hold up others.
+
+    carry_out  gets the name and the arguments of a command, and returns its result, which JSON must be able to hold.
+               It refuses with Rejected, whose message the user reads
+    """
+
+    def __init__(self, folder: str, carry_out: Callable[[str, Mapping[str, Any]], Awaitable[object]]) -> None:
+        self._folder, self._carry_out = folder, carry_out
+        self._running: set[asyncio.Task[None]] = set()
+        self._timer: asyncio.TimerHandle | None = None
+
+    def receive(self) -> None:
+        """Begin the commands that are in the folder, and keep looking for further ones until `close`."""
+        loop = asyncio.get_running_loop()
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = loop.call_later(UNSIGNALLED_S, self.receive)
+        try:
+            names = sorted(os.listdir(self._folder))
+        except OSError:
+            # The cluster's folder was removed or moved, so nobody can send commands.
+            return
+        for name in names:
+            if name.endswith(COMMAND_SUFFIX) and (text := self._take(os.path.join(self._folder, name))):
+                task = loop.create_task(self._answer(name.removesuffix(COMMAND_SUFFIX), text))
+                self._running.add(task)
+                task.add_done_callback(self._running.discard)
+
+    def close(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        for task in self._running:
+            task.cancel()
+
+    def _take(self, path: str) -> bytes | None:
+        """Read a command and remove it. Returns None if its sender has withdrawn it, or it cannot be read."""
+        try:
+            with suppress(FileNotFoundError), open(path, "rb") as file:
+                os.remove(path)
+                return file.read()
+        except OSError as error:
+            log.warning("Cannot read the command %s: %s", path, error.strerror)
+        return None
+
+    async def _answer(self, command_id: str, text: bytes) -> None:
+        try:
+            command = json.loads(text)
+            reply = json.dumps({"result": await self._carry_out(command["name"], command["arguments"])})
+        except Rejected as refusal:
+            reply = json.dumps({"error": refusal.message or refusal.code.name})
+        except Exception as error:
+            log.exception("The command %s failed", command_id)
+            reply = json.dumps({"error": f"{type(error).__name__}: {error}"})
+        self._write_reply(os.path.join(self._folder, command_id + REPLY_SUFFIX), reply)
+
+    def _write_reply(self, path: str, reply: str) -> None:
+        try:
+            with open(path + UNFINISHED_SUFFIX, "w", encoding="ascii") as file:
+                file.write(reply)
+            os.replace(path + UNFINISHED_SUFFIX, path)
+        except OSError as error:
+            log.warning("Cannot write the reply %s: %s", path, error.strerror)

@@ -1,0 +1,68 @@
+"""A node of a local cluster: it follows the files in its folder, and carries out the commands of `kcli cluster`.
+
+To add a command, write a coroutine that takes the running node and the command's arguments by name, and add it to
+NODE_COMMANDS. `kcli/cluster/node_commands.py` sends it.
+"""
+
+import asyncio
+import os
+import signal
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any
+
+from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_server.local_control.command_channel import CommandChannel
+from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS, RELOAD
+from kcli_server.net.partitioned_network import PartitionedNetwork
+from kcli_server.node import Node
+from kcli_server.ports import Network
+
+NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {}
+
+
+class ControlledNode:
+    """Give `network` to the node, call `open` before its start, and `on_ready` after it."""
+
+    def __init__(self, folder: str, network: Network) -> None:
+        self._folder = folder
+        self.network = PartitionedNetwork(network)
+        self._channel = CommandChannel(os.path.join(folder, COMMANDS), self._carry_out)
+        self._is_ready = asyncio.Event()
+        self._node: Node
+
+    def open(self, node: Node) -> None:
+        """Read the files, and receive commands from now on."""
+        self._node = node
+        loop = asyncio.get_running_loop()
+        loop.add_signal_handler(signal.SIGURG, self._channel.receive)
+        # A paused node gets no commands, so it has to find out what has changed meanwhile.
+        loop.add_signal_handler(signal.SIGCONT, self._reload)
+        self._reload()
+        self._channel.receive()
+
+    def on_ready(self) -> None:
+        self._is_ready.set()
+
+    def close(self) -> None:
+        self._channel.close()
+
+    async def _carry_out(self, name: str, arguments: Mapping[str, Any]) -> object:
+        if name == RELOAD:
+            self._reload()
+            return None
+        if name not in NODE_COMMANDS:
+            raise Rejected(ErrorCode.INVALID_REQUEST, f"it runs a release of kcli without the command {name}")
+        await self._is_ready.wait()
+        return await NODE_COMMANDS[name](self._node, **arguments)
+
+    def _reload(self) -> None:
+        self.network.update(_read_text(os.path.join(self._folder, BLOCKED_ADDRESSES)))
+
+
+def _read_text(path: str) -> str:
+    """The text of a file; empty if there is no such file."""
+    try:
+        with open(path, encoding="utf-8") as file:
+            return file.read()
+    except FileNotFoundError:
+        return ""
