@@ -92,5 +92,6 @@ def test_a_moved_file_is_missed() -> None:
 
 def test_the_index_lists_every_page() -> None:
     index = ROOT / "docs" / "README.md"
-    listed = {(index.parent / urlsplit(link).path).resolve() for link in links(index.read_text())}
+    indexes = [index, ROOT / "docs" / "reference" / "commands" / "README.md"]
+    listed = {(page.parent / urlsplit(link).path).resolve() for page in indexes for link in links(page.read_text())}
     assert [page.name for page in PAGES if page != index and page.resolve() not in listed] == []

@@ -1,4 +1,4 @@
-"""docs/reference.md has the commands and options of today."""
+"""docs/reference/commands has the commands and options of today."""
 
 import re
 from collections.abc import Iterator
@@ -9,20 +9,27 @@ import pytest
 from kcli.cli import COMMANDS, run
 from tests.support.reference import reference
 
-PAGE = Path(__file__).parent.parent / "docs" / "reference.md"
+FOLDER = Path(__file__).parent.parent / "docs" / "reference" / "commands"
+
+
+def written_pages() -> dict[str, str]:
+    return {page.name: page.read_text() for page in FOLDER.iterdir()}
 
 
 def test_the_reference_is_current(rewrite: bool) -> None:
     """`pytest tests/test_reference.py --rewrite` writes it."""
-    page = reference()
+    pages = reference()
     if rewrite:
-        PAGE.write_text(page)
-    assert PAGE.read_text() == page
+        for name in written_pages().keys() - pages.keys():
+            (FOLDER / name).unlink()
+        for name, text in pages.items():
+            (FOLDER / name).write_text(text)
+    assert written_pages() == pages
 
 
 def help_texts(path: str, capsys: pytest.CaptureFixture[str]) -> Iterator[tuple[str, str]]:
     """The help of a command, and of each sub-command that a user can find from there."""
-    assert run([*path.split(), "--help"]) == 0
+    assert run([*path.split(), "--help-all"]) == 0
     text = capsys.readouterr().out
     yield path, text
     for name in re.findall(r"^  (\S+)", section(text, "Commands"), re.MULTILINE):
@@ -34,7 +41,7 @@ def section(help_text: str, title: str) -> str:
 
 
 def test_it_has_every_command_and_option_of_the_help(capsys: pytest.CaptureFixture[str]) -> None:
-    _, *parts = re.split(r"^###+ kcli (.*)$", PAGE.read_text(), flags=re.MULTILINE)
+    _, *parts = re.split(r"^##? kcli (.*)$", "".join(written_pages().values()), flags=re.MULTILINE)
     described = dict(zip(parts[::2], parts[1::2], strict=True))
     helps = {path: text for name in COMMANDS for path, text in help_texts(name, capsys)}
     assert {"reassign-partitions drain", "dead-letters replay", "acls check", "topics undo"} <= set(helps)
@@ -42,10 +49,10 @@ def test_it_has_every_command_and_option_of_the_help(capsys: pytest.CaptureFixtu
     for path, text in helps.items():
         options = set(re.findall(r"^  (?:-\w, )?(--?[\w.-]*\w)", text, re.MULTILINE))
         assert "--help" in options, path
-        assert options - {"--help"} <= set(re.findall(r"(?:`|, )(--?[\w.-]*\w)", described[path])), path
+        assert options <= set(re.findall(r"(?:`|, )(--?[\w.-]*\w)", described[path])), path
 
 
 def test_each_option_is_one_row_in_plain_words() -> None:
-    rows = [line for line in PAGE.read_text().splitlines() if line.startswith("|")]
+    rows = [line for text in written_pages().values() for line in text.splitlines() if line.startswith("|")]
     assert [row for row in rows if len(re.findall(r"(?<!\\)\|", row)) != 3 or not row.endswith("|")] == []
-    assert [row for row in rows if re.search(r" RANGE|x[<>]=?\d|\[required|\[default", row)] == []
+    assert [row for row in rows if re.search(r"INTEGER|FLOAT| RANGE|x[<>]=?\d|\[required|\[default", row)] == []

@@ -163,6 +163,7 @@ class KafkaCommand(click.Command):
         self.purpose = purpose
         self.abbreviations = abbreviations
         self.ignores_pairs = ignores_pairs
+        self.connects = connects
         super().__init__(*args, **rest)
         flags = [click.Option([f"--{name}"], is_flag=True, help=text) for name, text in self.actions.items()]
         self.params[:0] = flags
@@ -176,7 +177,7 @@ class KafkaCommand(click.Command):
         # In `kcli schemas`, --version names the version of a subject.
         if all(param.name != "version" for param in self.params):
             self.params.append(_version_option(version))
-        self.params.append(_debug_option())
+        self.params += [_debug_option(), _help_all_option()]
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         # During a shell's completion the line is not finished.
@@ -187,8 +188,8 @@ class KafkaCommand(click.Command):
             if self.purpose and not args:
                 raise Usage(self.purpose)
             normalized = self._normalize(ctx, args, given)
-            if given.has("help"):
-                normalized = ["--help"]
+            if given.has("help") or given.has("help-all"):
+                normalized = ["--help-all" if given.has("help-all") else "--help"]
             elif not given.has("version"):
                 self._check_options(given)
             try:
@@ -220,12 +221,8 @@ class KafkaCommand(click.Command):
         actions = [(name, text) for name, text in self.actions.items() if name.startswith(incomplete)]
         return [CompletionItem(name, help=text) for name, text in actions] + options
 
-    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        super().format_epilog(ctx, formatter)
-        if self.examples:
-            with formatter.section("Examples"):
-                for line in self.examples.strip().splitlines():
-                    formatter.write(f"{'':{formatter.current_indent}}{line.strip()}\n")
+    def get_help(self, ctx: click.Context) -> str:
+        return _help_text(ctx, complete=False)
 
     def _check_options(self, given: Given) -> None:
         if self.actions and sum(given.has(name) for name in self.actions) != 1:
@@ -309,6 +306,8 @@ class KafkaCommand(click.Command):
             return by_spelling[spelled]
         if self.abbreviations:
             matches = {id(option): option for name, option in by_spelling.items() if name.startswith(spelled)}
+            if "--help".startswith(spelled) or "-help".startswith(spelled):
+                del matches[id(by_spelling["--help-all"])]
             if len(matches) == 1:
                 return matches.popitem()[1]
             if matches:
@@ -377,21 +376,11 @@ class ToolWithSubcommands(Tool):
             if name.startswith(incomplete)
         ]
 
-    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        super().format_options(ctx, formatter)
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, _full_summary(subcommand)) for name, subcommand in self.subcommands.items()])
-
 
 class ToolGroup(KafkaCommand, click.Group):
     """A command whose actions are commands of their own (`storage format`)."""
 
     command_class = Tool
-
-    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        commands = [(name, self.get_command(ctx, name)) for name in self.list_commands(ctx)]
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, _full_summary(command)) for name, command in commands if command])
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -401,11 +390,6 @@ class ToolGroup(KafkaCommand, click.Group):
             advice = spelling.did_you_mean(args[0], known) or f"Choose from {', '.join(known)}."
             raise Usage(f"{ctx.command_path} has no command '{args[0]}'", advice)
         return super().resolve_command(ctx, args)
-
-
-def _full_summary(command: click.Command) -> str:
-    """The first sentence of a command's help, which click would cut in a narrow terminal."""
-    return command.get_short_help_str(limit=1000)
 
 
 def _spellings(option: click.Option) -> list[str]:
@@ -472,6 +456,23 @@ def _version_option(version: str) -> click.Option:
         callback=show,
         help="Show Kafka's version and exit.",
     )
+
+
+def _help_all_option() -> click.Option:
+    def show(ctx: click.Context, param: click.Parameter, value: bool) -> None:
+        if value and not ctx.resilient_parsing:
+            click.echo(_help_text(ctx, complete=True))
+            ctx.exit()
+
+    help_text = "Describe all options and exit."
+    return click.Option(["--help-all"], is_flag=True, is_eager=True, expose_value=False, callback=show, help=help_text)
+
+
+def _help_text(ctx: click.Context, *, complete: bool) -> str:
+    # Most calls need no help.
+    from kcli.command_line import help_text
+
+    return help_text.command_help(ctx, complete=complete)
 
 
 def _explain_option() -> click.Option:

@@ -1,115 +1,118 @@
-"""docs/reference.md: all commands with their options and examples, taken from the commands themselves."""
+"""The pages of docs/reference/commands: all commands with their options and examples, taken from their help."""
 
 import re
 from collections import Counter
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator
 
 import click
 
-from kcli.cli import SECTIONS, cli
-from kcli.command_line.jopt_simple import ToolWithSubcommands
+from kcli.cli import ALIASES, COMMANDS, SECTIONS, cli
+from kcli.command_line.help_page import HelpPage, Kind, OptionHelp, help_page, subcommands, summary
 
-HEAD = """# All commands and their options
+GENERATED = "<!-- Generated from the help by `pytest tests/test_reference.py --rewrite`. -->"
+INDEX, COMMON_OPTIONS = "README.md", "common-options.md"
+INDEX_HEAD = f"""# All commands
 
-This page is generated from `--help` by `pytest tests/test_reference.py --rewrite`. Commands are named like Kafka's
-scripts, without `kafka-` and `.sh`, and have the same options.
-[reference/overview.md](reference/overview.md) says what kcli adds.
-"""
+Commands are named like Kafka's scripts, without `kafka-` and `.sh`, and have the same options. Each page has what
+`kcli COMMAND --help-all` prints, for the command and its sub-commands. The options that choose the cluster are among
+the [common options]({COMMON_OPTIONS})."""
+COMMON_OPTIONS_HEAD = """# Common options
 
-# An option of so many commands is described once.
-SHARED = 20
-
-# What click appends to the help of an option, such as `[1<=x<=5; required]`.
-CLICKS_NOTES = re.compile(r"  \[[^]]*\]$")
+The page of each command names those of these options that it has."""
 
 
-class Entry(NamedTuple):
-    """A command or sub-command, with its options as (names and value, description)."""
+def command_contexts() -> Iterator[tuple[str, click.Context]]:
+    """The name and a context of each command and sub-command, in the order of the help."""
+    root = click.Context(cli, info_name="kcli", **cli.context_settings)
 
-    path: str
-    command: click.Command
-    arguments: list[str]
-    options: list[tuple[str, str]]
+    def walk(command: click.Command | None, name: str) -> Iterator[tuple[str, click.Context]]:
+        assert command is not None, name
+        context = click.Context(command, info_name=name, parent=root)
+        yield name, context
+        for inner_name, inner in subcommands(context).items():
+            yield from walk(inner, f"{name} {inner_name}")
 
-
-def reference() -> str:
-    """The text of the page."""
-    root = click.Context(cli, info_name="kcli")
-    sections = {
-        title: [list(_entries(cli.get_command(root, name), f"kcli {name}", root)) for name in names]
-        for title, names in SECTIONS.items()
-    }
-    counts = Counter(option for tools in sections.values() for tool in tools for option in set(tool[0].options))
-    shared = [option for option, count in counts.items() if count >= SHARED]
-    lines = [HEAD, "## Options of most commands", "", *_table(sorted(shared)), ""]
-    for title, tools in sections.items():
-        lines += [f"## {title}", ""]
-        for tool in tools:
-            for entry in tool:
-                lines += _described(entry, shared)
-    return "\n".join(lines).rstrip() + "\n"
+    for name in COMMANDS:
+        yield from walk(cli.get_command(root, name), name)
 
 
-def _entries(command: click.Command | None, path: str, parent: click.Context) -> Iterator[Entry]:
-    assert command is not None, path
-    context = click.Context(command, info_name=path.split()[-1], parent=parent)
-    parameters = (parameter for parameter in command.get_params(context) if "--help" not in parameter.opts)
-    options = [option for parameter in parameters if (option := _option(parameter, context))]
-    arguments = [
-        parameter.make_metavar(context) for parameter in command.params if isinstance(parameter, click.Argument)
-    ]
-    yield Entry(path, command, arguments, options)
-    if isinstance(command, click.Group):
-        for subcommand in command.list_commands(context):
-            yield from _entries(command.get_command(context, subcommand), f"{path} {subcommand}", context)
-    elif isinstance(command, ToolWithSubcommands):
-        for subcommand in command.subcommands:
-            yield from _entries(command.subcommands[subcommand], f"{path} {subcommand}", context)
+def reference() -> dict[str, str]:
+    """The text of each page by the name of its file."""
+    helps = {name: help_page(context) for name, context in command_contexts()}
+    pages = {INDEX: list(_index()), COMMON_OPTIONS: list(_common_options(helps.values()))}
+    for name, page in helps.items():
+        pages.setdefault(f"{name.split()[0]}.md", []).extend(_command(name, page))
+    return {name: "\n\n".join([*blocks, GENERATED]) + "\n" for name, blocks in pages.items()}
 
 
-def _option(parameter: click.Parameter, context: click.Context) -> tuple[str, str] | None:
-    """The names and the description of an option, with click's notes in words. An argument counts if it has a help."""
-    record = parameter.get_help_record(context)
-    if record is None or not (record[1] or isinstance(parameter, click.Option)):
-        return None
-    names, text = record
-    sentences = [*CLICKS_NOTES.sub("", text).split(), *_limits(parameter.type)]
-    if parameter.required and isinstance(parameter, click.Option):
-        sentences.append("Required.")
-    return re.sub("(INTEGER|FLOAT)( RANGE)?$", "N", names), " ".join(sentences)
+def _index() -> Iterator[str]:
+    yield INDEX_HEAD
+    for title, commands in SECTIONS.items():
+        yield f"## {title}"
+        yield _table("command", [(f"[`{name}`]({name}.md)", _escaped(text)) for name, text in commands.items()])
 
 
-def _limits(kind: click.ParamType) -> list[str]:
-    if not isinstance(kind, click.IntRange | click.FloatRange):
-        return []
-    lower = [] if kind.min is None else [f"{'Above' if kind.min_open else 'At least'} {kind.min}."]
-    upper = [] if kind.max is None else [f"{'Below' if kind.max_open else 'At most'} {kind.max}."]
-    return lower + upper
+def _common_options(helps: Iterable[HelpPage]) -> Iterator[str]:
+    """Each option is described in the words of most commands."""
+    counts = Counter(option for page in helps for option in page.options)
+    yield COMMON_OPTIONS_HEAD
+    for kind in (Kind.CONNECTION, Kind.GENERAL):
+        by_name: dict[str, OptionHelp] = {}
+        for option, _ in counts.most_common():
+            if option.kind is kind:
+                by_name.setdefault(option.spellings[-1], option)
+        yield f"## {kind.value}"
+        # The page of a command says which short spellings it has.
+        yield _option_table("option", [by_name[name]._replace(spellings=(name,)) for name in sorted(by_name)])
 
 
-def _described(entry: Entry, shared: list[tuple[str, str]]) -> list[str]:
-    level = "###" if entry.path.count(" ") == 1 else "####"
-    own = [option for option in entry.options if option not in shared]
-    text = " ".join((entry.command.help or "").split())
-    lines = [f"{level} {entry.path}", ""]
-    if entry.arguments:
-        lines += [f"`{entry.path} {' '.join(entry.arguments)}`", ""]
-    lines += [_escaped(text), ""]
-    if own:
-        lines += [*_table(own), ""]
-    if common := [f"`{option[0].split()[0].rstrip(',')}`" for option in entry.options if option in shared]:
-        lines += [f"[Common options](#options-of-most-commands): {', '.join(common)}.", ""]
-    if examples := getattr(entry.command, "examples", ""):
-        lines += ["```shell", *(line.strip() for line in examples.strip().splitlines()), "```", ""]
-    return lines
+def _command(name: str, page: HelpPage) -> Iterator[str]:
+    path = f"kcli {name}"
+    yield f"{'##' if ' ' in name else '#'} {path}"
+    yield from map(_escaped, page.paragraphs)
+    yield f"Usage: `{page.usage}`"
+    if aliases := [f"`kcli {alias}`" for alias, command in ALIASES.items() if command == name]:
+        yield f"Short name: {', '.join(aliases)}"
+    if page.examples:
+        width = max((len(command) for command, comment in page.examples if comment), default=0)
+        lines = [f"{command:{width}}  # {comment}" if comment else command for command, comment in page.examples]
+        yield "\n".join(["```shell", *lines, "```"])
+    if actions := page.options_of(Kind.ACTION):
+        yield _option_table("action", actions)
+    if page.subcommands:
+        anchor = path.replace(" ", "-")
+        rows = [
+            (f"[`{inner_name}`](#{anchor}-{inner_name.lower()})", _escaped(summary(inner)))
+            for inner_name, inner in page.subcommands.items()
+        ]
+        yield _table("sub-command", rows)
+    if options := page.options_of(Kind.MAIN) + page.options_of(Kind.RARE):
+        yield _option_table("option", options)
+    common = page.options_of(Kind.CONNECTION) + page.options_of(Kind.GENERAL)
+    yield f"[Common options]({COMMON_OPTIONS}): {', '.join('/'.join(_quoted(option.spellings)) for option in common)}."
+
+
+def _quoted(texts: Iterable[str]) -> list[str]:
+    return [f"`{text}`" for text in texts]
+
+
+def _option_table(heading: str, options: Iterable[OptionHelp]) -> str:
+    return _table(heading, [(_escaped(f"`{option.syntax}`"), _escaped(option.description)) for option in options])
 
 
 def _escaped(text: str) -> str:
-    """A text of the help in which Markdown finds no tags and no emphasis. What stands in backquotes stays as it is."""
-    return re.sub(r"`[^`]*`|([<*\\]|(?<!\w)_)", lambda match: f"\\{match[1]}" if match[1] else match[0], text)
+    """A text of the help in which Markdown finds no tags, emphasis or borders of cells.
+
+    GitHub and MkDocs agree on no way to write a bar within backquotes in a table, so it stands between them.
+    """
+
+    def escape(match: re.Match[str]) -> str:
+        if match[0].startswith("`"):
+            return match[0].replace("|", "`\\|`").replace("``", "")
+        return "&lt;" if match[0] == "<" else f"\\{match[0]}"
+
+    return re.sub(r"`[^`]*`|[<|*\\]|(?<!\w)_", escape, text)
 
 
-def _table(options: list[tuple[str, str]]) -> list[str]:
-    rows = [[cell.replace("|", "\\|") for cell in (names, _escaped(text))] for names, text in options]
-    return ["| option | meaning |", "|---|---|", *(f"| `{names}` | {text} |" for names, text in rows)]
+def _table(heading: str, rows: Iterable[tuple[str, str]]) -> str:
+    return "\n".join([f"| {heading} | meaning |", "|---|---|", *(f"| {name} | {text} |" for name, text in rows)])

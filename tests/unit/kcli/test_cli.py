@@ -62,7 +62,7 @@ def test_the_readme_lists_every_command_once() -> None:
 
 def test_every_help_lists_all_options(tmp_path: Path) -> None:
     for path, command in every_tool():
-        out, _, _ = run([*path.split(), "--help"], None, tmp_path)
+        out, _, _ = run([*path.split(), "--help-all"], None, tmp_path)
         named = set(out.replace(",", " ").split())
         options = [param for param in command.params if isinstance(param, click.Option)]
         assert all(spelling in named for option in options for spelling in option.opts), path
@@ -455,7 +455,7 @@ def test_descriptions_are_complete_in_a_narrow_terminal(tmp_path: Path) -> None:
     for path, command in every_tool():
         if isinstance(command, click.Group) or hasattr(command, "parts"):
             out, _, _ = run([*path.split(), "--help"], None, tmp_path)
-            assert "..." not in out.partition("\nCommands:")[2].partition("\nExamples:")[0], path
+            assert "..." not in out.partition("\nCommands:")[2].partition("\n\n")[0], path
 
 
 def test_old_names_lead_to_existing_commands() -> None:

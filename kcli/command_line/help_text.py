@@ -1,0 +1,102 @@
+"""The layout of a command's help: `--help` describes the main options, and `--help-all` every one."""
+
+import shutil
+from collections.abc import Sequence
+
+import click
+
+from kcli.command_line.help_page import Example, HelpPage, Kind, OptionHelp, help_page, summary
+from kcli.text.wrapping import wrap_command, wrap_sentence
+
+INDENT = "  "
+MIN_COLUMNS, MAX_COLUMNS = 50, 110
+# A longer name of an option gets a line of its own, above its description.
+MAX_NAME_WIDTH = 26
+# These stand for all options of the connection in the short help.
+MAIN_CONNECTION_OPTIONS = ("--bootstrap-server", "--context", "--command-config")
+
+
+def help_columns() -> int:
+    """The width of the help: that of the terminal, or 80 for a pipe."""
+    return max(MIN_COLUMNS, min(shutil.get_terminal_size().columns, MAX_COLUMNS))
+
+
+def command_help(ctx: click.Context, *, complete: bool) -> str:
+    """The help of the context's command, without a line break at its end."""
+    page, columns = help_page(ctx), help_columns()
+    first_paragraph, *details = (wrap_sentence(paragraph, columns) for paragraph in page.paragraphs)
+    commands = [(name, summary(command)) for name, command in page.subcommands.items()]
+    blocks = [
+        [*wrap_sentence(f"Usage: {page.usage}", columns, INDENT), *first_paragraph],
+        _section("Examples", _example_lines(page.examples, columns)),
+        _option_section(page, Kind.ACTION, columns),
+        _section("Commands", definition_lines(commands, columns)),
+        _option_section(page, Kind.MAIN, columns),
+    ]
+    if complete:
+        blocks += [_option_section(page, kind, columns) for kind in (Kind.RARE, Kind.CONNECTION, Kind.GENERAL)]
+        blocks += details
+    else:
+        blocks += [*details, _other_options(page, columns)]
+    return "\n\n".join("\n".join(lines) for lines in blocks if lines)
+
+
+def definition_lines(definitions: Sequence[tuple[str, str]], columns: int) -> list[str]:
+    """Indented names, each with its description in a second column."""
+    width = max((len(name) for name, _ in definitions if len(name) <= MAX_NAME_WIDTH), default=0)
+    margin = " " * (len(INDENT) + width + 2)
+    lines = []
+    for name, description in definitions:
+        wrapped = [margin + line for line in wrap_sentence(description, columns - len(margin))]
+        if len(name) <= width:
+            wrapped[0] = (INDENT + name).ljust(len(margin)) + wrapped[0].lstrip()
+        else:
+            lines += wrap_sentence(INDENT + name, columns, INDENT * 2)
+        lines += wrapped
+    return lines
+
+
+def _section(title: str, lines: list[str]) -> list[str]:
+    return [f"{title}:", *lines] if lines else []
+
+
+def _option_section(page: HelpPage, kind: Kind, columns: int) -> list[str]:
+    definitions = [(option.syntax, option.description) for option in page.options_of(kind)]
+    return _section(kind.value, definition_lines(definitions, columns))
+
+
+def _example_lines(examples: Sequence[Example], columns: int) -> list[str]:
+    """The comments stand in one column beside the commands if all of them fit there, and above them otherwise."""
+    width = max((len(command) for command, comment in examples if comment), default=0)
+    beside = all(len(f"{INDENT}{'':{width}}  # {comment}") <= columns for _, comment in examples if comment)
+    lines = []
+    for command, comment in examples:
+        if comment and beside:
+            lines.append(f"{INDENT}{command:{width}}  # {comment}")
+            continue
+        if comment:
+            lines += wrap_sentence(f"{INDENT}# {comment}", columns, f"{INDENT}# ")
+        lines += wrap_command(command, columns, INDENT)
+    return lines
+
+
+def _other_options(page: HelpPage, columns: int) -> list[str]:
+    """The end of the short help: the names of the options that it does not describe."""
+    connection = [
+        "/".join(option.spellings)
+        for option in page.options_of(Kind.CONNECTION)
+        if _long_spelling(option) in MAIN_CONNECTION_OPTIONS
+    ]
+    rare = [_long_spelling(option) for option in page.options_of(Kind.RARE)]
+    sentences = [
+        f"{kind.value}: {', '.join(names)}"
+        for kind, names in ((Kind.RARE, rare), (Kind.CONNECTION, connection))
+        if names
+    ]
+    if sentences:
+        sentences.append("--help-all describes all options.")
+    return [line for sentence in sentences for line in wrap_sentence(sentence, columns, INDENT)]
+
+
+def _long_spelling(option: OptionHelp) -> str:
+    return next((spelling for spelling in option.spellings if spelling.startswith("--")), option.spellings[0])
