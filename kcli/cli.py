@@ -11,6 +11,7 @@ import click
 
 from kcli import KAFKA_VERSION, __version__
 from kcli.client.transport import request_trace
+from kcli.command_line.conventions import ALIASES
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
 from kcli.text import spelling
 
@@ -87,9 +88,6 @@ SECTIONS = {
 COMMANDS = {name: summary for section in SECTIONS.values() for name, summary in section.items()}
 
 HIDDEN = ("docker-wrapper",)  # not in the help: only scripts call it
-ALIASES = {"reassign": "reassign-partitions"}
-
-TAKES_TOPIC = ("console-consumer", "console-producer")
 
 NO_COMMAND = getattr(click.exceptions, "NoArgsIsHelpError", ())  # click 8.1 prints the help by itself
 
@@ -108,12 +106,12 @@ class Commands(click.Group):
         return sorted(COMMANDS)
 
     def get_command(self, ctx: click.Context, name: str) -> click.Command | None:
-        name = ALIASES.get(name, name)
+        name, _, subcommand = ALIASES[name].partition(" ") if name in ALIASES else (name, "", "")
         if name not in COMMANDS and name not in HIDDEN:
             return None
         command: click.Command = importlib.import_module(f"kcli.commands.{name.replace('-', '_')}").command
         command.name = name
-        return command
+        return command.get_command(ctx, subcommand) if subcommand and isinstance(command, click.Group) else command
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -122,8 +120,8 @@ class Commands(click.Group):
         args = [_command_name(typed), *args[1:]]
         if ctx.resilient_parsing and self.get_command(ctx, args[0]) is None:
             return None, None, []  # a shell completes a word after something that is not a command, such as `help`
-        name = ALIASES.get(args[0], args[0])
-        if name not in COMMANDS and name not in HIDDEN:
+        name = args[0]
+        if name not in COMMANDS and name not in ALIASES and name not in HIDDEN:
             from kcli.command_line import kafka_scripts  # only for a mistake
 
             kafka_scripts.refuse_unsupported_script(typed, name)
@@ -168,7 +166,7 @@ def run(args: Sequence[str], obj: Any = None) -> int:
     from kcli.command_line.printing import print_safely
 
     command = _command_name(next((word for word in args if not word.startswith("-")), ""))
-    with explain_refusals.collect_refusals(ALIASES.get(command, command)) as refusals:
+    with explain_refusals.collect_refusals(ALIASES.get(command, command).partition(" ")[0]) as refusals:
         code = _run_and_report(args, obj)
     for line in refusals.lines(failed=code != SUCCESS):
         print_safely(line, err=True)
@@ -326,7 +324,7 @@ def _report(failure: Failure, debug: bool) -> int:
 
 
 def _suggest_command(name: str, rest: Sequence[str]) -> str:
-    """Suggest a command for one that does not exist, with the topic and the cluster options that followed it."""
+    """Suggest a command for one that does not exist, with the words that followed it."""
     from kcli.client.connection import properties  # only for a mistake
     from kcli.command_line import old_names
     from kcli.text import shell_commands
@@ -334,7 +332,5 @@ def _suggest_command(name: str, rest: Sequence[str]) -> str:
     command = old_names.COMMON_GUESSES.get(name) or spelling.nearest(name, [*COMMANDS, *ALIASES])
     if command is None:
         return "Try 'kcli --help'."
-    if command not in TAKES_TOPIC or not rest or rest[0].startswith("-"):
-        return f"Did you mean 'kcli {command}'?"
-    words = [command, "--topic", rest[0], *map(properties.hide_secrets, rest[1:])]
+    words = [*command.split(), *map(properties.hide_secrets, rest)]
     return f"Did you mean '{shell_commands.line(words)}'?"

@@ -67,7 +67,10 @@ class _Argparse4jCommand(jopt_simple.KafkaCommand):
             return Usage(f"argument {_spelled(option)}: invalid choice: '{value}' (choose from {{{choices}}})")
         kind = TYPE_NAMES.get(getattr(option.type, "func", None), "Double")
         message = f"could not convert '{value}' to {kind} (For input string: \"{value}\")"
-        return Usage(f"argument {_spelled(option)}: {message}")
+        # Only a mistake needs this.
+        from kcli.command_line import short_forms
+
+        return Usage(f"argument {_spelled(option)}: {message}", short_forms.explain_units(option, value))
 
 
 class Tool(_Argparse4jCommand, jopt_simple.Tool):

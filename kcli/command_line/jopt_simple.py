@@ -3,8 +3,8 @@
 It is that of jopt-simple as Kafka's tools use it: a long option may have one dash or two; `--name value` and
 `--name=value` are the same; the word after an option that needs a value is the value, even if it begins with a dash;
 a flag may be repeated, an option with one value may not. Beyond Kafka: an action may be a plain word (`topics create`),
-and any other stray word is refused, where Kafka ignores it. Help is printed on standard output with exit code 0 and
-shows examples, where most Kafka tools print it on standard error with exit code 1.
+and the short forms of `conventions` work. Any other stray word is refused, where Kafka ignores it. Help is printed on
+standard output with exit code 0 and shows examples, where most Kafka tools print it on standard error with exit code 1.
 """
 
 import os
@@ -15,7 +15,7 @@ import click
 
 from kcli import KAFKA_VERSION
 from kcli.client.connection import contexts, properties
-from kcli.command_line import suggestions
+from kcli.command_line import conventions, suggestions
 from kcli.errors import Failure, Setup, Usage
 from kcli.text import spelling
 
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
 PAIR_ADVICE = "A client setting needs --command-property before it."
-# In these commands a plain word is taken for a group; in the others, for a topic.
-GROUP_COMMANDS = ("consumer-groups", "groups", "lag")
 # The metavars of options that take a path.
 FILE, FOLDER = "FILE", "DIR"
 # The metavar of options that take one or more pairs: --command-property acks=1 linger.ms=10
@@ -257,7 +255,16 @@ class KafkaCommand(click.Command):
                 words += rest
                 break
             if token.startswith("-") and token != "-":
-                option = self._find_option(by_spelling, token)
+                try:
+                    option = self._find_option(by_spelling, token)
+                except Usage:
+                    # A line in Kafka's own spelling does not need the short forms.
+                    from kcli.command_line import short_forms
+
+                    if (long_form := short_forms.long_form(ctx, token, by_spelling)) is None:
+                        raise
+                    rest[:0] = long_form
+                    continue
                 normalized.append(self._take_value(option, token, rest, given))
                 previous = previous if words else option
             elif isinstance(self, click.Group):
@@ -273,10 +280,16 @@ class KafkaCommand(click.Command):
             else:
                 words.append(token)
         if words and not any(isinstance(param, click.Argument) for param in self.params):
+            from kcli.command_line import short_forms
+
+            named = short_forms.named_words(ctx, words, given.names())
+            if named is not None:
+                return normalized + self._normalize(ctx, named, given)
             advice = self._explain_second_value(previous, words[0], given) if previous else None
+            stray = next((word for word in words if "=" in word), words[0])
             raise Usage(
-                f"'{properties.hide_secrets(words[0])}' is not understood here",
-                advice or self._suggest_option(words[0], by_spelling),
+                f"'{properties.hide_secrets(stray)}' is not understood here",
+                advice or self._suggest_option(stray, by_spelling, given),
             )
         return [*normalized, "--", *words] if words else normalized
 
@@ -292,34 +305,35 @@ class KafkaCommand(click.Command):
             return f"--{name} takes one value. Repeat it before the next: --{name} {properties.hide_secrets(word)}"
         return None
 
-    def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option]) -> str | None:
+    def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option], given: Given) -> str | None:
         """Advice for a plain word: it may be a mistyped action, or a topic or group without its option."""
         if "=" in word:
             return PAIR_ADVICE if "--command-property" in by_spelling and "--config" not in by_spelling else None
-        subjects = ("group", "topic") if self.name in GROUP_COMMANDS else ("topic", "group")
-        subject = next((name for name in subjects if f"--{name}" in by_spelling), None)
-        return spelling.did_you_mean(word, self.actions) or (f"Did you mean --{subject} {word}?" if subject else None)
+        if self.actions and not any(map(given.has, self.actions)):
+            actions = [*self.actions, *getattr(self, "subcommands", ())]
+            return spelling.did_you_mean(word, actions) or f"Name an action before it: {', '.join(self.actions)}."
+        subject = next((name for name in ("topic", "group") if f"--{name}" in by_spelling), None)
+        return f"Did you mean --{subject} {word}?" if subject and not given.has(subject) else None
 
     def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
         spelled = token.partition("=")[0]
         if spelled in by_spelling:
             return by_spelling[spelled]
+        # Most lines spell their options out.
+        from kcli.command_line import old_names, short_forms
+
         if self.abbreviations:
             matches = {id(option): option for name, option in by_spelling.items() if name.startswith(spelled)}
-            if "--help".startswith(spelled) or "-help".startswith(spelled):
-                del matches[id(by_spelling["--help-all"])]
-            if len(matches) == 1:
-                return matches.popitem()[1]
-            if matches:
-                names = ", ".join(sorted(f"--{long_name(option)}" for option in matches.values()))
+            older = short_forms.older_options(click.get_current_context(), matches.values())
+            if len(older) == 1:
+                return older[0]
+            if older:
+                names = ", ".join(sorted(f"--{long_name(option)}" for option in older))
                 raise Usage(f"ambiguous option: {spelled} could match {names}")
         name = spelled.lstrip("-")
         known = [name for name in by_spelling if name.startswith("--")]
-        # Only a mistyped line needs the old names.
-        from kcli.command_line import old_names
-
         current = old_names.current_option(name, known)
-        advice = f"--{name} is {current} now." if current else None
+        advice = f"--{name} is {current} now." if current else short_forms.explain_short_option(spelled, known)
         raise Usage(
             f"{name} is not a recognized option",
             advice or spelling.did_you_mean(name, known) or old_names.REMOVED.get(name),
@@ -332,7 +346,12 @@ class KafkaCommand(click.Command):
         if not isinstance(error.param, click.Option) or isinstance(error, click.MissingParameter):
             return Usage(error.format_message())
         name = long_name(error.param)
-        message = f"Cannot parse argument '{given.values(name)[-1]}' of option {name}"
+        value = given.values(name)[-1]
+        message = f"Cannot parse argument '{value}' of option {name}"
+        from kcli.command_line import short_forms
+
+        if advice := short_forms.explain_units(error.param, value):
+            return Setup(message, advice)
         if isinstance(error.param.type, click.Choice):
             return Setup(message, f"Choose from {', '.join(map(str, error.param.type.choices))}.")
         if isinstance(error.param.type, click.IntRange | click.FloatRange):
@@ -358,7 +377,8 @@ class ToolWithSubcommands(Tool):
     def make_context(
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
     ) -> click.Context:
-        subcommand = self.subcommands.get(args[0]) if args else None
+        aliases = conventions.SUBCOMMAND_ALIASES.get(str(self.name), {})
+        subcommand = self.subcommands.get(aliases.get(args[0], args[0])) if args else None
         if subcommand is None:
             return super().make_context(info_name, args, parent, **extra)
         return subcommand.make_context(f"{info_name} {args.pop(0)}", args, parent, **extra)
@@ -423,6 +443,11 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
         raise Usage(f"--{name} {spelling.escaped(value)}: this is not text in UTF-8")
     if given.has(name) and not option.multiple:
         raise Failure(f"Found multiple arguments for option {name}, but you asked for only one")
+    if value[:1].isdigit() and value[-1:].isalpha():
+        # Only a number with a unit needs this.
+        from kcli.command_line import short_forms
+
+        value = short_forms.without_unit(option, value)
     given.add(name, value)
     return f"--{name}={value}"
 

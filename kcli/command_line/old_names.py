@@ -69,20 +69,18 @@ REMOVED = {
 
 # What users type who do not know the commands' names.
 COMMON_GUESSES = {
-    "consume": "console-consumer",
-    "consumer": "console-consumer",
+    "consumer": "consume",
     "down": "cluster down",
     "group": "consumer-groups",
-    "produce": "console-producer",
-    "producer": "console-producer",
-    "read": "console-consumer",
-    "send": "console-producer",
+    "producer": "produce",
+    "read": "consume",
+    "send": "produce",
     "start": "cluster up",
     "status": "cluster status",
     "stop": "cluster down",
-    "tail": "console-consumer",
+    "tail": "consume",
     "up": "cluster up",
-    "write": "console-producer",
+    "write": "produce",
 }
 
 

@@ -15,6 +15,7 @@ from kcli.logs import content_formats, index_dumps, indexes, segment_json, segme
 from kcli.logs.batches import read_batches
 from kcli.logs.index_dumps import AddLine, IndexFindings
 from kcli.logs.open_files import open_file
+from kcli.text import quantities
 
 EXAMPLES = """
     kcli dump-log --files orders-0/00000000000000000000.log --print-data-log
@@ -262,7 +263,7 @@ def _number(name: str, value: str | None, default: int) -> int:
     if value is None:
         return default
     try:
-        return INT(value)
+        return INT(quantities.parse_rate(value) if value[-1:].isalpha() else value)
     except ValueError as error:
         problem = f"Cannot parse argument '{value}' of option {name}"
         raise Failure(f'{problem}\nFor input string: "{value}"', f"--{name} is a number of bytes.") from error

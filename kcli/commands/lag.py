@@ -29,7 +29,7 @@ from kcli.topics.plan.selection import topic_matcher
 
 EXAMPLES = """
     kcli lag
-    kcli lag --group orders-app --partitions
+    kcli lag billing --partitions
     kcli lag --group 'svc-.*'
     kcli lag --watch --interval 5
     kcli lag --max-lag 10000 --max-lag-seconds 60 || alert

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 import click
 
+from kcli import server_files
 from kcli.client.connection import properties
 from kcli.cluster import processes, servers
 from kcli.cluster.node_folder import node_folder_of
@@ -41,7 +42,7 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
         raise Usage("USAGE: kcli server-start [-daemon] server.properties [--override property=value]*")
     if folder := node_folder_of(config):
         folder.prepare_data()  # a copy of a local cluster's folder may still name the original's
-    overrides = [text if "=" in text else f"{text}=" for text in override]
+    overrides = [text if "=" in text else f"{text}=" for text in server_files.without_units_in_pairs(override)]
     settings = properties.resolve_settings(properties.load(config) | properties.parse_pairs(overrides))
     node = settings.get("node.id", settings.get("broker.id", "")).strip()
     roles = settings.get("process.roles", "").strip()

@@ -71,9 +71,9 @@ def check_options(given: Given) -> None:
 @click.option(
     "--message-create-time",
     type=LONG,
-    metavar="MS",
+    metavar="TIMESTAMP",
     default=-1,
-    help="The timestamp of the first record. Default: now.",
+    help="The timestamp of the first record, in ms. Default: now.",
 )
 @click.option("--value-prefix", type=INT, metavar="N", help="Write N.0, N.1 ... instead of 0, 1 ...")
 @click.option("--repeating-keys", type=INT, metavar="N", help="Repeat the keys 0 to N-1. Default: no keys.")

@@ -6,7 +6,7 @@ to keep commands quick. Errors are raised as Failure.
 
 import base64
 import os
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from kcli.client.model import SettingManual
@@ -30,6 +30,32 @@ def check_topic_configs(configs: Mapping[str, str]) -> None:
             (name_for_topics(unknown_name) or did_you_mean(unknown_name, list(topic.TOPIC))) if unknown_name else None
         )
         raise Failure(error.message or error.code.name, suggestion) from error
+
+
+def without_units(settings: Mapping[str, str]) -> dict[str, str]:
+    """The settings of topics, brokers or groups, or quotas, with bare numbers for values such as 7d and 1GiB.
+
+    The setting of a plugin stays as it is, since it may take such a text itself.
+    """
+    from kcli.text.quantities import plain_setting
+
+    plain = {name: plain_setting(name, value) for name, value in settings.items()}
+    return {name: plain[name] if plain[name] == value or _is_known(name) else value for name, value in settings.items()}
+
+
+def _is_known(name: str) -> bool:
+    from kcli.client.model.quotas import CLIENT_QUOTAS
+    from kcli_server.model.settings.broker import BROKER, DYNAMIC
+    from kcli_server.model.settings.group import GROUP
+    from kcli_server.model.settings.topic import TOPIC
+
+    return any(name in table for table in (TOPIC, BROKER, DYNAMIC, GROUP, CLIENT_QUOTAS)) or name == "interval.ms"
+
+
+def without_units_in_pairs(pairs: Iterable[str]) -> tuple[str, ...]:
+    """`without_units` for texts like log.retention.ms=7d."""
+    parts = (pair.partition("=") for pair in pairs)
+    return tuple(f"{name}{equals}{without_units({name: value})[name]}" for name, equals, value in parts)
 
 
 def name_for_topics(name: str) -> str | None:

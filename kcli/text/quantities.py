@@ -3,6 +3,7 @@
     90s, 500ms, 1.5h, 1w, 1h30m, 2 days     a duration: numbers with units, which are added up
     50MB, 1.5 GiB, 500B, 1000000            a size: powers of 1000, or with an i of 1024; a plain number is bytes
     50MB/s                                  a rate: the "/s" may be left out
+    5000/s, 20k, 1.5M/s                     a rate of records
 
 Kafka's own options take durations in the notation of ISO 8601, which `durations` reads.
 """
@@ -30,6 +31,16 @@ MAX_LONG = (1 << 63) - 1
 FRACTION_DIGITS = 9
 DURATION_PART = rf"([0-9]{{1,19}})(?:\.([0-9]{{1,{FRACTION_DIGITS}}}))? *([A-Za-z]+) *"
 SIZE = r"([+-]?[0-9]+)(?:\.([0-9]+))? *([A-Za-z]*)(?:/s)?"
+RECORDS = {"": 1, "k": 1000, "K": 1000, "M": 1_000_000}
+DURATION_EXAMPLES = "500ms, 45s, 30m, 12h, 7d, 1h30m"
+SIZE_EXAMPLES = "500kB, 20MB, 1GiB"
+
+# The name of a setting says its unit: for a duration, these are the milliseconds of a bare number.
+DURATION_SETTINGS = {".ms": 1, ".millis": 1, ".seconds": 1000, ".secs": 1000, ".minutes": 60_000, ".hours": 3_600_000}
+SIZE_SETTINGS = (
+    *(".bytes", ".bytes.per.second", ".bytes.between.snapshots", ".throttled.rate", "_byte_rate"),
+    *("buffer.size", "batch.size", "buffer.memory", "max.request.size", "max.receive.size"),
+)
 
 
 def parse_duration_ms(text: str) -> int:
@@ -63,3 +74,32 @@ def parse_rate(text: str) -> int:
     if abs(count) > MAX_LONG:
         raise ValueError(text)
     return count
+
+
+def plain_record_rate(text: str) -> str:
+    """Records per second as a bare number. Raises ValueError if the text is no such rate."""
+    match = re.fullmatch(SIZE, text.strip())
+    if not match or match[3] not in RECORDS:
+        raise ValueError(text)
+    whole, fraction, unit = match.groups("")
+    scaled, scale = int(whole + fraction) * RECORDS[unit], 10 ** len(fraction)
+    return str(scaled / scale if scaled % scale else scaled // scale)
+
+
+def plain_setting(name: str, value: str) -> str:
+    """The value of a numeric setting as Kafka reads it: 604800000 for retention.ms=7d.
+
+    A value without a unit that fits the setting is returned as it is, so that Kafka's own checks report it.
+    """
+    if not value.rstrip()[-1:].isalpha():
+        return value
+    try:
+        if name.endswith(SIZE_SETTINGS):
+            return str(parse_rate(value))
+        for suffix, unit_ms in DURATION_SETTINGS.items():
+            if name.endswith(suffix):
+                count, rest = divmod(parse_duration_ms(value), unit_ms)
+                return value if rest else str(count)
+    except ValueError:
+        return value
+    return value

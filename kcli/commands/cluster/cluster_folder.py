@@ -5,6 +5,7 @@ from typing import Any
 
 import click
 
+from kcli import server_files
 from kcli.client.connection import contexts
 from kcli.cluster import node_settings, status_text
 from kcli.cluster import nodes as local
@@ -28,7 +29,13 @@ def dir_option(function: Function) -> Function:
 
 def config_option(function: Function) -> Function:
     """Add --config; the function gets a sequence of NAME=VALUE as `config`."""
-    option = click.option("--config", metavar="NAME=VALUE", multiple=True, help="A setting of nodes; repeatable.")
+    option = click.option(
+        "--config",
+        metavar="NAME=VALUE",
+        multiple=True,
+        callback=lambda _context, _option, pairs: server_files.without_units_in_pairs(pairs),
+        help="A setting of nodes; repeatable.",
+    )
     return option(function)
 
 

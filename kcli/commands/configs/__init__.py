@@ -9,6 +9,7 @@ from typing import Any
 
 import click
 
+from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
 from kcli.command_line import options
@@ -21,10 +22,10 @@ from kcli.report import Report
 
 EXAMPLES = """
     kcli configs --describe --topic orders
-    kcli configs --alter --topic orders --add-config retention.ms=3600000,cleanup.policy=[compact,delete]
+    kcli configs --alter --topic orders --add-config retention.ms=7d,cleanup.policy=[compact,delete]
     kcli configs --alter --topic orders --delete-config retention.ms
     kcli configs --describe --broker 0 --all
-    kcli configs --alter --client batch --add-config producer_byte_rate=10000000
+    kcli configs --alter --client batch --add-config producer_byte_rate=10MB/s
     kcli configs --alter --user ann --add-config 'SCRAM-SHA-512=[password=secret]'
     kcli configs diff --topic orders --topic pays
     kcli configs undo
@@ -134,7 +135,7 @@ def command(
     _check_addresses(entities)
     if action == "describe":
         return describe.describe(admin, entities, every=every, controllers=controllers)
-    new = alter.new_values(add_config, add_config_file)
+    new = server_files.without_units(alter.new_values(add_config, add_config_file))
     plan.check_names(new)
     deleted = plan.parse_names(",".join(delete_config))
     return alter.alter(admin, entities, new, deleted, dry_run=dry_run, yes=yes)

@@ -39,6 +39,8 @@ from kcli.text import parse_timestamps as timestamps
 
 CLIENT_ID = "console-consumer"
 EXAMPLES = """
+    kcli consume orders --last 5
+    kcli consume orders -g billing
     kcli console-consumer --topic orders --from-beginning --max-messages 5
     kcli console-consumer --topic orders --from-beginning --until latest --output json
     kcli console-consumer --topic orders --offset -10 --formatter-property print.key=true
@@ -70,6 +72,7 @@ class ConsumerRequest(NamedTuple):
     from_beginning: bool
     since: str | None
     until: str | None
+    last: int | None
     from_offset: int | None
     until_offset: int | None
     isolation_level: str | None
@@ -99,8 +102,9 @@ def check_options(given: Given) -> None:
     if given.has("from-beginning") and given.has("offset"):
         raise Usage("Options from-beginning and offset cannot be specified together.")
     given.exclude(("since", "from-beginning", "offset", "from-offset"))
+    given.forbid("last", "offset")
     offset = given.values("offset")
-    if offset and not given.has("partition") and plan.parse_start_offset(offset[0]).of_kafka:
+    if offset and not given.has("partition") and plan.is_offset_of_kafka(offset[0]):
         raise Usage("The partition is required when offset is specified.")
     shared.check_output(given)
     for old, new in DEPRECATED.items():
@@ -134,6 +138,7 @@ def _group(request: ConsumerRequest) -> str | None:
         "offset": request.offset,
         "since": request.since,
         "until": request.until,
+        "last": request.last,
         "from-offset": request.from_offset,
         "until-offset": request.until_offset,
     }
@@ -156,9 +161,10 @@ def _group(request: ConsumerRequest) -> str | None:
 @click.option(
     "--offset",
     metavar="OFFSET",
-    help="Where to start: earliest, latest, a number; -N for the last N records; @TIME (UTC unless a zone is added, "
-    "ms, or -5m for five minutes ago) for records from a time on, in each partition. Default: latest.",
+    help="Where to start: earliest (beginning), latest (end), a number; -N for the last N records; @TIME (UTC unless "
+    "a zone is added, ms, or -5m for five minutes ago) for records from a time on, in each partition. Default: latest.",
 )
+@click.option("--last", type=LONG, metavar="N", help="Print the last N records of each partition, and end.")
 @click.option("--from-beginning", is_flag=True, help="Start at the first record.")
 @click.option(
     "--since", metavar="TIME", help=f"Start at the first record of this time or later: {timestamps.EXAMPLES}."
@@ -193,6 +199,7 @@ def _group(request: ConsumerRequest) -> str | None:
 def command(request: ConsumerRequest) -> int:
     """Print the records of a topic."""
     _check_offsets(request.from_offset, request.until_offset)
+    range_options.check_last(request.last)
     group = _group(request)
     connection = options.connect_to(
         request.bootstrap_server,
@@ -237,8 +244,9 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         create=flag("allow.auto.create.topics", False),
     )
     max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
-    until, until_end = request.until, request.until is not None or request.until_offset is not None
-    starts_at_time = (request.offset or "").startswith("@")
+    until = request.until
+    until_end = any(bound is not None for bound in (until, request.until_offset, request.last))
+    starts_at_time = (request.offset or "").startswith(plan.TIME_PREFIXES)
     formatter = formatter_options.create_formatter(
         request.printing, connection, request.topic, starts_at_time=starts_at_time
     )
@@ -251,6 +259,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
             until_end=until_end,
             until_time=None if until is None or until.strip().lower() == plan.LATEST else until,
             until_offset=request.until_offset,
+            last=request.last,
             committed=settings.committed,
             key=_key_bytes(request),
         ),
@@ -292,7 +301,8 @@ def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str
         )
     if request.from_beginning:
         merged["auto.offset.reset"] = "earliest"
-    if request.since is not None or request.from_offset is not None or (request.offset or "").startswith(("@", "-")):
+    has_start = any(bound is not None for bound in (request.since, request.from_offset, request.last))
+    if has_start or (request.offset or "").startswith((*plan.TIME_PREFIXES, "-")):
         # After records were deleted, the rest is still read.
         merged.setdefault("auto.offset.reset", "earliest")
     return merged
@@ -308,7 +318,7 @@ def _start(request: ConsumerRequest, settings: FetchSettings) -> plan.StartOffse
         )
     if request.offset is not None:
         return plan.parse_start_offset(request.offset)
-    if request.from_offset is not None or request.until_offset is not None:
+    if request.from_offset is not None or request.until_offset is not None or request.last is not None:
         return plan.StartOffset(at_least=request.from_offset or 0)
     if request.partition is not None:
         # With a partition, Kafka's tool ignores auto.offset.reset.

@@ -31,6 +31,7 @@ class ReadRange:
     until_end     whether to stop at the end of the log as it was at the start
     until_time    stop there before the first record of this time or later
     until_offset  stop there before this offset
+    last          read only so many records before that end
     committed     whether records of open transactions are left out
     key           the bytes of the key that is searched
     """
@@ -42,6 +43,7 @@ class ReadRange:
         until_end: bool,
         until_time: str | None = None,
         until_offset: int | None = None,
+        last: int | None = None,
         committed: bool = False,
         key: bytes | None = None,
     ) -> None:
@@ -58,7 +60,8 @@ class ReadRange:
         self._key_deadline_ms: float | None = None
         self._lookups: dict[int, OffsetLookup] = {}
         self._requested: set[TopicPartition] = set()  # partitions whose lookups are not complete
-        self._last = LastRecords(start.last or 0)
+        self._last = LastRecords(last or start.last or 0)
+        self._only_last = last is not None
         self._ends: dict[TopicPartition, int] = {}  # of partitions that are not read to their ends yet
 
     @property
@@ -74,11 +77,12 @@ class ReadRange:
     def starts(self, fetcher: Fetcher, keys: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
         """The start offsets, if they need no lookup; otherwise start the lookups, which `look_up` completes."""
         start = self._start
-        needs_both_ends = start.last is not None or start.at_least is not None
+        needs_both_ends = start.last is not None or start.at_least is not None or self._only_last
         times = {LATEST} if self._until_end or needs_both_ends else set[int]()
         if self._end_ms is not None:
             times.add(self._end_ms)
-        times |= {EARLIEST} if needs_both_ends else {self._time_ms} if start.when is not None else set()
+        times |= {EARLIEST} if needs_both_ends else set()
+        times |= {self._time_ms} if start.when is not None else set()
         if not times:
             return {key: self._start_offset(key) for key in keys}
         self._lookups = {time: fetcher.start_lookup(dict.fromkeys(keys, time)) for time in sorted(times)}
@@ -107,7 +111,8 @@ class ReadRange:
             wait_ms = 0 if complete else min(wait_ms, KEY_PARTITION_WAIT_MS)  # an empty one is finished at once
         if self._until_end:
             self._ends |= {key: self._end_offset(key) for key in complete}
-        fetcher.assign({key: self._start_offset(key) for key in sorted(complete)})
+        start_offset = self._start_of_last if self._only_last else self._start_offset
+        fetcher.assign({key: start_offset(key) for key in sorted(complete)})
         self._requested -= complete
         return wait_ms
 
@@ -129,6 +134,11 @@ class ReadRange:
         offset = end if self._end_ms is None else self._offset(self._end_ms, key)
         end = offset if offset >= 0 else end
         return end if self._until_offset is None else min(end, self._until_offset)
+
+    def _start_of_last(self, key: TopicPartition) -> int:
+        """Where to begin to count the last records between the start and the end."""
+        first = self._start_offset(key)
+        return self._last.start(key, self._offset(first, key) if first < 0 else first, self._ends[key])
 
     def _start_offset(self, key: TopicPartition) -> int:
         start = self._start

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 CLIENT_ID = "console-producer"
 LINE_READERS = ("org.apache.kafka.tools.LineMessageReader", "LineMessageReader")
 EXAMPLES = """
+    echo hello | kcli produce orders --key k --header env=prod
     seq 1 1000 | kcli console-producer --topic numbers
     kcli console-producer --topic orders --reader-property parse.key=true --reader-property key.separator=: < orders.txt
     kcli console-producer --topic orders --compression-codec zstd --request-required-acks 1
@@ -66,6 +67,8 @@ class ProducerRequest(NamedTuple):
 
     topic: str
     bootstrap_server: str | None
+    key: str | None
+    header: tuple[str, ...]
     sync: bool
     input: str
     ignore_partitions: bool
@@ -108,6 +111,8 @@ def check_options(given: Given) -> None:
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to write to.")
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
+@click.option("--key", metavar="TEXT", help="The key of every record. Default: none.")
+@click.option("--header", metavar="NAME=VALUE", multiple=True, help="A header of every record; repeatable.")
 @click.option("--sync", is_flag=True, help="Wait for each record before the next is read.")
 @click.option(
     "--compression-codec",
@@ -230,12 +235,18 @@ def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> Non
 
 
 def _parser(request: ProducerRequest, texts: Mapping[str, str], encoders: "Mapping[str, Encoder]") -> plan.LineParser:
-    parser: plan.LineParser = plan.RecordParser({"parse.key": str("key" in encoders), **texts})
+    text_parser = plan.RecordParser({"parse.key": str("key" in encoders and request.key is None), **texts})
+    if request.key is not None and (text_parser.parse_key or request.input == "json"):
+        other = "parse.key=true" if text_parser.parse_key else "--input json"
+        raise Usage(f"--key gives all records one key, and {other} reads one from each line", "Leave one of them out.")
+    parser: plan.LineParser = text_parser
     if request.input == "json":
         from kcli.records.plan.json_records import JsonRecordParser
 
         as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
         parser = JsonRecordParser(keeps_partitions=not request.ignore_partitions, encoded=as_json)
+    if request.key is not None or request.header:
+        parser = plan.FixedPartsParser(parser, request.key, request.header)
     if not encoders:
         return parser
     from kcli.commands.console_producer.encoding import EncodingParser

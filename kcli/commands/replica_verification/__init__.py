@@ -60,7 +60,11 @@ def check_options(given: Given) -> None:
 )
 @click.option("--topics-include", metavar="REGEX", default=".*", help="Only topics that match. Default: all.")
 @click.option(
-    "--time", "since", type=options.LONG, metavar="MS", help="Start at this time; -1: at the ends, -2: at the starts."
+    "--time",
+    "since",
+    type=options.LONG,
+    metavar="TIMESTAMP",
+    help="Start at this time, in ms; -1: at the ends, -2: at the starts.",
 )
 @click.option(
     "--fetch-size", type=options.INT, default=1 << 20, metavar="BYTES", help="The maximum of a fetch from each replica."

@@ -8,7 +8,7 @@ import click
 
 from kcli.client.admin import PAGE, Admin
 from kcli.client.model import ZERO_ID, ConfigResource, NewTopic, Reassignment, Setting, Topic, TopicDescription
-from kcli.command_line import confirmation, options
+from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
@@ -29,8 +29,8 @@ ACTIONS = {
     "delete": "Delete topics.",
 }
 EXAMPLES = """
-    kcli topics create --topic orders --partitions 3 --config retention.ms=3600000
-    kcli topics --list
+    kcli topics create orders --partitions 3 --config retention.ms=7d
+    kcli topics list
     kcli topics --describe --topic 'orders.*'
     kcli topics --describe --under-replicated-partitions
     kcli topics --alter --topic orders --partitions 6 --dry-run
@@ -327,6 +327,9 @@ def _confirm_internal(admin: Admin, action: str, topics: Sequence[Topic], *, yes
     if losses and dry_run:
         print_safely("\n".join(losses), err=True)
     elif losses:
+        # Only changes ask, so listing starts without this.
+        from kcli.command_line import confirmation
+
         question = f"{action} {'it' if len(losses) == 1 else 'them'}?"
         subject = confirmation.Subject(admin, [topic.name for topic in topics])
         confirmation.require_confirmation(losses, question, yes=yes, subject=subject)
@@ -402,6 +405,8 @@ def _confirm_matches(admin: Admin, topics: Sequence[Topic], action: str, done: s
     """Ask a user at a terminal, who may not know what an expression matches. A script is not asked."""
     if not topics or not sys.stdin.isatty():
         return
+    from kcli.command_line import confirmation
+
     names = [topic.name for topic in topics]
     if not confirmation.ask(render.question(action, names), subject=confirmation.Subject(admin, names)):
         raise Setup(f"Nothing was {done}.")
@@ -423,10 +428,11 @@ def _as_set_rf(given: Given) -> tuple[str, ...]:
 
 
 def _check_configs(configs: Mapping[str, str]) -> Mapping[str, str]:
-    """Check the settings of a new topic before anything is sent. Raises Failure in Kafka's words."""
+    """The settings of a new topic without units, checked before anything is sent. Raises Failure in Kafka's words."""
     if configs:
         # The table of settings is needed only here.
         from kcli import server_files
 
+        configs = server_files.without_units(configs)
         server_files.check_topic_configs(configs)
     return configs

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 
 from kcli.manifests.model import ID, PARTITIONS, REPLICAS
-from kcli.text.quantities import BYTES, MILLISECONDS, parse_duration_ms, parse_rate
+from kcli.text.quantities import BYTES, MILLISECONDS, parse_duration_ms, parse_rate, plain_setting
 
 DURATION_UNITS = {unit: MILLISECONDS[unit] for unit in ("d", "h", "m", "s")}
 SIZE_UNITS = {unit: BYTES[unit] for unit in ("TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB")}
@@ -52,6 +52,8 @@ def _integer(name: str, text: str) -> str:
         return str(_duration_ms(text))
     if name.endswith(".bytes"):
         return str(read_size(text))
+    if (plain := plain_setting(name, text)) != text:
+        return plain
     raise ValueError(f"'{text}' is not a whole number")
 
 

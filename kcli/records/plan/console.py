@@ -4,7 +4,7 @@ Lines are bytes, because keys, values and header values need not be text. `line_
 """
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from kcli.errors import Failure, Setup
@@ -13,6 +13,9 @@ from kcli.text.spelling import did_you_mean
 
 Headers = tuple[tuple[str, bytes | None], ...]
 EARLIEST, LATEST = "earliest", "latest"
+# --offset also takes kcat's words, and its `s@` before a time.
+KCAT_WORDS = {"beginning": EARLIEST, "end": LATEST}
+TIME_PREFIXES = ("@", "s@")
 FLAGS = ("parse.", "print.", "ignore.error")
 
 
@@ -179,6 +182,36 @@ class LineParser(Protocol):
         ...
 
 
+class FixedPartsParser:
+    """Gives the records of another parser the key of --key, and adds the headers of --header.
+
+    headers  NAME=VALUE texts
+    raises   Setup: one of them is not
+    """
+
+    plain = False
+
+    def __init__(self, parser: LineParser, key: str | None, headers: Sequence[str]) -> None:
+        self.splitter = parser.splitter
+        self._parser = parser
+        self._key = None if key is None else key.encode()
+        self._headers = tuple(map(_typed_header, headers))
+
+    def parse(self, line: bytes, number: int) -> ParsedRecord | None:
+        record = self._parser.parse(line, number)
+        if record is None:
+            return None
+        key = record.key if self._key is None else self._key
+        return record._replace(key=key, headers=(*record.headers, *self._headers))
+
+
+def _typed_header(text: str) -> tuple[str, bytes]:
+    name, equals, value = text.partition("=")
+    if not name or not equals:
+        raise Setup(f"--header {text} is not NAME=VALUE", "Write it as --header env=prod.")
+    return name, value.encode()
+
+
 def is_printed_record(line: bytes) -> bool:
     """Whether a line is a complete record as printed by `console-consumer --output json`."""
     return re.match(rb'\{"topic":"[^"]+","partition":\d+,"offset":\d+[,}]', line) is not None
@@ -196,26 +229,30 @@ class StartOffset(NamedTuple):
     when: str | None = None
     at_least: int | None = None
 
-    @property
-    def of_kafka(self) -> bool:
-        """Whether Kafka's tool also supports it."""
-        return self.last is None and self.when is None
+
+def is_offset_of_kafka(text: str) -> bool:
+    """Whether Kafka's tool also supports this value of --offset. Raises Setup."""
+    start = parse_start_offset(text)
+    return start.last is None and start.when is None and text.strip().lower() not in KCAT_WORDS
 
 
 def parse_start_offset(text: str) -> StartOffset:
     """Parse --offset. Raises Setup."""
     word = text.strip().lower()
+    word = KCAT_WORDS.get(word, word)
     if word in (EARLIEST, LATEST):
         return StartOffset(word=word)
-    if text.startswith("@") and text[1:]:
-        return StartOffset(when=text[1:])
+    if text.startswith(TIME_PREFIXES) and (when := text.partition("@")[2]):
+        return StartOffset(when=when)
     digits = text.removeprefix("-")
     if re.fullmatch(r"[0-9]{1,40}", digits) and int(digits) < 1 << 63:
         return StartOffset(last=int(digits)) if text.startswith("-") else StartOffset(offset=int(digits))
     raise Setup(
         f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative "
         "long.",
-        "Or, with kcli: -N for the last N records, @2026-01-31T12:00 for the first record at or after a time.",
+        "-o is short for --offset. For JSON, write --json."
+        if word == "json"
+        else "Or, with kcli: -N for the last N records, @2026-01-31T12:00 for the first record at or after a time.",
     )
 
 

@@ -62,8 +62,7 @@ def parse_bounds(
         until_ms = parse_time(until, changes=changes, offset_option=until_option)
     if since_ms is not None and until_ms is not None and since_ms >= until_ms:
         raise Setup(f"--since {since} is not before --until {until}", "No record can be between them.")
-    if last is not None and last < 0:
-        raise Setup(f"--last {last} is not a number of records", "Write it as --last 100.")
+    check_last(last)
     start, end = offsets or (None, None)
     for option, offset in ((from_option, start), (until_option, end)):
         if offset is not None and offset < 0:
@@ -72,6 +71,12 @@ def parse_bounds(
         advice = f"--until-offset is the first offset that is left out: for one record, write {start + 1}."
         raise Setup(f"--from-offset {start} is not before --until-offset {end}", advice)
     return Bounds(since_ms, until_ms, last, start, end)
+
+
+def check_last(count: int | None) -> None:
+    """Raise Setup unless the value of --last is a number of records."""
+    if count is not None and count < 0:
+        raise Setup(f"--last {count} is not a number of records", "Write it as --last 100.")
 
 
 def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None) -> int:

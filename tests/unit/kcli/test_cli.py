@@ -342,16 +342,13 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
-        ("consume orders", "Did you mean 'kcli console-consumer --topic orders'?"),
-        ("consume orders --context x", "Did you mean 'kcli console-consumer --topic orders --context x'?"),
-        ("tpoics --list", "Did you mean 'kcli topics'?"),
+        ("tail orders --context x", "Did you mean 'kcli consume orders --context x'?"),
+        ("tpoics --list", "Did you mean 'kcli topics --list'?"),
         ("frobnicate", "Try 'kcli --help'."),
-        ("topics describe orders", "Did you mean --topic orders?"),
+        ("topics orders", "Name an action before it: list, describe, create, alter, delete."),
         ("topics descibe", "Did you mean describe?"),
-        ("lag payments", "Did you mean --group payments?"),
-        ("console-producer --broker-list a:1 --topic x", "--broker-list is --bootstrap-server now."),
-        ("console-consumer --whitelist x", "--whitelist is --include now."),
-        ("producer-perf-test --messages 10", "--messages is --num-records now."),
+        ("acls --list orders", "Did you mean --topic orders?"),
+        ("topics --list --broker-list a:1", "--broker-list is --bootstrap-server now."),
         ("topics --list --consumer.config f", "--consumer.config is --command-config now."),
         ("console-consumer --offsets 5", "Did you mean --offset?"),
         ("get-offsets --offsets 5", "Kafka's tools have removed it"),
@@ -366,7 +363,7 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
         ("zookeeper-server-start.sh zookeeper.properties", "Kafka's nodes need none. Start some: kcli cluster up"),
         ("producer-perf-test --request-num-acks 1", "It is a client setting now: --command-property acks=all"),
         ("topics --create --disable-rack-aware", "Racks are used if brokers have them."),
-        ("console-consumer --new-consumer", "There is only one kind of consumer now: leave it out."),
+        ("topics --list --new-consumer", "There is only one kind of consumer now: leave it out."),
         ("topics --list --zookeeper a:1", "Kafka 4.0 removed ZooKeeper. Name the brokers instead: "),
     ],
 )
@@ -460,4 +457,4 @@ def test_descriptions_are_complete_in_a_narrow_terminal(tmp_path: Path) -> None:
 
 def test_old_names_lead_to_existing_commands() -> None:
     named = {words.split()[0] for words in old_names.COMMON_GUESSES.values()}
-    assert named <= {*cli.COMMANDS}
+    assert named <= {*cli.COMMANDS, *cli.ALIASES}

@@ -14,7 +14,7 @@ from kcli.command_line.jopt_simple import EXPLAIN_HELP
 from kcli.commands.cluster import cluster_folder
 from kcli.commands.cluster.clone import render
 from kcli.commands.cluster.clone.plan import READ_COMMITTED, READ_UNCOMMITTED, Origin, Outcome, Request
-from kcli.errors import Failure, Setup
+from kcli.errors import Failure, Setup, Usage
 from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli.records.ranges import options as range_options
 from kcli.report import Report
@@ -95,8 +95,11 @@ def _with_request(body: Body) -> Body:
         isolation_level: str | None = None,
         **others: object,
     ) -> object:
+        origin = _origin(from_context, from_bootstrap_server, from_config)
+        if origin is None and click.get_current_context().info_name == "clone":
+            raise Usage("kcli clone needs the cluster to copy from", "Name its context or its address: kcli clone prod")
         request = Request(
-            _origin(from_context, from_bootstrap_server, from_config),
+            origin,
             _names("--topic", [name for names in topic for name in names.split(",")]),
             _names("--group", group),
             range_options.parse_bounds(since, until, last, changes=True, offsets=(from_offset, until_offset)),

@@ -1,0 +1,132 @@
+"""The long form of what was typed in a short form of `conventions`. The parser asks only if it would refuse a line."""
+
+from collections.abc import Collection, Container, Sequence
+
+import click
+
+from kcli.command_line import conventions
+from kcli.errors import Usage
+from kcli.text import quantities
+
+
+def command_name(ctx: click.Context) -> str:
+    """The name under which the tables list the command of a context, however it was typed."""
+    _, *words = ctx.command_path.split()
+    # `clone` stands for a sub-command, and has conventions of its own.
+    if words and " " not in (name := conventions.ALIASES.get(words[0], words[0])):
+        words[0] = name
+    return " ".join(words)
+
+
+def long_form(ctx: click.Context, token: str, by_spelling: dict[str, click.Option]) -> list[str] | None:
+    """The tokens that an unknown option stands for, or None. An old spelling gets a notice on standard error."""
+    spelled, equals, value = token.partition("=")
+    if token == conventions.JSON and prints_json(by_spelling.get("--output")):
+        return ["--output=json"]
+    if option := short_option(spelled, by_spelling):
+        return [f"{option}{equals}{value}"]
+    old_spellings = conventions.OLD_SPELLINGS.get(command_name(ctx), {})
+    if spelled not in old_spellings:
+        return None
+    current = old_spellings[spelled]
+    click.echo(f"{spelled} is {current} now." if current else f"{spelled} is no longer needed.", err=True)
+    return [f"{current}{equals}{value}"] if current else []
+
+
+def short_option(spelled: str, options: Container[str]) -> str | None:
+    """The one of a command's options that a short spelling stands for."""
+    return next((name for name in conventions.SHORT_OPTIONS.get(spelled, ()) if name in options), None)
+
+
+def prints_json(output: click.Option | None) -> bool:
+    """Whether a command's option --output offers JSON."""
+    return output is not None and isinstance(output.type, click.Choice) and "json" in output.type.choices
+
+
+def explain_short_option(spelled: str, options: Container[str]) -> str | None:
+    """Advice for a short spelling whose option the command lacks."""
+    if spelled not in conventions.SHORT_OPTIONS:
+        return None
+    name = conventions.SHORT_OPTIONS[spelled][0]
+    advice = f"{spelled} is short for {name}, which this command does not have."
+    if spelled == "-o" and "--output" in options:
+        return f"{advice} For JSON, write {conventions.JSON}."
+    return f"{advice} Did you mean {name}s?" if f"{name}s" in options else advice
+
+
+def older_options(ctx: click.Context, matches: Collection[click.Option]) -> list[click.Option]:
+    """Those of the options that fit an abbreviation which the command had first."""
+    name = command_name(ctx)
+    name = conventions.ALIASES.get(name, name)
+    newer = {*conventions.NEWER_OPTIONS["*"], *conventions.NEWER_OPTIONS.get(name, ())}
+    return [option for option in matches if newer.isdisjoint(option.opts)] or list(matches)
+
+
+def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str]) -> list[str] | None:
+    """The options that plain words stand for: an action, and the main object. None if a word stands for neither.
+
+    typed  the long names of the options that the line has, without dashes
+    """
+    command = command_name(ctx)
+    flags = conventions.ACTION_FLAGS.get(command, ())
+    actions = [*flags, *getattr(ctx.command, "actions", ())]
+    tokens = []
+    if not any(action in typed for action in actions):
+        if words[0] in flags:
+            tokens, words = [f"--{words[0]}"], words[1:]
+        elif flags[1:] or actions[len(flags) :]:
+            # The word is more likely a mistyped action. A tool with only one action does not need it.
+            return None
+    if not words:
+        return tokens
+    name = conventions.MAIN_OPTIONS.get(command)
+    option = next((param for param in ctx.command.params if name in param.opts), None)
+    if option is None or any(spelled.lstrip("-") in typed for spelled in option.opts):
+        return None
+    if any("=" in word or not word for word in words):
+        return None
+    if words[1:] and not option.multiple:
+        raise Usage(
+            f"'{words[1]}' is not understood here", f"'{words[0]}' is the value of {name}, which takes only one."
+        )
+    return [*tokens, *(f"{name}={word}" for word in words)]
+
+
+def without_unit(option: click.Option, value: str) -> str:
+    """The value as a bare number in the option's own unit; unchanged if it has no unit that fits. Raises Usage."""
+    try:
+        if option.metavar in conventions.DURATION_METAVARS:
+            return _duration(option, value)
+        if option.metavar == conventions.ISO_DURATION_METAVAR:
+            seconds, ms = divmod(quantities.parse_duration_ms(value), 1000)
+            return f"PT{seconds}.{ms:03}S"
+        # An option that takes a text reads sizes itself, and repeats them as they were typed.
+        if option.metavar == conventions.SIZE_METAVAR and option.type is not click.STRING:
+            return str(quantities.parse_rate(value))
+        if conventions.RECORD_RATE in option.opts:
+            return quantities.plain_record_rate(value)
+    except ValueError:
+        return value
+    return value
+
+
+def explain_units(option: click.Option, value: str) -> str | None:
+    """Advice for a number with a unit that an option does not know."""
+    if not (value[:1].isdigit() and value[-1:].isalpha()):
+        return None
+    if option.metavar in conventions.DURATION_METAVARS:
+        return f"Write a duration as {quantities.DURATION_EXAMPLES}."
+    if option.metavar == conventions.SIZE_METAVAR:
+        return f"Write a size as {quantities.SIZE_EXAMPLES}."
+    return None
+
+
+def _duration(option: click.Option, value: str) -> str:
+    unit_ms = conventions.DURATION_METAVARS[str(option.metavar)]
+    duration_ms = quantities.parse_duration_ms(value)
+    if duration_ms % unit_ms == 0:
+        return str(duration_ms // unit_ms)
+    if isinstance(option.type, click.types.FloatParamType):
+        return str(duration_ms / unit_ms)
+    unit = "seconds" if unit_ms == quantities.MILLISECONDS["s"] else "minutes"
+    raise Usage(f"{option.opts[0]} takes whole {unit}, not {value}")
