@@ -1,0 +1,33 @@
+name: campaigns
+
+on:
+  schedule:
+    - cron: "23 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  campaign:
+    name: ${{ matrix.command }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - make sim SEEDS=2000
+          - make sim-mutants
+          - make chaos SECONDS=540
+          - make conformance
+          - make browser
+          - sudo make hosts
+          - sudo make containers
+    steps:
+      # The updates from earlier releases check out their commits.
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      # The runner has Java, Maven, Go, Node.js, Chrome and sshd.
+      - run: ${{ matrix.command }}
