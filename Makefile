@@ -1,5 +1,5 @@
 # Two commands on a fresh machine: `make demo` shows the main job, `make test` the tests. What takes longer is asked for by name.
-.PHONY: demo test quick pytest lint fmt sim sim-mutants chaos conformance browser hosts containers bench cluster rewrite
+.PHONY: demo test quick pytest lint fmt sim sim-mutants chaos conformance browser hosts containers bench cluster rewrite docs pictures
 # Python's own work takes up to 1.4 times as long in one built without --enable-optimizations, as pyenv does it: then it
 # is the system's, if that is there and new enough. 'make PYTHON=...' chooses another.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -8,6 +8,7 @@ QUICK := import ensurepip, sys, sysconfig; \
 PYTHON ?= $(or $(shell python3 -c '$(QUICK)' 2>/dev/null || /usr/bin/python3 -c '$(QUICK)' 2>/dev/null),python3)
 BIN := .venv/bin
 CODECS := server/kcli_protocol/precompiled_codecs.py
+DOCS_BIN := build/docs-venv/bin
 READY := $(BIN)/.installed $(CODECS)
 # Without bytecode, each worker and each process of a test would compile the tests and all changed sources again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -26,6 +27,17 @@ $(CODECS): $(filter-out $(CODECS),$(wildcard server/kcli_protocol/*.py server/kc
 	$(BIN)/python hatch_build.py
 	$(BIN)/python -m compileall -q $@
 
+# The site's tools have an environment of their own, so that `make demo` and `make test` do not install them.
+$(DOCS_BIN)/.installed: docs/site/requirements.txt
+	$(PYTHON) -m venv build/docs-venv
+	$(DOCS_BIN)/python -m pip install --quiet --disable-pip-version-check -r $<
+	touch $@
+
+docs: $(DOCS_BIN)/.installed
+	rm -rf build/pages && mkdir build/pages && cp -R *.md docs schemas build/pages
+	NO_MKDOCS_2_WARNING=1 $(DOCS_BIN)/mkdocs build --config-file docs/site/mkdocs.yml
+	@echo "To read it at http://localhost:8000: python3 -m http.server --bind localhost --directory build/site"
+
 demo: $(READY)         ; @PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python -m tests.support.demo
 lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && $(BIN)/mypy && $(BIN)/lint-imports
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
@@ -41,4 +53,4 @@ hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers
 bench: $(READY)        ; $(BIN)/python -m tests.perf $(BENCH)
 cluster: $(READY)      ; $(BIN)/kcli cluster up --brokers $(or $(BROKERS),1)
-rewrite: $(READY)      ; $(BIN)/pytest tests/golden --rewrite && git diff --stat tests/golden
+rewrite: $(READY)      ; $(BIN)/pytest tests/golden tests/test_reference.py --rewrite && git diff --stat
