@@ -22,7 +22,8 @@ ROUND = 100  # records that are acknowledged between two steps of an update
 SCRAM = "SCRAM-SHA-256"
 LOGIN_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 LEVELS_4_3, LEVELS_4_4 = {"metadata.version": 30, "share.version": 1}, {"metadata.version": 33, "share.version": 2}
-VERSION_0_1, VERSION_0_2 = "821f4fb", "ccaefbe0"  # the commits of kcli's releases
+# The commits of kcli's releases.
+VERSION_0_1, VERSION_0_2, VERSION_0_3 = "821f4fb", "ccaefbe0", "dbd761ab"
 
 
 def through_both_releases(bench: Bench) -> str:
@@ -84,7 +85,8 @@ def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
             load.start()
             try:
                 _update(cluster, load, node_by_node=node_by_node)
-                assert _levels(cluster.nodes[0])["metadata.version"] == LEVELS_4_3["metadata.version"]
+                levels = LEVELS_4_3 if commit in (VERSION_0_1, VERSION_0_2) else LEVELS_4_4
+                assert _levels(cluster.nodes[0])["metadata.version"] == levels["metadata.version"]
                 _upgrade(cluster.nodes[0])
                 _wait_until_healthy(cluster, load)
             finally:
