@@ -26,33 +26,23 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r'^\{"id":4711,"customer":"ann","total":"12.50","note":null\}\n\{.*"total":"11.00"',
             r'^7 \{"id":7,"customer":"bob","total":"3.00","note":null\}$',
         ],
-    },
-    "by hand": {
-        "docs/guides/cluster-by-hand.md": [
-            r'"id": 3, "endpoints": \["CONTROLLER://localhost:9393"',
-            r"^hello\nProcessed a total of 1 messages$",
-            r"Topic: first\s+Partition: 0\s+Leader: \d\s+Replicas: \d,\d,\d\s+Isr: \d,\d,\d\s",
-            r"Topic: first\s+Partition: 0\s+Leader: [12]\s+Replicas: \d,\d,\d\s+Isr: [12],[12]\s",
+        "docs/guides/schema-registry.md": [
+            r'^\{"id":7\}$',
+            r"^purchases-value +AVRO +2 +3 +BACKWARD$",
+            r"^Schema 4711: AVRO; legacy-value version 3$",
         ],
     },
     "three brokers": {
         "docs/guides/doctor.md": [r"^\w+ +(brokers|listeners): Broker 2 ", r"^The exit code is 2\.$"],
         "docs/guides/monitor.md": [r"^brokers +3 up, controller: \d$"],
-        "docs/reference/reassignment.md": [
-            r"^Drain broker 2: 6 partitions to change",
-            r"orders-\d \d,\d -> \d,\d.* apply, done$",
-            r"^orders-\d +[01],[01] +(2,[01]|[01],2) ",
+        "docs/guides/add-or-retire-a-broker.md": [
+            r"^Balance: \d+ partitions to change",
+            r"^Yes, broker 3 can be stopped",
+            r"^Drain broker 3: \d+ partitions to change",
         ],
         "docs/guides/security.md": [
             r"^User:ann may READ TOPIC orders: ",
             r"^Completed updating config for broker-logger 0\.$",
-        ],
-    },
-    "schemas": {
-        "docs/guides/schema-registry.md": [
-            r'^\{"id":7\}$',
-            r"^purchases-value +AVRO +2 +2 +BACKWARD$",
-            r"^Schema 4711: AVRO; legacy-value version 3$",
         ],
     },
     "manifests": {
@@ -64,9 +54,8 @@ MACHINES: dict[str, dict[str, list[str]]] = {
     },
     "several clusters": {
         "docs/guides/local-cluster.md": [
-            r"^Balance: \d+ partitions to change",
-            r"^Drain broker 3: \d+ partitions to change",
-            r"^  brokers  localhost:23000,localhost:23001,localhost:23002$",
+            r"^  brokers  localhost:23000$",
+            r'"id": 3, "endpoints": \["CONTROLLER://localhost:9393"',
         ],
         "docs/guides/hosts.md": [],
         "docs/guides/clone.md": [
