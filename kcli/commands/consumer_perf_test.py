@@ -1,7 +1,7 @@
 """kcli consumer-perf-test: read records as fast as possible and report the rates (bin/kafka-consumer-perf-test.sh).
 
 Without --group partitions are read directly, without a consumer group. A run that reads fewer records than requested
-ends with exit code 1.
+ends with exit code 1, unless --duration has ended it.
 """
 
 import re
@@ -22,6 +22,7 @@ from kcli.errors import Failure, Setup, Usage
 from kcli.perf import consumer_run, json_results, perf_consumers, progress, render
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import consumer_metrics
+from kcli.perf.limits import Limits, with_checks
 from kcli.perf.model import StatsWindow
 from kcli.perf.perf_consumers import ConsumerOptions
 from kcli.report import Report
@@ -32,6 +33,7 @@ EXAMPLES = """
     kcli consumer-perf-test --topic first --num-records 5000000
     kcli consumer-perf-test --topic first --num-records 5000000 --show-detailed-stats --reporting-interval 1000
     kcli consumer-perf-test --include 'orders-.*' --num-records 100000 --timeout 3000
+    kcli consumer-perf-test --topic first --from-latest --duration 60s --min-rate 19000
     kcli consumer-perf-test --topic first --num-records 5000000 --output json > run.json
 """
 METRICS = """\
@@ -81,7 +83,7 @@ def check_options(given: Given) -> None:
 @perf_consumers.client
 @perf_consumers.reporting_options(METRICS, "Print a row for each interval instead of one at the end.")
 @options.output
-@options.gathered(shared=ConsumerOptions, request=ConsumerPerfRequest)
+@options.gathered(limits=Limits, shared=ConsumerOptions, request=ConsumerPerfRequest)
 def command(request: ConsumerPerfRequest) -> Report:
     """Read records as fast as possible, and report the rates."""
     records = perf_consumers.record_count(request.shared)
@@ -98,7 +100,7 @@ def command(request: ConsumerPerfRequest) -> Report:
     text = options.output_format() == "text"
     if text and not request.shared.hide_header:
         click.echo(render.DETAILED_HEADER if request.shared.show_detailed_stats else render.HEADER)
-    bar = progress.ProgressBar(records, options.print_notice)
+    bar = progress.ProgressBar(records, options.print_notice, task.duration_ms)
 
     def print_interval(window: StatsWindow, count: int, size: int, joined_ms: int) -> None:
         if request.shared.show_detailed_stats and text:
@@ -118,7 +120,7 @@ def command(request: ConsumerPerfRequest) -> Report:
         )
         result = run.run()
     bar.clear()
-    return _report(result, records, request, connection)
+    return _report(result, request, connection)
 
 
 def _check_values(request: ConsumerPerfRequest, records: int) -> None:
@@ -152,6 +154,7 @@ def _task(request: ConsumerPerfRequest, records: int, settings: Mapping[str, str
         request.from_latest,
         group,
         request.count_only,
+        request.shared.limits.duration_ms,
     )
 
 
@@ -177,9 +180,7 @@ def _expression(text: str | None) -> re.Pattern[str] | None:
         raise Setup(f"--include: '{text}' is not a regular expression: {error}") from error
 
 
-def _report(
-    run: consumer_run.ConsumerResult, requested: int, request: ConsumerPerfRequest, connection: Connection
-) -> Report:
+def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, connection: Connection) -> Report:
     text = ""
     if run.timed_out:
         text += perf_consumers.timeout_warning(request.shared.timeout)
@@ -196,12 +197,13 @@ def _report(
     options_used = {
         "topic": request.topic,
         "include": request.include,
-        "num_records": requested,
-        "timeout_ms": request.shared.timeout,
+        **perf_consumers.run_data(request.shared),
         "from_latest": request.from_latest,
         "count_only": request.count_only,
     }
     data = json_results.consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
     failures = run.stopped.lines if isinstance(run.stopped, Failure) else ()
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
-    return Report(text, data, failures, failed=run.records < requested, exit_code=code)
+    failed = perf_consumers.is_incomplete(request.shared, run.records, run.elapsed_ms)
+    checks = request.shared.limits.check(run.waits, run.records, run.bytes, run.elapsed_ms)
+    return with_checks(Report(text, data, failures, failed=failed, exit_code=code), checks)

@@ -12,8 +12,9 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.command_line.options import INT, Given
 from kcli.errors import Failure, Usage
-from kcli.perf import create_topic, json_results, progress, render
+from kcli.perf import create_topic, json_results, limit_options, progress, render
 from kcli.perf.latency_run import LatencyResult, LatencyRun, RecordShape
+from kcli.perf.limits import Limits, with_checks
 from kcli.report import Report
 
 REPORT_INTERVAL = 1000  # records
@@ -34,7 +35,7 @@ class LatencyRequest(NamedTuple):
     """The options of `kcli e2e-latency` that its JSON result lists as the run."""
 
     topic: str
-    num_records: int
+    num_records: int | None
     record_size: int
     record_key_size: int
     num_headers: int
@@ -65,7 +66,7 @@ class Tool(options.Tool):
 
 def check_options(given: Given) -> None:
     """Kafka's rules of usage, in its order."""
-    given.need("topic", "num-records", "producer-acks", "record-size")
+    given.need("topic", "duration" if given.has("duration") else "num-records", "producer-acks", "record-size")
     if given.values("producer-acks")[-1] not in ("1", "all"):
         raise Usage(
             "Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. Please use '1' "
@@ -74,7 +75,7 @@ def check_options(given: Given) -> None:
 
 
 def _check_numbers(request: LatencyRequest) -> None:
-    if request.num_records <= 0:
+    if request.num_records is not None and request.num_records <= 0:
         raise Usage("Value for --num-records must be a positive integer.")
     sizes = {
         "record-size": request.record_size,
@@ -103,6 +104,7 @@ def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[...
     help="The topic; it is created if it does not exist.",
 )
 @click.option("--num-records", type=INT, metavar="N", help="How many records to send.")
+@limit_options.limits("the latencies")
 @click.option("--producer-acks", metavar="ACKS", help="1 or all.")
 @click.option("--record-size", type=INT, metavar="BYTES", help="The size of the values.")
 @_number_option("--record-key-size", "BYTES", "The size of the keys. Default: no key.")
@@ -111,11 +113,11 @@ def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[...
 @_number_option("--record-header-size", "BYTES", "The size of the headers' values; -1: null.")
 @options.connection(opened=False)
 @options.output
-@options.gathered(request=LatencyRequest)
-def command(connection: Connection, producer_acks: str, request: LatencyRequest) -> Report:
+@options.gathered(limits=Limits, request=LatencyRequest)
+def command(connection: Connection, producer_acks: str, request: LatencyRequest, limits: Limits) -> Report:
     """Send records one by one, and measure the time until each is read."""
     _check_numbers(request)
-    topic, num_records = request.topic, request.num_records
+    topic, num_records = request.topic, limits.record_count(request.num_records)
     settings = dict(connection.settings) | {"acks": producer_acks, "linger.ms": "0", "fetch.max.wait.ms": "0"}
     settings["auto.offset.reset"] = "latest"
     producer, fetch = ProducerSettings.of(settings), FetchSettings.of(settings)
@@ -144,19 +146,19 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest)
     )
     with stop_on_signals():
         run = LatencyRun(topic, shape, connection, producer, fetch, on_latency=print_latency, notice=bar.warn)
-        result = run.run(num_records)
-    return _report(result, request, connection)
+        result = run.run(num_records, limits.duration_ms)
+    return _report(result, request, limits, connection)
 
 
-def _report(run: LatencyResult, request: LatencyRequest, connection: Connection) -> Report:
-    requested = request.num_records
+def _report(run: LatencyResult, request: LatencyRequest, limits: Limits, connection: Connection) -> Report:
+    requested, records = request.num_records, run.latencies.records
     failures = list[str]()
     if isinstance(run.stopped, Failure):
         failures += run.stopped.lines
-    if run.latencies.records < requested:
-        failures.append(f"{requested - run.latencies.records} of {requested} records were not read back.")
-    text = render.latency_summary(run.latencies, run.total_ns) if run.latencies.records else ""
+    if run.stopped and requested and records < requested:
+        failures.append(f"{requested - records} of {requested} records were not read back.")
+    text = render.latency_summary(run.latencies, run.total_ns) if records else ""
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
-    return Report(
-        text, json_results.latency_result(run, request._asdict(), connection.settings), tuple(failures), exit_code=code
-    )
+    data = json_results.latency_result(run, request._asdict() | limits.run_data, connection.settings)
+    checks = limits.check(run.latencies, records, records * request.record_size, run.elapsed_ms)
+    return with_checks(Report(text, data, tuple(failures), exit_code=code), checks)

@@ -1,12 +1,13 @@
 """kcli producer-perf-test: measure how fast records are written (bin/kafka-producer-perf-test.sh).
 
 Beyond Kafka's tool: defaults for topic, record size and throughput; several topics; keys, headers and varying sizes;
-several processes; --output json. It exits with 1 if records could not be sent.
+several processes; --output json. It exits with 1 if records could not be sent, and with 2 if it misses a limit.
 """
 
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from math import isinf
 from typing import NamedTuple
 from uuid import uuid4
@@ -20,9 +21,11 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT, LONG, Given
 from kcli.errors import Failure, Setup, Usage
-from kcli.perf import json_results, parallel_producers, payloads, progress, render
+from kcli.perf import json_results, limit_options, parallel_producers, payloads, progress, render
 from kcli.perf.java_random import SplittableRandom
 from kcli.perf.kafka_metrics import producer_metrics
+from kcli.perf.limits import ENDLESS, CheckedLimit, Limits, with_checks
+from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
 from kcli.perf.plan import split_evenly
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerResult, ProducerRun
@@ -36,6 +39,7 @@ EXAMPLES = """
     kcli producer-perf-test --num-records 5000000
     kcli producer-perf-test --topic first --record-size 100 --num-records 5000000 --command-property acks=1 linger.ms=10
     kcli producer-perf-test --topic first --num-records 100000 --throughput 20000 --warmup-records 20000
+    kcli producer-perf-test --duration 60s --throughput 20000 --max-p99 50ms --min-rate 19000
     kcli producer-perf-test --topic first --num-records 5000000 --producers 4 --output json > run.json
     kcli producer-perf-test --topic first --num-records 1000 --payload-file payloads.txt --keys 100
     kcli producer-perf-test --topic first --num-records 100000 --key-distribution random --record-key-range 1000
@@ -45,6 +49,8 @@ METRICS = """\
 Print what the producer counted over the whole run, under Kafka's names. Left out: throttling by quotas, the
 largest record, failures that end a run.\
 """
+# In a run without a number of records, the numbers of --payload-monotonic of two producers begin this far apart.
+NUMBERS_APART = 10**12
 NO_KEYS, IN_TURN, RANDOM = DISTRIBUTIONS = ("none", "range", "random")
 FEW_BYTES = 1 << 17  # a run with fewer letters writes the same as Kafka's tool, even if nobody asks for it
 PAYLOAD_OPTIONS = ("--record-size", "--payload-file", "--payload-monotonic")
@@ -59,6 +65,7 @@ KCLI_OPTIONS = {
     "explain",
     "version",
 }
+LIMIT_OPTIONS = set(Limits._fields)
 DEPRECATED = {"producer-props": "command-property", "producer.config": "command-config"}
 
 
@@ -67,7 +74,7 @@ class ProducerPerfRequest(NamedTuple):
 
     bootstrap_server: str | None
     topic: str | None
-    num_records: int
+    num_records: int | None
     throughput: float
     record_size: int | None
     record_size_max: int | None
@@ -89,6 +96,12 @@ class ProducerPerfRequest(NamedTuple):
     record_key_range: int | None
     key_distribution: str
     random_seed: int | None
+    limits: Limits
+
+    @property
+    def records(self) -> int:
+        """The number of records after which the run ends."""
+        return self.limits.record_count(self.num_records)
 
     @property
     def topics(self) -> str:
@@ -103,13 +116,13 @@ class Tool(argparse4j.Tool):
         return super().parse_args(ctx, _repeat_options(args))
 
     def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
-        """Options that only kcli has do not make Kafka's abbreviations ambiguous."""
-        try:
-            return super()._find_option(
-                {name: option for name, option in by_spelling.items() if option.name not in KCLI_OPTIONS}, token
-            )
-        except Usage:
-            return super()._find_option(by_spelling, token)
+        """Options that only kcli has do not make Kafka's abbreviations ambiguous, nor the limits those of others."""
+        for left_out in (KCLI_OPTIONS | LIMIT_OPTIONS, LIMIT_OPTIONS):
+            with suppress(Usage):
+                return super()._find_option(
+                    {name: option for name, option in by_spelling.items() if option.name not in left_out}, token
+                )
+        return super()._find_option(by_spelling, token)
 
 
 def _repeat_options(args: Sequence[str]) -> list[str]:
@@ -129,7 +142,7 @@ def _repeat_options(args: Sequence[str]) -> list[str]:
 
 def check_options(given: Given) -> None:
     """Kafka's rules of usage, in its order."""
-    if not given.has("num-records"):
+    if not given.has("num-records") and not given.has("duration"):
         raise Usage("argument --num-records is required")
     for old, new in DEPRECATED.items():
         if given.has(old) and given.has(new):
@@ -142,9 +155,9 @@ def check_options(given: Given) -> None:
 
 
 def _check_numbers(request: ProducerPerfRequest) -> None:
-    if request.num_records <= 0:
+    if request.records <= 0:
         raise Usage("--num-records should be greater than zero.")
-    if request.warmup_records >= request.num_records:
+    if request.warmup_records >= request.records:
         raise Usage(
             "The value for --warmup-records must be strictly fewer than the number of records in the test, "
             "--num-records."
@@ -184,7 +197,7 @@ def _check_kcli_options(request: ProducerPerfRequest) -> None:
             raise Usage(f"--{name} is a number from {low} to {high}.")
     if request.keys and request.record_key_range:
         raise Usage("--keys and --record-key-range cannot be specified together.")
-    if request.producers > request.num_records - request.warmup_records:
+    if request.producers > request.records - request.warmup_records:
         raise Usage("--producers is above the number of records.")
 
 
@@ -208,6 +221,7 @@ def _throughput(text: str) -> float:
     help=f"The topic to write to, or several existing ones with commas. Default: {OWN_TOPIC}, which is created.",
 )
 @click.option("--num-records", type=LONG, metavar="N", help="The number of records to write.")
+@limit_options.limits("the latencies")
 @click.option(
     "--throughput",
     type=_throughput,
@@ -270,7 +284,7 @@ def _throughput(text: str) -> float:
     help="Write the random values and keys that Kafka's tool writes with this seed. Default: 0.",
 )
 @options.output
-@options.gathered(request=ProducerPerfRequest)
+@options.gathered(limits=Limits, request=ProducerPerfRequest)
 def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
     """Write records as fast as possible, or at a given rate, and report rates and latencies."""
     # As in Kafka's tool, a negative number means no warm-up.
@@ -288,7 +302,7 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
         from kcli.perf import create_topic  # imports the admin client, which other runs do not need
 
         create_topic.create_default_topic(connection)
-    bar = progress.ProgressBar(request.num_records, options.print_notice)
+    bar = progress.ProgressBar(request.records, options.print_notice, request.limits.duration_ms)
     with stop_on_signals():
         run = _run(loads, connection, settings, bar, metered=print_metrics)
     bar.clear()
@@ -312,7 +326,7 @@ def _connection(request: ProducerPerfRequest) -> Connection:
 
 def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[ProducerLoad]:
     """The records for each producer. Raises Failure."""
-    total, producers = request.num_records, request.producers
+    total, producers = request.records, request.producers
     make_payloads = _payloads(request, wide=settings.codec != 0)
     topics = [name for name in (part.strip() for part in request.topics.split(",")) if name]
     if not topics:
@@ -337,9 +351,10 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
                 headers,
                 name,
                 transaction_ms,
+                request.limits.duration_ms,
             )
         )
-        start += records
+        start += records if total < ENDLESS else NUMBERS_APART
     return loads
 
 
@@ -353,9 +368,9 @@ def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int
     pieces, size = _pieces(request), request.record_size or RECORD_BYTES
     letters: Payloads | None = None
     if not _has_payloads(request):
-        is_seeded = request.random_seed is not None or key_range or size * request.num_records <= FEW_BYTES
+        is_seeded = request.random_seed is not None or key_range or size * request.records <= FEW_BYTES
         if is_seeded and request.producers == 1 and request.record_size_max is None:
-            letters = payloads.drawn_letters(size, request.num_records, seed, random_range)
+            letters = payloads.drawn_letters(size, request.records, seed, random_range)
         else:
             letters = payloads.random_letters(size, request.record_size_max or 0, seed=seed, wide=wide)
 
@@ -419,14 +434,26 @@ def _report(run: ProducerResult, request: ProducerPerfRequest, connection: Conne
     failures = list[str]()
     if isinstance(run.stopped, Failure):
         failures += run.stopped.lines
-    missing = request.num_records - run.stats.latencies.records
-    if run.failed or run.stopped:
-        failures.append(f"{missing} of {request.num_records} records were not sent.")
+    planned = request.records if request.limits.duration is None else run.sent
+    missing = planned - run.stats.latencies.records
+    if run.failed or (run.stopped and (missing or request.limits.duration is None)):
+        failures.append(f"{missing} of {planned} records were not sent.")
     options_used = {name: value for name, value in request._asdict().items() if value not in (None, (), False)}
+    options_used |= options_used.pop("limits").run_data
     options_used["random_seed"] = request.random_seed or 0
     options_used["topics"] = request.topics.split(",")
     for name in ("topic", "command_property", "producer_props", "command_config", "producer_config"):
         options_used.pop(name, None)
     data = json_results.producer_result(run, options_used, connection.settings) | json_results.metrics(measured)
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
-    return Report(text, data, tuple(failures), exit_code=code)
+    return with_checks(Report(text, data, tuple(failures), exit_code=code), _check_limits(run, request))
+
+
+def _check_limits(run: ProducerResult, request: ProducerPerfRequest) -> list[CheckedLimit]:
+    """The limits are about the records after the warm-up. At a given rate, latencies count from when these were due."""
+    stats, elapsed_ms, from_due = run.stats, run.elapsed_ms, run.latencies_from_due
+    if request.warmup_records:
+        if run.steady is None:
+            return request.limits.check(Latencies(), 0, 0, 0.0)
+        stats, elapsed_ms, from_due = run.steady, run.steady_elapsed_ms, from_due and run.steady_from_due
+    return request.limits.check(from_due or stats.latencies, stats.latencies.records, stats.bytes, elapsed_ms)

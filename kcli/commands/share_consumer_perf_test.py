@@ -16,6 +16,7 @@ from kcli.errors import Failure, Usage
 from kcli.perf import json_results, perf_consumers, render, share_consumer_run
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import share_metrics
+from kcli.perf.limits import Limits, with_checks
 from kcli.perf.model import StatsWindow
 from kcli.perf.perf_consumers import ConsumerOptions
 from kcli.report import Report
@@ -68,7 +69,7 @@ def check_options(given: Given) -> None:
     "Print the consumers' metrics about the network.", "Also print a row for each interval of each consumer."
 )
 @options.output
-@options.gathered(shared=ConsumerOptions, request=SharePerfRequest)
+@options.gathered(limits=Limits, shared=ConsumerOptions, request=SharePerfRequest)
 def command(request: SharePerfRequest) -> Report:
     """Read as members of a share group as fast as possible, and report the rates."""
     records = perf_consumers.record_count(request.shared)
@@ -93,6 +94,7 @@ def command(request: SharePerfRequest) -> Report:
         request.shared.timeout,
         request.shared.reporting_interval,
         0 if records <= 0 else request.threads,
+        request.shared.limits.duration_ms,
     )
     with stop_on_signals():
         run = share_consumer_run.ShareConsumerRun(
@@ -145,10 +147,11 @@ def _report(
         "topic": request.topic,
         "group": request.group,
         "threads": request.threads,
-        "num_records": task.records,
-        "timeout_ms": request.shared.timeout,
+        **perf_consumers.run_data(request.shared),
     }
     data = json_results.share_consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
     failures = run.stopped.lines if isinstance(run.stopped, Failure) else ()
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
-    return Report(text, data, failures, failed=records < task.records, exit_code=code)
+    failed = perf_consumers.is_incomplete(request.shared, records, run.elapsed_ms)
+    checks = request.shared.limits.check(run.waits, records, size, run.elapsed_ms)
+    return with_checks(Report(text, data, failures, failed=failed, exit_code=code), checks)

@@ -7,6 +7,7 @@ its key, value, headers, timestamp and offset, and passed to a function, as a co
 
 import time
 from collections.abc import Callable
+from math import inf
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
@@ -22,7 +23,7 @@ from kcli.client.pipeline.meter import CLIENT, Measurements
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.errors import Failure
-from kcli.perf.model import StatsWindow
+from kcli.perf.model import Latencies, StatsWindow
 from kcli_protocol.records import fast_reader
 from kcli_protocol.records.batch import NONE, crc32c, header
 
@@ -41,6 +42,7 @@ class ConsumerTask(NamedTuple):
     from_latest: bool = False
     group: GroupSettings | None = None
     count_only: bool = False
+    duration_ms: float = inf
 
 
 class ConsumerResult(NamedTuple):
@@ -48,6 +50,7 @@ class ConsumerResult(NamedTuple):
 
     joined_ms  when the partitions were known
     timed_out  whether no records came for too long
+    waits      for each record, the time from asking for more records until it was there
     """
 
     records: int
@@ -61,6 +64,7 @@ class ConsumerResult(NamedTuple):
     measurements: Measurements  # empty without --print-metrics
     stopped: BaseException | None
     count_only: bool
+    waits: Latencies
 
 
 class ConsumerRun:
@@ -87,17 +91,18 @@ class ConsumerRun:
         self._records = self._bytes = self._batches = 0
         self._joined_ms = self._joined_reported_ms = 0.0
         self._windows: list[StatsWindow] = []
+        self._waits = Latencies()
         self._timed_out = False
         self._end_ms = 0.0
 
     def run(self) -> ConsumerResult:
         """Run it. Raises Failure if it cannot start; later errors are in the result."""
         stopped: BaseException | None = None
-        started_ms = time.time_ns() // 1_000_000
         network_settings = NetworkSettings.of(self._connection.settings)
         with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
             self._network.start()
             self._load_libraries()
+            started_ms = time.time_ns() // 1_000_000
             self._start_ms = self._window_start_ms = self._network.now_ms()
             self._reported = (0, 0)
             try:
@@ -121,6 +126,7 @@ class ConsumerRun:
             self._network.meter.rows if self._network.meter else {},
             stopped,
             self._task.count_only,
+            self._waits,
         )
 
     def _load_libraries(self) -> None:
@@ -131,7 +137,7 @@ class ConsumerRun:
             list(fast_reader.record_lists_of_batch(batch, header(batch)))
 
     def _read(self) -> None:
-        """Read until there are enough records, or none come for too long."""
+        """Read until there are enough records, the time is over, or no records come for too long."""
         network, task = self._network, self._task
         fetcher = Fetcher(network, self._settings)
         if task.group is None:
@@ -155,14 +161,15 @@ class ConsumerRun:
         receive = None if task.count_only else record_bytes
         # Joining a group does not count as a wait for records.
         deadline_ms = network.now_ms() + (max(task.timeout_ms, JOIN_MS) if task.group else task.timeout_ms)
-        while self._records < task.records:
+        asked_ms, end_ms = network.now_ms(), self._start_ms + task.duration_ms
+        while self._records < task.records and network.now_ms() < end_ms:
             if stop:
                 stop.check()
             source.discover()
             if source.seen and not self._joined_ms:
-                self._joined_ms = network.now_ms() - self._start_ms
-                deadline_ms = network.now_ms() + task.timeout_ms
-            wait_ms = min(deadline_ms - network.now_ms(), source.wait_ms, MAX_WAIT_MS)
+                asked_ms = network.now_ms()
+                self._joined_ms, deadline_ms = asked_ms - self._start_ms, asked_ms + task.timeout_ms
+            wait_ms = min(min(deadline_ms, end_ms) - network.now_ms(), source.wait_ms, MAX_WAIT_MS)
             polls = -(-(task.records - self._records) // POLL_RECORDS)
             count, _ = fetcher.count_records(max(wait_ms, 0), polls * POLL_RECORDS, receive)
             now_ms = network.now_ms()
@@ -170,12 +177,13 @@ class ConsumerRun:
                 self._records += count.records
                 self._bytes += count.bytes
                 self._batches += count.batches
+                self._waits.add(now_ms - asked_ms, count.records)
                 if now_ms - self._window_start_ms >= task.interval_ms:
                     self._report_window(now_ms)
-            if count.records:
-                deadline_ms = network.now_ms() + task.timeout_ms
+                asked_ms = network.now_ms()
+                deadline_ms = asked_ms + task.timeout_ms
                 self._on_progress(self._records, self._bytes, now_ms - self._start_ms)
-            elif now_ms >= deadline_ms:
+            elif deadline_ms <= now_ms < end_ms:
                 self._timed_out = True
                 return
 

@@ -94,6 +94,8 @@ def latency_result(run: LatencyResult, options: Mapping[str, object], client: Ma
         "run": dict(options),
         "client": settings(client),
         "records": run.latencies.records,
+        "elapsed_ms": round(run.elapsed_ms, 3),
+        "records_per_s": finite_or_none(per_second(run.latencies.records, run.elapsed_ms)),
         "latency_ms": latency_data(run.latencies),
         "histogram": histogram(run.latencies),
     }
@@ -107,6 +109,7 @@ def producer_result(run: ProducerResult, options: Mapping[str, object], client: 
         **machine_data(),
         "run": dict(options),
         "client": settings(client),
+        "started_ms": run.started_ms,
         **rates(stats.latencies.records, stats.bytes, run.elapsed_ms),
         "failed": run.failed,
         "latency_ms": latency_data(stats.latencies),
@@ -119,6 +122,7 @@ def producer_result(run: ProducerResult, options: Mapping[str, object], client: 
         },
         "series": series(stats.windows),
         "histogram": histogram(stats.latencies),
+        "corrected_histogram": histogram(run.latencies_from_due) if run.latencies_from_due is not None else None,
     }
 
 
@@ -129,12 +133,15 @@ def consumer_result(run: ConsumerResult, options: Mapping[str, object], client: 
         **machine_data(),
         "run": dict(options),
         "client": settings(client),
+        "started_ms": run.started_ms,
         **rates(run.records, run.bytes, run.elapsed_ms),
         "batches": run.batches,
         "measured": "count" if run.count_only else "records",
         "joined_ms": round(run.joined_ms, 3),
         "timed_out": run.timed_out,
         "series": [{name: row[name] for name in COUNTS} for row in series(run.windows)],
+        "latency_ms": latency_data(run.waits),
+        "histogram": histogram(run.waits),
     }
 
 
@@ -153,6 +160,7 @@ def share_consumer_result(
         "client": settings(client),
         **rates(records, size, run.elapsed_ms),
         "timed_out": run.timed_out,
+        "latency_ms": latency_data(run.waits),
         "consumers": [
             {"client_id": consumer.client_id, **rates(consumer.records, consumer.bytes, run.elapsed_ms)}
             for consumer in run.consumers

@@ -3,6 +3,7 @@
 import random
 import time
 from collections.abc import Callable
+from math import inf
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
@@ -35,6 +36,7 @@ class RecordShape(NamedTuple):
 class LatencyResult(NamedTuple):
     latencies: Latencies
     total_ns: int
+    elapsed_ms: float
     stopped: BaseException | None
 
 
@@ -62,8 +64,11 @@ class LatencyRun:
         self._rng = random.Random(0)
         self._failed: list[str] = []
 
-    def run(self, count: int) -> LatencyResult:
-        """Send this number of records. Raises Failure if it cannot start; later errors are in the result."""
+    def run(self, count: int, duration_ms: float = inf) -> LatencyResult:
+        """Send this number of records, or as many as there is time for.
+
+        Raises Failure if it cannot start; later errors are in the result.
+        """
         latencies, total_ns = Latencies(), 0
         stopped: BaseException | None = None
         network_settings = NetworkSettings.of(self._connection.settings)
@@ -81,15 +86,18 @@ class LatencyRun:
             fetcher.assign(
                 {key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()}
             )
+            start_ms = network.now_ms()
             try:
                 for index in range(count):
                     latency_ns = self._send_and_read_back(reader_network, producer, fetcher)
                     total_ns += latency_ns
                     latencies.add(latency_ns / 1e6, 1)
                     self._on_latency(index, latency_ns)
+                    if network.now_ms() - start_ms >= duration_ms:
+                        break
             except (Failure, KeyboardInterrupt) as error:
                 stopped = error
-        return LatencyResult(latencies, total_ns, stopped)
+            return LatencyResult(latencies, total_ns, network.now_ms() - start_ms, stopped)
 
     def _send_and_read_back(self, reader_network: Network, producer: Producer, fetcher: Fetcher) -> int:
         key, value, headers = self._new_record()

@@ -11,6 +11,8 @@ from typing import NamedTuple, Self
 SHARES = (0.5, 0.95, 0.99, 0.999)
 KEPT_BITS = 14
 MB = 1 << 20
+# Records that were due within this time get the same latency: counting each one would cost more than sending it.
+SAME_DUE_MS = 0.1
 
 
 class SentRecords(NamedTuple):
@@ -46,6 +48,12 @@ class Latencies:
             us = us >> extra_bits << extra_bits
         self.counts[us] = self.counts.get(us, 0) + count
 
+    def add_paced(self, first_ms: float, gap_ms: float, count: int) -> None:
+        """Add records that were acknowledged together, and were due `gap_ms` apart. The first one took `first_ms`."""
+        together = max(1, int(SAME_DUE_MS / gap_ms))
+        for skipped in range(0, count, together):
+            self.add(first_ms - skipped * gap_ms, min(together, count - skipped))
+
     def join(self, other: "Latencies") -> None:
         for us, count in other.counts.items():
             self.counts[us] = self.counts.get(us, 0) + count
@@ -61,6 +69,11 @@ class Latencies:
     @property
     def max_ms(self) -> float:
         return self.max_us / 1000
+
+    @property
+    def p99_ms(self) -> float | None:
+        """None if there are no records."""
+        return self.percentiles((0.99,))[0] if self.records else None
 
     def percentiles(self, shares: Sequence[float] = SHARES) -> list[float]:
         """The latencies in ms at these shares, which must ascend; 0 if there are no records."""

@@ -180,12 +180,14 @@ def merge_results(runs: Sequence[ProducerResult]) -> ProducerResult:
         for run in runs[1:]:
             assert run.latencies_from_due is not None, "all have a pace or none"
             latencies.join(run.latencies_from_due)
+            runs[0].steady_from_due.join(run.steady_from_due)
     return ProducerResult(
         _merge_stats([run.stats for run in runs]),
         max(run.elapsed_ms for run in runs),
         _merge_stats(steady) if steady else None,
         max(run.steady_elapsed_ms for run in runs),
         latencies,
+        runs[0].steady_from_due,
         sum(run.sent for run in runs),
         sum(run.failed for run in runs),
         min(run.started_ms for run in runs),

@@ -9,7 +9,9 @@ from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.command_line.options import INT, LONG, Decorator, Given, together
 from kcli.errors import Usage
+from kcli.perf import limit_options
 from kcli.perf.java_dates import format_local_time
+from kcli.perf.limits import ENDLESS, Limits
 
 FETCH_BYTES, TIMEOUT_MS, INTERVAL_MS = 1 << 20, 10_000, 5000
 DATE_FORMAT = "yyyy-MM-dd HH:mm:ss:SSS"
@@ -18,6 +20,7 @@ topic = click.option("--topic", metavar="TOPIC", shell_complete=options.topic_na
 records = together(
     click.option("--num-records", type=LONG, metavar="N", help="How many records to read."),
     click.option("--messages", type=LONG, metavar="N", help="Deprecated: --num-records."),
+    limit_options.limits("the waits for records"),
 )
 client = together(
     click.option("--socket-buffer-size", type=INT, metavar="BYTES", help="The receive buffer. Default: the system's."),
@@ -46,6 +49,7 @@ class ConsumerOptions(NamedTuple):
     hide_header: bool
     date_format: str
     timeout: int
+    limits: Limits
 
 
 def reporting_options(metrics: str, details: str) -> Decorator:
@@ -84,8 +88,9 @@ def reporting_options(metrics: str, details: str) -> Decorator:
 
 
 def check_records(given: Given) -> None:
-    """Raise Usage unless the number of records is given, once."""
-    if given.has("messages") == given.has("num-records"):
+    """Raise Usage unless the number of records is given, once. With --duration, none is needed."""
+    counts = given.has("messages") + given.has("num-records")
+    if counts > 1 or not (counts or given.has("duration")):
         raise Usage("Exactly one of the following arguments is required: [messages], [num-records]")
 
 
@@ -111,7 +116,18 @@ def check_numbers(shared: ConsumerOptions) -> None:
 
 def record_count(shared: ConsumerOptions) -> int:
     """How many records are to be read."""
-    return shared.num_records or shared.messages or 0
+    return shared.limits.record_count(shared.messages if shared.num_records is None else shared.num_records)
+
+
+def is_incomplete(shared: ConsumerOptions, records: int, elapsed_ms: float) -> bool:
+    """Whether a run has ended before it had its records, and before its time was over, or has read nothing in it."""
+    return records < record_count(shared) and (elapsed_ms < shared.limits.duration_ms or not records)
+
+
+def run_data(shared: ConsumerOptions) -> dict[str, float | None]:
+    """What ends the run, for the options in its JSON result."""
+    count = record_count(shared)
+    return {"num_records": None if count == ENDLESS else count, "timeout_ms": shared.timeout, **shared.limits.run_data}
 
 
 def connect_to(shared: ConsumerOptions) -> Connection:

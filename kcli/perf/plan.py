@@ -1,6 +1,7 @@
 """Performance tests: the pace of a producer, payloads from a file, and the share of each of several producers."""
 
 import re
+from math import ceil, inf
 
 MIN_PAUSE_MS = 2.0  # of a throttled producer, as in Kafka's tool
 
@@ -17,6 +18,12 @@ class Pace:
 
     def due(self, elapsed_ms: float) -> int:
         return int(self.target * elapsed_ms / 1000) + 1
+
+    def records_in(self, duration_ms: float, most: int) -> int:
+        """How many records a run of this duration sends at this pace, if it ends after `most`."""
+        if not self.limited or duration_ms == inf:
+            return most
+        return ceil(min(self.target * duration_ms / 1000, most))
 
     def moment_ms(self, index: int) -> float:
         """When the record with this index is due, after the start."""

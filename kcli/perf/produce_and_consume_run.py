@@ -7,6 +7,7 @@ separate connections: a broker answers requests in order, and a fetch may wait f
 import struct
 import time
 from collections.abc import Callable
+from math import inf
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
@@ -42,6 +43,7 @@ class ProduceAndConsumeResult(NamedTuple):
     written: RunStats
     read: Latencies
     elapsed_ms: float
+    sent: int
     failed: int
     foreign: int
     stopped: BaseException | None
@@ -74,11 +76,11 @@ class ProduceAndConsumeRun:
         self._notice = notice
         self._filler = random_letters(self._size).values(0, 1)[0][STAMP.size :]
         self._read = Latencies()
-        self._foreign = self._failed = 0
+        self._sent = self._foreign = self._failed = 0
         self._brokers_failure: Failure | None = None
 
-    def run(self, count: int, throughput: float) -> ProduceAndConsumeResult:
-        """Write `count` records while reading them back.
+    def run(self, count: int, throughput: float, duration_ms: float = inf) -> ProduceAndConsumeResult:
+        """Write `count` records, or as many as there is time for, while reading them back.
 
         Raises Failure if it cannot start; later errors are in the result.
         """
@@ -101,17 +103,19 @@ class ProduceAndConsumeRun:
             self._stats = RunStats(self._network.now_ms(), self._interval_ms)
             self._last_accepted_ms = self._stats.start_ms
             try:
-                self._produce_and_consume(producer, fetcher, count, Pace(throughput))
+                self._produce_and_consume(producer, fetcher, count, Pace(throughput), duration_ms)
             except (Failure, KeyboardInterrupt) as error:
                 stopped = error
             end_ms = self._network.now_ms()
             self._stats.close(end_ms)
         return ProduceAndConsumeResult(
-            self._stats, self._read, end_ms - self._stats.start_ms, self._failed, self._foreign, stopped
+            self._stats, self._read, end_ms - self._stats.start_ms, self._sent, self._failed, self._foreign, stopped
         )
 
-    def _produce_and_consume(self, producer: Producer, fetcher: Fetcher, count: int, pace: Pace) -> None:
-        now_ms, sent = self._network.now_ms, 0
+    def _produce_and_consume(
+        self, producer: Producer, fetcher: Fetcher, count: int, pace: Pace, duration_ms: float
+    ) -> None:
+        now_ms, count = self._network.now_ms, pace.records_in(duration_ms, count)
         chunk = max(1, min(MAX_CHUNK, self._settings.batch_size // (self._size + RECORD_OVERHEAD)))
         deadline_ms = now_ms() + QUIET_MS
         # Records may be read before they are acknowledged.
@@ -119,12 +123,14 @@ class ProduceAndConsumeRun:
             if self._brokers_failure:
                 raise self._brokers_failure
             elapsed_ms = now_ms() - self._stats.start_ms
-            due_count = min(count, pace.due(elapsed_ms)) - sent if pace.limited else count - sent
+            due_count = min(count, pace.due(elapsed_ms)) - self._sent if pace.limited else count - self._sent
             if due_count > 0:
                 size = min(due_count, chunk)
                 value = STAMP.pack(time.monotonic_ns()) + self._filler
-                producer.send_values(self._topic, [value] * size, mark=SentRecords(now_ms(), sent, self._size))
-                sent += size
+                producer.send_values(self._topic, [value] * size, mark=SentRecords(now_ms(), self._sent, self._size))
+                self._sent += size
+            if elapsed_ms >= duration_ms:
+                count = self._sent
             producer.poll(0)
             read_before = self._read.records
             blocks, _ = fetcher.poll(0.0 if due_count > chunk else STEP_MS)
@@ -132,7 +138,7 @@ class ProduceAndConsumeRun:
                 self._on_batch(block)
             if self._read.records > read_before:
                 self._on_progress(self._read.records, self._read.records * self._size, now_ms() - self._stats.start_ms)
-            if self._read.records > read_before or sent < count or producer.has_pending:
+            if self._read.records > read_before or self._sent < count or producer.has_pending:
                 deadline_ms = now_ms() + QUIET_MS
             elif now_ms() > deadline_ms:
                 raise Failure(f"{count - self._read.records - self._failed} records were sent but not read back")

@@ -6,6 +6,7 @@ At a fixed rate it is also measured from the time at which the record was due, w
 
 import time
 from collections.abc import Callable, Sequence
+from math import inf
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
@@ -45,13 +46,15 @@ class ProducerLoad(NamedTuple):
     headers: Headers = ()
     transactional_id: str | None = None
     transaction_ms: float = 0.0  # the duration of each transaction
+    duration_ms: float = inf
 
 
 class ProducerResult(NamedTuple):
     """The result of a run.
 
-    steady   the records after the warm-up
-    stopped  why it ended early, if it did
+    steady           the records after the warm-up
+    steady_from_due  their latencies from the time at which they were due
+    stopped          why it ended early, if it did
     """
 
     stats: RunStats
@@ -59,6 +62,7 @@ class ProducerResult(NamedTuple):
     steady: RunStats | None
     steady_elapsed_ms: float
     latencies_from_due: Latencies | None
+    steady_from_due: Latencies
     sent: int
     failed: int
     started_ms: int  # since 1970
@@ -92,6 +96,7 @@ class ProducerRun:
         self._chunk = max(1, min(MAX_CHUNK, records_per_chunk))
         self._steady: RunStats | None = None
         self._due = Latencies() if self._pace.limited else None
+        self._steady_due = Latencies()
         self._sent = self._failed = 0
         self._reasons: dict[str, int] = {}
         self._meter: Meter | None = None
@@ -102,7 +107,6 @@ class ProducerRun:
     def run(self) -> ProducerResult:
         """Run it. Raises Failure if it cannot start; later errors are in the result."""
         stopped: BaseException | None = None
-        started_ms = time.time_ns() // 1_000_000
         network_settings = NetworkSettings.of(self._connection.settings)
         with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
             self._network.start()
@@ -112,6 +116,7 @@ class ProducerRun:
             crc32c(b"")  # importing it must not be measured
             callbacks = {"failed": self._on_failed, "delivered": self._on_delivered}
             transactions = PeriodicTransactions(self._network, self._settings, self._load.transaction_ms, **callbacks)
+            started_ms = time.time_ns() // 1_000_000
             self._stats = RunStats(self._now(), self._load.interval_ms)
             self._last_accepted_ms = self._stats.start_ms
             try:
@@ -142,6 +147,7 @@ class ProducerRun:
             self._steady,
             steady_ms,
             self._due,
+            self._steady_due,
             self._sent,
             self._failed,
             started_ms,
@@ -164,7 +170,8 @@ class ProducerRun:
 
     def _send(self, transactions: PeriodicTransactions) -> None:
         load, pace, topic_index, next_ms, producer = self._load, self._pace, 0, 0.0, transactions.producer
-        while self._sent < load.records:
+        records, end_ms = pace.records_in(load.duration_ms, load.records), self._stats.start_ms + load.duration_ms
+        while self._sent < records:
             if self._brokers_failure:
                 raise self._brokers_failure
             if producer.hold:
@@ -172,7 +179,7 @@ class ProducerRun:
             now_ms, sent = self._now(), self._sent
             if load.warmup and sent >= load.warmup and self._steady is None:
                 self._steady = RunStats(now_ms, load.interval_ms)
-            limit = load.warmup if sent < load.warmup else load.records
+            limit = min(load.warmup, records) if sent < load.warmup else records
             count = min(self._chunk, limit - sent)
             if pace.limited:
                 elapsed = now_ms - self._stats.start_ms
@@ -195,6 +202,8 @@ class ProducerRun:
                 producer.reduce_backlog()
             transactions.after_send(now_ms)
             topic_index += 1
+            if now_ms >= end_ms:
+                return
 
     def _send_chunk(self, producer: Producer, topic: str, values: list[bytes], mark: SentRecords) -> None:
         make_keys, headers = self._load.payloads.keys, self._load.headers
@@ -223,11 +232,14 @@ class ProducerRun:
             assert isinstance(chunk, SentRecords), "every record is sent with one"
             latency, size = time_ms - chunk.sent_ms, chunk.bytes(skipped, count)
             stats.add(latency, count, size)
-            if self._steady and chunk.first >= warmup:
-                self._steady.add(latency, count, size)
+            steady = self._steady if chunk.first >= warmup else None
+            if steady:
+                steady.add(latency, count, size)
             if self._due is not None:
-                for index in range(chunk.first + skipped, chunk.first + skipped + count):
-                    self._due.add(time_ms - stats.start_ms - self._pace.moment_ms(index), 1)
+                from_due_ms = time_ms - stats.start_ms - self._pace.moment_ms(chunk.first + skipped)
+                self._due.add_paced(from_due_ms, self._pace.moment_ms(1), count)
+                if steady:
+                    self._steady_due.add_paced(from_due_ms, self._pace.moment_ms(1), count)
         if self._acknowledged:
             self._acknowledged.clear()
             self._report_window(time_ms)

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable
+from math import inf
 
 from kcli.command_line.progress import ProgressLine
 from kcli.perf import render
@@ -14,11 +15,19 @@ WARNING_INTERVAL_S = 5.0
 
 
 class ProgressBar(ProgressLine):
-    """`total` records fill the bar. `say` prints the normal messages of the run."""
+    """`total` records fill the bar, and so does `duration_ms`. `say` prints the normal messages of the run."""
 
-    def __init__(self, total: int, say: Callable[[str], None], *, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self,
+        total: int,
+        say: Callable[[str], None],
+        duration_ms: float = inf,
+        *,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
         super().__init__(clock)
         self._total = total
+        self._duration_ms = duration_ms
         self._say = say
         self._last_printed_s: dict[str, float] = {}
 
@@ -26,8 +35,8 @@ class ProgressBar(ProgressLine):
         """Show how much has been acknowledged by now."""
         if self.is_due():
             rate = 1000 * size / MB / elapsed_ms if elapsed_ms else 0.0
-            percent = 100 * records // max(self._total, 1)
-            self.show(f"{format_bar(records, self._total, BAR_WIDTH)} {percent:3}%  {rate:,.1f} MB/sec")
+            percent = min(100, max(100 * records // max(self._total, 1), int(100 * elapsed_ms / self._duration_ms)))
+            self.show(f"{format_bar(percent, 100, BAR_WIDTH)} {percent:3}%  {rate:,.1f} MB/sec")
 
     def window(self, window: StatsWindow, steady: bool) -> None:
         """Print the results of an interval, which is `steady` if it is the first one of the steady state."""

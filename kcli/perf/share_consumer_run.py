@@ -6,6 +6,7 @@ Every record is created and accepted. The consumers stop together when they have
 import threading
 import time
 from collections.abc import Callable
+from math import inf
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
@@ -16,7 +17,7 @@ from kcli.client.pipeline.meter import CLIENT, Measurements
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import CHECK_MS
 from kcli.errors import Failure
-from kcli.perf.model import StatsWindow
+from kcli.perf.model import Latencies, StatsWindow
 
 POLL_MS = 100.0
 JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's time-out is
@@ -30,6 +31,7 @@ class ShareConsumerTask(NamedTuple):
     timeout_ms: float
     interval_ms: float
     consumers: int
+    duration_ms: float = inf
 
 
 class ShareConsumerResult(NamedTuple):
@@ -46,6 +48,7 @@ class ShareConsumersResult(NamedTuple):
 
     timed_out  whether no records came for too long
     stopped    what ended the run early
+    waits      for each record, the time from asking for more records until it was there
     """
 
     consumers: tuple[ShareConsumerResult, ...]
@@ -53,6 +56,7 @@ class ShareConsumersResult(NamedTuple):
     timed_out: bool
     started_ms: int  # since 1970
     stopped: BaseException | None
+    waits: Latencies
 
 
 OnWindow = Callable[[int, StatsWindow, int, int], None]  # index of the consumer, interval, its records and bytes so far
@@ -78,6 +82,7 @@ class ShareConsumerRun:
         self._notice = notice
         self._metered = metered
         self._records = [0] * task.consumers
+        self._waits = [Latencies() for _ in range(task.consumers)]
         self._results: dict[int, ShareConsumerResult] = {}
         self._stop = threading.Event()
         self._timed_out = False
@@ -103,7 +108,10 @@ class ShareConsumerRun:
                 self._stop.set()
         elapsed = ((self._end_s or time.monotonic()) - start_s) * 1000
         results = tuple(self._results[index] for index in sorted(self._results))
-        return ShareConsumersResult(results, elapsed, self._timed_out, started_ms, stopped or self._failure)
+        waits = Latencies()
+        for consumer_waits in self._waits:
+            waits.join(consumer_waits)
+        return ShareConsumersResult(results, elapsed, self._timed_out, started_ms, stopped or self._failure, waits)
 
     def _run_consumer(self, index: int) -> None:
         """Run one consumer, in its thread."""
@@ -131,17 +139,19 @@ class ShareConsumerRun:
         self._results[index] = ShareConsumerResult(client_id, self._records[index], bytes_read, measurements)
 
     def _read(self, index: int, reader: ShareReader, network: Network) -> int:
-        """Read until all consumers together have enough, or no records come; returns the bytes of keys and values."""
+        """Read until all consumers have enough, the time is over, or no records come; returns the bytes read."""
         task, bytes_read, last_window = self._task, 0, (0, 0)
         start_ms = window_start_ms = last_record_ms = network.now_ms()
-        timeout_ms = max(task.timeout_ms, JOIN_MS)
-        while sum(self._records) < task.records and not self._stop.is_set():
-            if reader.has_partitions and timeout_ms != task.timeout_ms:
-                last_record_ms, timeout_ms = network.now_ms(), task.timeout_ms
-            deliveries = reader.poll(POLL_MS)
+        timeout_ms, has_joined = max(task.timeout_ms, JOIN_MS), False
+        end_ms = start_ms + task.duration_ms
+        while sum(self._records) < task.records and not self._stop.is_set() and network.now_ms() < end_ms:
+            if reader.has_partitions and not has_joined:
+                last_record_ms, timeout_ms, has_joined = network.now_ms(), task.timeout_ms, True
+            deliveries = reader.poll(max(min(POLL_MS, end_ms - network.now_ms()), 0))
             now_ms = network.now_ms()
             for delivery in deliveries:
                 self._records[index] += len(delivery.records)
+                self._waits[index].add(now_ms - last_record_ms, len(delivery.records))
                 bytes_read += sum(len(record.key or b"") + len(record.value or b"") for record in delivery.records)
                 reader.acknowledge(delivery.key, delivery.records[0].offset, delivery.records[-1].offset, ACCEPT)
             if deliveries and now_ms - window_start_ms >= task.interval_ms:
@@ -158,7 +168,7 @@ class ShareConsumerRun:
                 window_start_ms, last_window = now_ms, (records, bytes_read)
             if deliveries:
                 last_record_ms = now_ms
-            elif now_ms - last_record_ms > timeout_ms:
+            elif last_record_ms + timeout_ms < now_ms < end_ms:
                 self._timed_out = True
                 break
         return bytes_read

@@ -16,8 +16,9 @@ from kcli.command_line import options
 from kcli.command_line.options import INT, LONG
 from kcli.commands.perf import render
 from kcli.errors import Failure, Setup, Usage
-from kcli.perf import json_results, payloads, produce_and_consume_run, progress
+from kcli.perf import json_results, limit_options, payloads, produce_and_consume_run, progress
 from kcli.perf import render as kafka_render
+from kcli.perf.limits import ENDLESS, Limits, limits_data, with_checks, with_complaints
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerRun
 from kcli.report import Report
 from kcli_protocol.records.batch import CODECS
@@ -53,6 +54,11 @@ def _check_numbers(numbers: Mapping[str, int]) -> None:
         raise Usage(f"--record-size is above {payloads.MAX_RECORD_BYTES}.")
 
 
+def _run_data(topic: str, records: int, record_size: int, limits: Limits) -> dict[str, object]:
+    num_records = None if records == ENDLESS else records
+    return {"topic": topic, "num_records": num_records, "record_size": record_size, **limits.run_data}
+
+
 def _create_topic(connection: Connection) -> str:
     from kcli.perf import create_topic  # imports the admin client, which other runs do not need
 
@@ -65,26 +71,28 @@ def _create_topic(connection: Connection) -> str:
     examples="kcli perf sweep --batch-sizes 16384,900000 --acks 1,all --compressions none,zstd",
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help=TOPIC_HELP)
-@click.option(
-    "--num-records", type=LONG, default=RECORDS, metavar="N", help=f"The records of each run. Default: {RECORDS}."
-)
+@click.option("--num-records", type=LONG, metavar="N", help=f"The records of each run. Default: {RECORDS}.")
+@limit_options.limits("the latencies of a run", "each run")
 @click.option("--record-size", type=INT, default=RECORD_BYTES, metavar="BYTES", help=f"Default: {RECORD_BYTES}.")
 @click.option("--batch-sizes", default="16384,131072,900000", metavar="N,...", help="Default: 16384,131072,900000.")
 @click.option("--acks", default="1,all", metavar="ACKS,...", help="Default: 1,all.")
 @click.option("--compressions", default="none", metavar="CODEC,...", help=f"Of {', '.join(CODECS)}. Default: none.")
 @options.connection(opened=False)
 @options.output
+@options.gathered(limits=Limits)
 def sweep(
     connection: Connection,
     topic: str | None,
-    num_records: int,
+    num_records: int | None,
+    limits: Limits,
     record_size: int,
     batch_sizes: str,
     acks: str,
     compressions: str,
 ) -> Report:
     """Measure every combination of batch size, acks and compression, and print a table."""
-    _check_numbers({"num-records": num_records, "record-size": record_size})
+    records = limits.record_count(num_records, RECORDS)
+    _check_numbers({"num-records": records, "record-size": record_size})
     combinations = list(
         product(
             _parse_list(compressions, "compressions", CODECS),
@@ -96,17 +104,18 @@ def sweep(
         raise Usage(f"These are {len(combinations)} runs; the most is {MAX_RUNS}.")
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
     topic = topic or _create_topic(connection)
-    rows, failures = list[dict[str, Any]](), list[str]()
+    rows, failures, complaints = list[dict[str, Any]](), list[str](), list[str]()
     stopped: BaseException | None = None
     with stop_on_signals():
         for number, (codec, run_acks, size) in enumerate(combinations, 1):
-            options.print_notice(f"{number} of {len(combinations)}: {codec}, acks {run_acks}, batch.size {size}")
+            name = f"{codec}, acks {run_acks}, batch.size {size}"
+            options.print_notice(f"{number} of {len(combinations)}: {name}")
             client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
             client_settings |= {"compression.type": codec, "acks": run_acks, "batch.size": str(size)}
             settings = ProducerSettings.of(client_settings)
             values = payloads.random_letters(record_size, wide=settings.codec != 0)
-            load = ProducerLoad([topic], num_records, values, interval_ms=INTERVAL_MS)
-            bar = progress.ProgressBar(num_records, options.print_notice)
+            load = ProducerLoad([topic], records, values, interval_ms=INTERVAL_MS, duration_ms=limits.duration_ms)
+            bar = progress.ProgressBar(records, options.print_notice, limits.duration_ms)
             run = ProducerRun(
                 load,
                 connection._replace(settings=client_settings),
@@ -117,14 +126,18 @@ def sweep(
             )
             result = run.run()
             bar.clear()
+            latencies = result.stats.latencies
+            checks = limits.check(latencies, latencies.records, result.stats.bytes, result.elapsed_ms)
+            complaints += [f"{name}: {check.complaint}" for check in checks if not check.met]
             rows.append(
                 {
                     "compression": codec,
                     "acks": run_acks,
                     "batch_size": size,
-                    **json_results.rates(result.stats.latencies.records, result.stats.bytes, result.elapsed_ms),
-                    "latency_ms": json_results.latency_data(result.stats.latencies),
+                    **json_results.rates(latencies.records, result.stats.bytes, result.elapsed_ms),
+                    "latency_ms": json_results.latency_data(latencies),
                     "failed": result.failed,
+                    **limits_data(checks),
                 }
             )
             stopped = result.stopped
@@ -134,32 +147,36 @@ def sweep(
                 break
     data = {
         **json_results.machine_data(),
-        "run": {"topic": topic, "num_records": num_records, "record_size": record_size},
+        "run": _run_data(topic, records, record_size, limits),
         "runs": rows,
     }
     code = stopped.exit_code if isinstance(stopped, Stopped) else 0
     failed = any(row["failed"] for row in rows)
-    return Report(render.sweep(rows), data, tuple(failures), failed=failed, exit_code=code)
+    return with_complaints(Report(render.sweep(rows), data, tuple(failures), failed=failed, exit_code=code), complaints)
 
 
 @click.command(cls=options.Tool, examples="kcli perf mixed --num-records 100000 --throughput 20000")
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help=TOPIC_HELP)
-@click.option("--num-records", type=LONG, default=RECORDS, metavar="N", help=f"Default: {RECORDS}.")
+@click.option("--num-records", type=LONG, metavar="N", help=f"Default: {RECORDS}.")
+@limit_options.limits("the latencies from end to end")
 @click.option("--record-size", type=INT, default=RECORD_BYTES, metavar="BYTES", help=f"Default: {RECORD_BYTES}.")
 @click.option("--throughput", type=float, default=10_000.0, metavar="N", help="Records per second. Default: 10000.")
 @click.option("--reporting-interval", type=LONG, default=INTERVAL_MS, metavar="MS", help="Default: 5000.")
 @options.connection(opened=False)
 @options.output
+@options.gathered(limits=Limits)
 def mixed(
     connection: Connection,
     topic: str | None,
-    num_records: int,
+    num_records: int | None,
+    limits: Limits,
     record_size: int,
     throughput: float,
     reporting_interval: int,
 ) -> Report:
     """Write and read at the same time, and measure the latency from end to end."""
-    _check_numbers({"num-records": num_records, "record-size": record_size, "reporting-interval": reporting_interval})
+    records = limits.record_count(num_records, RECORDS)
+    _check_numbers({"num-records": records, "record-size": record_size, "reporting-interval": reporting_interval})
     if not throughput or not isfinite(throughput):
         raise Usage("--throughput is a number of records per second; -1: no limit.")
     min_size = produce_and_consume_run.STAMP.size
@@ -167,7 +184,7 @@ def mixed(
         raise Setup(f"--record-size must be at least {min_size}: each value contains the time when it was sent")
     topic = topic or _create_topic(connection)
     client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
-    bar = progress.ProgressBar(num_records, options.print_notice)
+    bar = progress.ProgressBar(records, options.print_notice, limits.duration_ms)
     with stop_on_signals():
         run = produce_and_consume_run.ProduceAndConsumeRun(
             topic,
@@ -180,7 +197,7 @@ def mixed(
             notice=bar.warn,
             on_progress=bar.update,
         )
-        result = run.run(num_records, throughput)
+        result = run.run(records, throughput, limits.duration_ms)
     bar.clear()
     stats = result.written
     written = kafka_render.total(stats.latencies, stats.bytes, result.elapsed_ms)
@@ -188,11 +205,12 @@ def mixed(
     failures = list[str]()
     if isinstance(result.stopped, Failure):
         failures += result.stopped.lines
-    if result.read.records < num_records:
-        failures.append(f"{num_records - result.read.records} of {num_records} records did not come back.")
+    planned = records if limits.duration is None else result.sent
+    if result.read.records < planned:
+        failures.append(f"{planned - result.read.records} of {planned} records did not come back.")
     data = {
         **json_results.machine_data(),
-        "run": {"topic": topic, "num_records": num_records, "record_size": record_size, "throughput": throughput},
+        "run": _run_data(topic, records, record_size, limits) | {"throughput": throughput},
         **json_results.rates(stats.latencies.records, stats.bytes, result.elapsed_ms),
         "failed": result.failed,
         "foreign": result.foreign,
@@ -202,4 +220,5 @@ def mixed(
         "histogram": json_results.histogram(result.read),
     }
     code = result.stopped.exit_code if isinstance(result.stopped, Stopped) else 0
-    return Report(text, data, tuple(failures), exit_code=code)
+    checks = limits.check(result.read, stats.latencies.records, stats.bytes, result.elapsed_ms)
+    return with_checks(Report(text, data, tuple(failures), exit_code=code), checks)

@@ -7,6 +7,7 @@ import jsonschema
 import pytest
 
 from kcli.perf import json_results, render
+from kcli.perf.model import Latencies
 from kcli.perf.share_consumer_run import ShareConsumerResult, ShareConsumersResult
 from tests.support.world import run
 
@@ -21,7 +22,7 @@ def test_a_row_has_rates_before_the_count() -> None:
 
 def test_json_matches_its_schema() -> None:
     result = ShareConsumersResult(
-        (ShareConsumerResult("c-1", 3, 30, {}), ShareConsumerResult("c-2", 0, 0, {})), 12.5, True, 0, None
+        (ShareConsumerResult("c-1", 3, 30, {}), ShareConsumerResult("c-2", 0, 0, {})), 12.5, True, 0, None, Latencies()
     )
     document = json_results.share_consumer_result(result, {"topic": "t"}, {"client.id": "c", "ssl.key.password": "x"})
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(json.dumps(document)))

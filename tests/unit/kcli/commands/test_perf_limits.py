@@ -1,0 +1,114 @@
+"""--duration, --max-p99 and --min-rate: what they mean, and that every measuring tool has them."""
+
+import json
+from pathlib import Path
+
+import jsonschema
+import pytest
+
+from kcli.perf.limits import BYTES_PER_S, Limits, Rate, with_checks
+from kcli.perf.model import Latencies
+from kcli.report import Report
+from tests.support.consoles import SCHEMAS, Kcli, fill, numbers
+from tests.support.world import run
+
+# 99 of these 100 records took 10 ms, and one 80 ms.
+LATENCIES = Latencies([(10_000, 99), (80_000, 1)])
+TOOLS = [
+    ("producer-perf-test", "--throughput 1000"),
+    ("consumer-perf-test", ""),
+    ("e2e-latency", "--producer-acks 1 --record-size 10"),
+    ("perf", "mixed --throughput 1000"),
+    ("perf", "sweep --acks 1 --batch-sizes 1000 --record-size 10"),
+]
+
+
+def complaints(limits: Limits, latencies: Latencies = LATENCIES) -> tuple[tuple[str, ...], int]:
+    report = with_checks(Report("", {}), limits.check(latencies, 100, 100_000, 2000.0))
+    return report.failures, report.exit_code
+
+
+def test_a_run_that_just_reaches_its_limits_meets_them() -> None:
+    assert complaints(Limits(None, 80, Rate(50))) == ((), 0)
+
+
+def test_each_missed_limit_is_named() -> None:
+    assert complaints(Limits(None, 79.5, Rate(60_000, BYTES_PER_S))) == (
+        (
+            "The 99th percentile was 80 ms, above --max-p99 79.5 ms.",
+            "The rate was 50.0 kB/s, below --min-rate 60.0 kB/s.",
+        ),
+        2,
+    )
+
+
+def test_an_unknown_latency_meets_no_limit() -> None:
+    assert complaints(Limits(None, 50, None), Latencies()) == (
+        ("The 99th percentile is unknown, so --max-p99 50 ms is not met.",),
+        2,
+    )
+
+
+@pytest.mark.parametrize(
+    ("report", "exit_code"), [(Report("", {}, failed=True), 0), (Report("", {}, exit_code=130), 130)]
+)
+def test_a_failure_or_a_signal_keeps_its_exit_code(report: Report, exit_code: int) -> None:
+    """With 0, the failures of the report make the exit code 1."""
+    assert with_checks(report, Limits(None, 1, None).check(LATENCIES, 1, 1, 1.0)).exit_code == exit_code
+
+
+def test_records_that_were_due_one_after_the_other_have_their_own_latencies() -> None:
+    slow, fast = Latencies(), Latencies()
+    slow.add_paced(10.0, 2.0, 3)
+    fast.add_paced(10.0, 1 / 32, 4)
+    assert (slow.counts, fast.counts) == ({10_000: 1, 8000: 1, 6000: 1}, {10_000: 3, 9906: 1})
+
+
+@pytest.mark.parametrize(("tool", "options"), TOOLS)
+def test_a_tool_ends_after_its_duration_and_checks_its_limits(kcli: Kcli, tool: str, options: str) -> None:
+    fill(kcli.cluster, *numbers(5))
+    line = f"{tool} {options} --topic t --duration 300ms --max-p99 1m --min-rate 1TB/s --output json"
+    out, err, code = kcli(line)
+    document = json.loads(out)
+    jsonschema.validate(document, json.loads((SCHEMAS / f"{tool}.schema.json").read_text()))
+    (result,) = document.get("runs", [document])
+    assert [(limit["option"], limit["met"]) for limit in result["limits"]] == [("max-p99", True), ("min-rate", False)]
+    assert (document["run"]["duration_ms"], result["records"] > 0) == (300, True)
+    assert err.endswith("below --min-rate 1.0 TB/s.\n")
+    assert code == 2
+
+
+def test_the_number_of_records_ends_a_run_before_its_duration(kcli: Kcli) -> None:
+    _, err, code = kcli("producer-perf-test --topic t --num-records 7 --duration 1h --max-p99 1m --min-rate 0.01")
+    assert (len(kcli.cluster.values()), err, code) == (7, "", 0)
+
+
+def test_at_a_given_rate_the_limit_is_about_latencies_from_when_records_were_due(kcli: Kcli) -> None:
+    out, _, code = kcli("producer-perf-test --topic t --num-records 50 --throughput 1000 --max-p99 0 --output json")
+    document = json.loads(out)
+    assert (document["limits"][0]["measured"], code) == (document["corrected_latency_ms"]["p99"], 2)
+
+
+def test_the_limits_leave_out_the_warm_up(kcli: Kcli) -> None:
+    out, _, _ = kcli("producer-perf-test --topic t --num-records 50 --warmup-records 20 --max-p99 1m --output json")
+    document = json.loads(out)
+    assert document["limits"][0]["measured"] == document["steady"]["latency_ms"]["p99"]
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("--duration 0", "--duration: '0' is not a duration above zero, such as 30s or 5m."),
+        ("--du soon", "--duration: 'soon' is not a duration above zero, such as 30s or 5m."),
+        ("--duration 1s --max-p99 -1ms", "--max-p99: '-1ms' is not a latency, such as 50ms or 2s."),
+        (
+            "--duration 1s --min-rate nan",
+            "--min-rate: 'nan' is not a rate above zero, such as 20000 (records per second) or 20MB/s.",
+        ),
+        # This abbreviation still means --debug.
+        ("--d", "argument --num-records is required"),
+    ],
+)
+def test_invalid_limits_are_refused(words: str, message: str, tmp_path: Path) -> None:
+    out, err, code = run(["producer-perf-test", *words.split()], None, tmp_path)
+    assert (out, message in err.splitlines(), code) == ("", True, 1)
