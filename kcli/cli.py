@@ -283,7 +283,10 @@ def _invoke(args: list[str], obj: Any) -> int:
         cli.main(args=args, prog_name="kcli", complete_var="_KCLI_COMPLETE", obj=obj)  # prints completions, and exits
     try:
         with cli.make_context("kcli", args, obj=obj) as context:
-            code = cli.invoke(context)
+            from kcli.command_line import protection  # not for --help
+
+            with protection.guarding(context):
+                code = cli.invoke(context)
     except click.exceptions.Exit as exit_request:
         return exit_request.exit_code
     return code if isinstance(code, int) else SUCCESS

@@ -1,6 +1,7 @@
 """Show a plan to the user, and ask before it is carried out: only at a terminal, since a script cannot answer.
 
-All questions are asked here. Each names its cluster, and a yes counts only for what the user has seen.
+All questions are asked here. Each names its cluster, and a yes counts only for what the user has seen. Nothing
+is asked about a change of a read-only cluster; for a protected one, the guard's question follows a yes.
 """
 
 import sys
@@ -9,8 +10,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.admin import Admin
-from kcli.command_line import cluster_names
+from kcli.command_line import cluster_names, protection
 from kcli.command_line.options import output_format, print_notice
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused, Setup
@@ -72,6 +74,7 @@ def confirm_plan(
     """Show what would be done, and `ask`. Scripts are not asked. Raises Setup: the answer is no."""
     if not is_interactive():
         return
+    _refuse_read_only(where)
     show_plan(lines)
     if not yes and not ask(question, where=where, subject=subject):
         raise Setup(NOTHING_CHANGED)
@@ -85,6 +88,7 @@ def require_confirmation(
     consequences  a line each
     raises        Failure: a script did not say --yes; Setup: the answer is no
     """
+    _refuse_read_only(where)
     if yes:
         return
     if not sys.stdin.isatty():
@@ -102,8 +106,9 @@ def ask(question: str, *, where: str | None = None, subject: Subject | None = No
     subject  what must not change while the question waits; if it does, a yes raises Setup
     err      whether to ask on standard error
     """
+    _refuse_read_only(where)
     text = f"{question.removesuffix('?')} at {where or cluster_names.current()}?"
-    return _await_answer(lambda: click.confirm(text, err=err), subject)
+    return _await_answer(lambda: click.confirm(text, err=err), subject, where)
 
 
 def ask_as_kafka(question: str, subject: Subject) -> bool:
@@ -111,6 +116,7 @@ def ask_as_kafka(question: str, subject: Subject) -> bool:
 
     Raises Failure: there is no terminal; Setup: the subject has changed.
     """
+    _refuse_read_only(None)
     if not sys.stdin.isatty():
         print_notice(question)
         raise Failure("This has to be confirmed at a terminal", "Say --force if that is meant.")
@@ -120,16 +126,22 @@ def ask_as_kafka(question: str, subject: Subject) -> bool:
         print_notice(question)
         return sys.stdin.readline().strip().lower() == "y"
 
-    return _await_answer(read_answer, subject)
+    return _await_answer(read_answer, subject, None)
 
 
-def _await_answer(read_answer: Callable[[], bool], subject: Subject | None) -> bool:
-    if subject is None:
-        return read_answer()
-    before = subject.identify()
+def _refuse_read_only(where: str | None) -> None:
+    """A question with a `where` of its own is not about a change of this call's cluster."""
+    if where is None:
+        protection.refuse_read_only(protection.current_mark())
+
+
+def _await_answer(read_answer: Callable[[], bool], subject: Subject | None, where: str | None) -> bool:
+    before = subject.identify() if subject else {}
     if not read_answer():
         return False
-    after = subject.identify()
+    if where is None:
+        guard.approve_change()
+    after = subject.identify() if subject else {}
     for change, identity in before.items():
         if after[change] != identity:
             raise changed_meanwhile(change)

@@ -17,7 +17,7 @@ import click
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection, contexts, target
 from kcli.client.transport import request_trace
-from kcli.command_line import cluster_names
+from kcli.command_line import cluster_names, protection
 from kcli.command_line.jopt_simple import CONTEXT, LONG
 from kcli.command_line.suggestions import CLUSTER_OPTIONS, cluster_options
 from kcli.errors import Failure, Setup
@@ -191,6 +191,7 @@ def connect_to(
     if context is not None:
         context.meta[CLUSTER_OPTIONS] = target.options(*typed, controllers=controllers)
         cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
+        protection.use_connection(connection)
     if request_trace.tracer is not None:
         request_trace.tracer.cluster = (f"--bootstrap-{'controller' if controllers else 'server'}", connection.named)
     if connection.settings:

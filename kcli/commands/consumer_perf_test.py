@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.group.group_settings import CLASSIC, GroupSettings
 from kcli.client.consumer.topic_subscription import TopicSelection
@@ -91,6 +92,8 @@ def command(request: ConsumerPerfRequest) -> Report:
     connection = _connection(request)
     settings = FetchSettings.of(connection.settings)
     task = _task(request, records, connection.settings)
+    if task.group is not None:
+        guard.approve_change(connection)
     # A wrong pattern is reported before the run.
     format_local_time(options.now_ms(), request.shared.date_format)
     options.warn_of_ignored_settings("consumer", producer_only_settings(connection.settings))

@@ -1,16 +1,16 @@
 """kcli context: name clusters, and choose the one that commands use by default."""
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import click
 
-from kcli.client.connection import contexts, registry_settings
+from kcli.client.connection import contexts, marks, registry_settings, target
 from kcli.client.connection.contexts import Contexts
 from kcli.client.connection.properties import parse_addresses
-from kcli.command_line import options
+from kcli.command_line import options, protection
 from kcli.command_line.printing import print_safely, terminal_columns
-from kcli.errors import Usage
+from kcli.errors import Failure, Usage
 from kcli.report import Report
 from kcli.text import shell_commands
 from kcli.text.tables import table_lines
@@ -18,10 +18,21 @@ from kcli.text.tables import table_lines
 EXAMPLES = """
     kcli context set prod --bootstrap-server a:9092,b:9092 --command-config ~/prod.properties
     kcli context set prod --schema-registry https://registry:8081
+    kcli context set prod --read-only
     kcli context use prod
     kcli context list
     kcli context delete prod
 """
+SET_EXAMPLES = """
+    kcli context set prod --bootstrap-server a:9092 --command-config prod.properties
+    kcli context set prod --read-only
+    kcli context set prod --protected
+    kcli context set prod --writable
+"""
+SHOWN_KEYS = (*contexts.SOURCE_KEYS, contexts.PROTECTION)
+MARK_OPTIONS = ("read-only", "protected", "writable")
+# A cluster that is down must not keep the user from marking it.
+LOOKUP_TIMEOUT_MS = 3_000
 
 
 @click.group(cls=options.ToolGroup, examples=EXAMPLES)
@@ -42,18 +53,56 @@ def list_() -> Report:
     return Report("".join(lines), {"contexts": data})
 
 
-@command.command(
-    "set", connects=False, examples="kcli context set prod --bootstrap-server a:9092 --command-config prod.properties"
-)
+@command.command("set", connects=False, check=lambda given: given.exclude(MARK_OPTIONS), examples=SET_EXAMPLES)
 @click.argument("name")
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help="The brokers of the cluster.")
 @click.option("--command-config", metavar="FILE", help="Client properties file with the login of the cluster.")
 @click.option("--schema-registry", metavar="URL", help="The schema registry of the cluster; an empty text removes it.")
+@click.option("--read-only", is_flag=True, help="Refuse every change of the cluster, also produces and commits.")
+@click.option("--protected", is_flag=True, help="Ask for the context's name before a change; a script needs --yes.")
+@click.option("--writable", is_flag=True, help="Lift --read-only or --protected.")
 @options.output
-def set_(name: str, bootstrap_server: str | None, command_config: str | None, schema_registry: str | None) -> Report:
-    """Create a context, or change its given settings. The first context becomes the current one."""
+def set_(
+    name: str,
+    bootstrap_server: str | None,
+    command_config: str | None,
+    schema_registry: str | None,
+    read_only: bool,
+    protected: bool,
+    writable: bool,
+) -> Report:
+    """Create a context, or change its given settings. The first context becomes the current one.
+
+    A context that is read-only or protected remembers the id of its cluster, and guards it under any address.
+    """
     if not name.strip():
         raise Usage("A context needs a name.")
+    given = _source_settings(bootstrap_server, command_config, schema_registry)
+    if read_only or protected:
+        given[contexts.PROTECTION] = marks.READ_ONLY if read_only else marks.PROTECTED
+    if writable:
+        given |= {contexts.PROTECTION: "", contexts.CLUSTER_ID: ""}
+    if not given:
+        raise Usage("A context names a cluster, its login, or both", "Add --bootstrap-server or --command-config.")
+    with contexts.changing() as saved:
+        if given.keys().isdisjoint(contexts.SOURCE_KEYS):
+            contexts.settings_of(saved, name)
+        former = saved.named.get(name, {})
+        settings = {key: text for key, text in (former | given).items() if text}
+        if settings.keys().isdisjoint(contexts.SOURCE_KEYS):
+            raise Usage(f"Context {name} would name nothing", "Add --bootstrap-server, or delete the context.")
+        if any(settings.get(key) != former.get(key) for key in ("bootstrap-server", "command-config")):
+            settings.pop(contexts.CLUSTER_ID, None)
+        report = _save(Contexts(saved.current or name, saved.named | {name: settings}), name)
+    if contexts.PROTECTION in settings:
+        return report._replace(advice=_remember_cluster_id(name, settings))
+    return report._replace(advice=_remaining_mark(name, former)) if writable else report
+
+
+def _source_settings(
+    bootstrap_server: str | None, command_config: str | None, schema_registry: str | None
+) -> dict[str, str]:
+    """The settings of the options that were given. Raises Failure: a value is invalid."""
     given = {}
     if bootstrap_server is not None:
         parse_addresses(bootstrap_server)
@@ -64,13 +113,36 @@ def set_(name: str, bootstrap_server: str | None, command_config: str | None, sc
             print_safely(f"There is no file {given['command-config']} yet.", err=True)
     if schema_registry is not None:
         given["schema-registry"] = _registry_address(schema_registry.strip())
-    if not given:
-        raise Usage("A context names a cluster, its login, or both", "Add --bootstrap-server or --command-config.")
+    return given
+
+
+def _remember_cluster_id(name: str, settings: Mapping[str, str]) -> str | None:
+    """Store the id of a marked context's cluster. Returns a warning if it stays unknown."""
+    try:
+        with options.open_admin(target.connection(None, None, context=name)) as admin, admin.within(LOOKUP_TIMEOUT_MS):
+            cluster_id = admin.cluster_id()
+    except Failure as failure:
+        if contexts.CLUSTER_ID in settings:
+            return None
+        again = shell_commands.line(("context", "set", name, f"--{settings[contexts.PROTECTION]}"))
+        return (
+            f"{failure.message.rstrip('.')}. Without the cluster's id, the mark holds only for this context and its "
+            f"addresses.\nWhen the cluster answers, repeat: {again}"
+        )
     with contexts.changing() as saved:
-        settings = {key: text for key, text in (saved.named.get(name, {}) | given).items() if text}
-        if not settings:
-            raise Usage(f"Context {name} would name nothing", "Add --bootstrap-server, or delete the context.")
-        return _save(Contexts(saved.current or name, saved.named | {name: settings}), name)
+        # Another command may have changed the context meanwhile.
+        if cluster_id and saved.named.get(name) == settings:
+            contexts.save(saved._replace(named=saved.named | {name: {**settings, contexts.CLUSTER_ID: cluster_id}}))
+    return None
+
+
+def _remaining_mark(name: str, former: Mapping[str, str]) -> str | None:
+    """What still guards the cluster of a context whose own mark was lifted."""
+    mark = protection.find_mark(name, (), lambda: former.get(contexts.CLUSTER_ID))
+    if mark is None:
+        return None
+    source = marks.VARIABLE if mark.context is None else f"context '{mark.context}'"
+    return f"The cluster is still {mark.level}, because of {source}."
 
 
 def _registry_address(urls: str) -> str:
@@ -132,7 +204,7 @@ def _save(known: Contexts, name: str) -> Report:
     shell = next((variable for variable in (contexts.ADDRESS, contexts.CHOSEN) if os.environ.get(variable)), None)
     if is_current and shell:
         print_safely(f"{shell} is set in this shell, and takes precedence over the current context.", err=True)
-    place = ", ".join(known.named[name][key] for key in contexts.KEYS if key in known.named[name])
+    place = ", ".join(known.named[name][key] for key in SHOWN_KEYS if key in known.named[name])
     word = "the current one." if is_current else f"not the current one: {shell_commands.line(('context', 'use', name))}"
     return Report(f"Context {name} is {place}. It is {word}\n", {"current": known.current})
 
@@ -145,4 +217,4 @@ def aligned(lines: Sequence[str]) -> list[str]:
 
 def _settings_text(known: Contexts, name: str) -> str:
     settings = known.named[name]
-    return "\t".join(settings[key] for key in contexts.KEYS if key in settings)
+    return "\t".join(settings[key] for key in SHOWN_KEYS if key in settings)

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
@@ -137,6 +138,7 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
             click.echo(f"{index}\t{render.plain_double(latency_ns / 1000.0 / 1000.0)}")
 
     connection = connection._replace(settings=settings)
+    guard.approve_change(connection)
     message = (
         f'Topic "{topic}" does not exist. Will create topic with {PARTITIONS} partition(s) and replication factor '
         f"= {REPLICAS}"

@@ -14,6 +14,7 @@ from uuid import uuid4
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.known_settings import consumer_only_settings
@@ -294,6 +295,7 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
     connection = _connection(request)
     settings = ProducerSettings.of(connection.settings, transactions=True)
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
+    guard.approve_change(connection)
     loads = _loads(request, settings)
     if request.warmup_records > 0:
         text = f"Warmup first {request.warmup_records} records. Steady state results will print after the complete"

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
@@ -116,6 +117,7 @@ def _check_numbers(request: SharePerfRequest) -> None:
 
 def _connection(request: SharePerfRequest) -> Connection:
     connection = perf_consumers.connect_to(request.shared)
+    guard.approve_change(connection)
     settings = (
         {"client.id": CLIENT_ID} | dict(connection.settings) | {"fetch.max.bytes": str(request.shared.fetch_size)}
     )

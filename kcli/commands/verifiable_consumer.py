@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.group.group_reader import GroupListener, GroupReader
@@ -103,6 +104,7 @@ def command(request: VerifiableConsumerRequest) -> int:
     connection = options.connect_to(request.bootstrap_server, request.command_config or request.consumer_config)
     settings = _settings(request, connection.settings)
     connection = connection._replace(settings=settings)
+    guard.approve_change(connection)
     group = GroupSettings.of(settings, request.group_id)
     # Without autocommit, each poll is committed after its lines were written.
     if not request.enable_autocommit:

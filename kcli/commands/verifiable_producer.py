@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection, properties
 from kcli.client.pipeline import decoding
 from kcli.client.pipeline.client_settings import ProducerSettings
@@ -91,6 +92,7 @@ def command(request: VerifiableProducerRequest) -> int:
     connection = options.connect_to(None if in_file else request.bootstrap_server, config)
     settings = {"client.id": CLIENT_ID, "acks": request.acks, "retries": "0"} | dict(connection.settings)
     connection = connection._replace(settings=settings)
+    guard.approve_change(connection)
     return _ProducerRun(request, ProducerSettings.of(settings)).run(connection)
 
 

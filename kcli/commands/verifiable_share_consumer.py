@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT, RELEASE, RENEW, Acknowledgement
 from kcli.client.consumer.shares.share_reader import DeliveredRecords, ShareReader, explain_error
@@ -97,6 +98,7 @@ def command(request: VerifiableShareRequest) -> int:
     connection = options.connect_to(request.bootstrap_server, request.command_config)
     settings = {"client.id": f"consumer-{request.group_id}-1"} | dict(connection.settings)
     connection = connection._replace(settings=settings)
+    guard.approve_change(connection)
     return _ShareRun(request, mode.lower(), pattern, ShareSettings.of(settings, request.group_id)).run(connection)
 
 

@@ -21,6 +21,7 @@ from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 import click
 
+from kcli import guard
 from kcli.errors import Failure, Refused, Setup
 from kcli.files import atomic_writes, documents, user_folders
 
@@ -115,7 +116,11 @@ class Journal(Generic[EntryType]):
         return self.write({"cluster_id": cluster_id, "when": timestamp(), "what": what, **rest})
 
     def write(self, document: Document) -> str | None:
-        """Write an entry; returns its id. None, and a warning: it cannot be written. The change is still made."""
+        """Write an entry; returns its id. None, and a warning: it cannot be written. The change is still made.
+
+        Raises ChangeRefused: a change that the guard does not allow gets no entry.
+        """
+        guard.approve_change()
         try:
             entry = self._new_file(json.dumps(document, indent=self._indent))
             if receipts := os.environ.get(RECEIPTS):

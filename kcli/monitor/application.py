@@ -116,8 +116,11 @@ class _Routes:
         }
 
     def session(self, request: Request) -> Response:
-        """The clusters, who the user is, and why the user may not change anything."""
+        """The clusters, who the user is, why the user may not change anything, and the mark of the shown cluster."""
         user: User | None = request.scope.get("user")
+        # The page reports a cluster that this monitor does not show when it asks for its data.
+        shown = self._clusters.get(request.query_params.get("cluster", ""), next(iter(self._clusters.values())))
+        mark = shown.commands.mark()
         return _json(
             {
                 "clusters": [
@@ -125,7 +128,8 @@ class _Routes:
                     for name, endpoints in self._clusters.items()
                 ],
                 "user": user and user._asdict(),
-                "readOnly": failure_row(self._access.refusal(request)),
+                "readOnly": failure_row(shown.commands.refusal() or self._access.refusal(request)),
+                "mark": mark and {"level": mark.level, "context": mark.context},
                 "canSignIn": self._access.allows_changes and user is not None and user.role == VIEWER,
             }
         )

@@ -22,6 +22,7 @@ from contextlib import ExitStack
 from typing import IO
 
 from kcli.client.connection import Connection
+from kcli.command_line.protection import APPROVED
 from kcli.command_line.suggestions import SHOWN_OPTIONS
 from kcli.errors import Failure
 from kcli.files.journal import RECEIPTS
@@ -82,6 +83,8 @@ class CommandProcess:
             words = [word.replace(SECRET_FILE, f"@/dev/fd/{secret}") for word in command.words]
             arguments, settings = kcli_arguments(words if command.secret else command.words, cluster.connection, files)
             variables = {RECEIPTS: f"/dev/fd/{receipts}", SHOWN_OPTIONS: shlex.join(cluster.cluster_options)}
+            if command.approved_context:
+                variables[APPROVED] = command.approved_context
             self._process = subprocess.Popen(
                 arguments,
                 stdin=process_end if command.stdin is None else files.enter_context(unnamed_file(f"{command.stdin}\n")),

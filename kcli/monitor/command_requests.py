@@ -4,7 +4,10 @@ import secrets
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from kcli.client.connection.marks import Mark
+from kcli.command_line import protection
 from kcli.errors import Failure, Usage
+from kcli.guard import ChangeRefused
 from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
 from kcli.monitor.cluster_queries import ClusterQueries
 from kcli.monitor.command_runner import ASKING, Change, CommandRunner
@@ -14,6 +17,8 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 
 Row = dict[str, Any]
+# The field of every form with the name of a protected context.
+CONTEXT_NAME = "contextName"
 
 
 class ChangesNotAllowed(Failure):
@@ -51,9 +56,31 @@ class CommandRequests:
 
     def run(self, fields: Fields, editor: Editor) -> Row:
         """Begin with the preview of a form's command."""
-        return _status(self.start(self.command(fields), editor))
+        return _status(self.start(self.command(fields), editor, fields))
 
-    def start(self, command: FormCommand, editor: Editor) -> Change:
+    def mark(self) -> Mark | None:
+        """Whether the cluster is read-only or protected now."""
+        connection, state = self._original_cluster.connection, self._poll_loop.status.state
+        cluster_id = state.poll.cluster.id if state else None
+        return protection.find_mark(connection.context, connection.bootstrap, lambda: cluster_id)
+
+    def refusal(self) -> ChangesNotAllowed | None:
+        """Why nobody may change the cluster, if it is read-only."""
+        try:
+            protection.refuse_read_only(self.mark())
+        except ChangeRefused as refusal:
+            return ChangesNotAllowed(refusal.message)
+        return None
+
+    def start(self, command: FormCommand, editor: Editor, fields: Fields) -> Change:
+        """Raises ChangesNotAllowed: the cluster is read-only, or it is protected and `fields` lack its name."""
+        if refusal := self.refusal():
+            raise refusal
+        if mark := self.mark():
+            if fields.get(CONTEXT_NAME, "").strip() != mark.context:
+                message = f"The cluster of context '{mark.context}' is protected"
+                raise ChangesNotAllowed(message, "To change it, type the name of the context.")
+            command = command._replace(approved_context=mark.context)
         if command.secret == "":
             raise Usage("Enter the password")
         if command.sends and command.stdin:

@@ -97,7 +97,7 @@ class ReleasedRoutes:
             command = self._commands.command({"form": "fix", "line": fields["line"]})._replace(question=None)
         else:
             command = _order_command(fields)
-        self._own_change = self._commands.start(command, editor)
+        self._own_change = self._commands.start(command, editor, fields)
         return self.running(is_editor=True)
 
     def _answer(self, fields: Fields, editor: Editor) -> Row:

@@ -8,6 +8,7 @@ from multiprocessing.connection import Connection as Pipe
 from multiprocessing.connection import wait
 from typing import Any
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.meter import Series
@@ -33,6 +34,8 @@ def run_producers(
     metered: bool = False,
 ) -> ProducerResult:
     """Run all loads at the same time. Raises Failure: one of them cannot start."""
+    # Child processes cannot ask the user; they inherit the answer.
+    guard.approve_change(connection)
     context = multiprocessing.get_context("fork")  # child processes share the payloads
     children, pipes = [], list[Pipe]()
     messages = _ProcessMessages(pipes, on_window, notice, on_progress)

@@ -20,6 +20,7 @@ import click
 
 from kcli import errors
 from kcli.client.admin import response_values
+from kcli.client.admin.api_codecs import codec_of
 from kcli.client.admin.blocking_connection import (
     BlockingConnection,
     ConnectionBroken,
@@ -30,7 +31,7 @@ from kcli.client.admin.blocking_connection import (
 from kcli.client.connection import Address, Connection
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.model import Cluster, Topic
-from kcli.client.transport import cluster_check, parallel
+from kcli.client.transport import cluster_check, parallel, request_kinds
 from kcli.errors import NO_BROKER, Failure, HungUp, Setup, Unreachable
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
@@ -139,6 +140,7 @@ class BrokerConnections:
 
     def request_all_from(self, broker: int, requests: Sequence[Any]) -> list[Any]:
         """As `request_from`, for several queries of one API that are sent together."""
+        self._approve(requests)
         deadline = self.clock() + self.call_ms / 1000
         attempts = 0
         while True:
@@ -157,6 +159,7 @@ class BrokerConnections:
 
     def change_at(self, broker: int, request: Any) -> Any:
         """Send a change to a broker; repeat it only if the request was not sent completely."""
+        self._approve([request])
         deadline = self.clock() + self.request_ms / 1000
         for is_last in (False, True):
             connection = self._connection_to(broker, deadline)
@@ -169,6 +172,11 @@ class BrokerConnections:
                 if is_last or not isinstance(error, RequestNotSent):
                     raise
         raise AssertionError("the second attempt returns or raises")
+
+    def _approve(self, requests: Sequence[Any]) -> None:
+        """Ask the guard, before a deadline begins: it may wait for the user. Raises ChangeRefused."""
+        for request in requests:
+            request_kinds.approve_request(self._connection, codec_of(request).name, request)
 
     def version_at(self, broker: int, name: str) -> int:
         """The newest version of an API that both kcli and the broker support; -1 if there is none."""

@@ -10,7 +10,7 @@ from typing import Any
 
 from kcli.client.admin import response_values
 from kcli.client.admin.retries import chunks
-from kcli.client.admin.routing import GROUP, Routing, partitions_by_topic
+from kcli.client.admin.routing import GROUP, Routing, partitions_by_topic, unknown_group
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import (
     CLASSIC_TYPE,
@@ -89,7 +89,7 @@ def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Gro
             }
         return groups_by_id
 
-    return kafka.at_coordinators(groups, send)
+    return kafka.query_coordinators(groups, send, unknown_group)
 
 
 def list_group_offsets(
@@ -108,7 +108,7 @@ def list_group_offsets(
             answers = {row.group_id: row for row in response.groups}
         return {group: response_values.error_of(row) or _offsets(row.topics) for group, row in answers.items()}
 
-    return kafka.at_coordinators(groups, send)
+    return kafka.query_coordinators(groups, send, lambda group: {})
 
 
 def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartition, CommittedOffset]) -> Answers:
@@ -173,7 +173,7 @@ def delete_groups_of_kind(
     def find_results(group_ids: list[str]) -> dict[str, None]:
         return {group: None for group, response in describe(kafka, group_ids).items() if _is_unknown(response)}
 
-    return kafka.at_coordinators(groups, send, find_results=find_results)
+    return kafka.change_at_coordinators(groups, send, find_results=find_results)
 
 
 def remove_group_members(kafka: Routing, group: str, members: Collection[tuple[str, str | None]]) -> None:
@@ -189,7 +189,7 @@ def remove_group_members(kafka: Routing, group: str, members: Collection[tuple[s
         codes = (response.error_code, *(row.error_code for row in response.members if row.error_code != has_left))
         return {group: next((Refused(code) for code in codes if code), None)}
 
-    response = kafka.at_coordinators([group], send)[group]
+    response = kafka.change_at_coordinators([group], send)[group]
     if isinstance(response, Refused):
         raise response
 
@@ -208,7 +208,7 @@ def _of_group(
 
     for partitions in requests:
         try:
-            response = kafka.at_coordinators([group], partial(send_one, partitions))[group]
+            response = kafka.change_at_coordinators([group], partial(send_one, partitions))[group]
         except Unreachable as error:
             if not results:
                 raise
@@ -255,7 +255,7 @@ def _classic_group(row: Any, coordinator: Broker) -> Group | Refused:
     if error := response_values.error_of(row):
         return error
     if row.group_state == DEAD:  # before version 6, brokers answer this for unknown groups
-        return Refused(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {row.group_id} not found.")
+        return unknown_group(row.group_id)
     consumers = row.protocol_type == CONSUMER_PROTOCOL
     members = tuple(
         GroupMember(

@@ -21,6 +21,7 @@ class KafkaPythonRequest:
 
     def __init__(self, name: str, /, **fields: Any) -> None:
         self.codec, self.fields = _codec(name), fields
+        self.validate_only = fields.get("validate_only", False)
 
 
 _making = threading.RLock()  # one thread at a time loads kafka-python and creates its classes

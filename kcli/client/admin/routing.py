@@ -8,6 +8,7 @@ Source: KafkaAdminClient (ControllerNodeProvider), its AdminApiHandlers; KIP-699
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import TYPE_CHECKING
 
+from kcli import guard
 from kcli.client.admin import response_values
 from kcli.client.admin.broker_connections import ANY, advise_on_controller
 from kcli.client.admin.retries import (
@@ -75,9 +76,10 @@ MAX_CHANGES = 2_000
 
 
 class Routing(RetryingRequests):
-    """`at_controller`, `at_leaders`, `at_coordinators` and `at_all_brokers` all use `request_each`."""
+    """Requests to the controller, to leaders, to coordinators and to all brokers all use `request_each`."""
 
     _controller: int | None = ANY  # ANY: brokers forward requests; None: the controller has to be looked up
+    _kinds_to_look_up: frozenset[int] = frozenset()  # of coordinators
 
     def at_controller(
         self,
@@ -147,7 +149,24 @@ class Routing(RetryingRequests):
             partitions, self.leaders, send, LEADER_ERRORS, lambda here: chunks(here, MAX_PARTITIONS)
         )
 
-    def at_coordinators(
+    def query_coordinators(
+        self,
+        keys: Collection[str],
+        send: RequestKeys[str, Answer],
+        if_unknown: Callable[[str], Answer | Refused],
+        *,
+        kind: int = GROUP,
+    ) -> dict[str, Answer | Refused]:
+        """Send queries to the coordinator of each group or transactional id.
+
+        The first look-up of a coordinator creates the coordinators' topic. For a user who has marked a cluster, a query
+        must not do that: without the topic there is nothing to find, and `if_unknown` gives the result for each key.
+        """
+        if self._must_not_look_up(kind):
+            return {key: if_unknown(key) for key in keys}
+        return self._at_coordinators(keys, send, kind, None)
+
+    def change_at_coordinators(
         self,
         keys: Collection[str],
         send: RequestKeys[str, Answer],
@@ -155,8 +174,17 @@ class Routing(RetryingRequests):
         kind: int = GROUP,
         find_results: FindResults[str, Answer] | None = None,
     ) -> dict[str, Answer | Refused]:
-        """Send requests to the coordinator of each group or transactional id."""
+        """Send changes to the coordinator of each group or transactional id. Raises ChangeRefused."""
+        guard.approve_change(self._connection)
+        return self._at_coordinators(keys, send, kind, find_results)
 
+    def _at_coordinators(
+        self,
+        keys: Collection[str],
+        send: RequestKeys[str, Answer],
+        kind: int,
+        find_results: FindResults[str, Answer] | None,
+    ) -> dict[str, Answer | Refused]:
         def find(keys_to_find: list[str]) -> Mapping[str, int | Refused]:
             brokers = self._coordinators(keys_to_find, kind)
             errors = {key: error for key, error in brokers.items() if isinstance(error, Refused)}
@@ -277,6 +305,31 @@ class Routing(RetryingRequests):
         rows = [row for topic in metadata.topics for row in topic.partitions]
         return [row.partition_index for row in rows if row.leader_id not in self._broker_addresses]
 
+    def _must_not_look_up(self, kind: int) -> bool:
+        """Whether the user has marks, and the cluster has never had a coordinator of this kind."""
+        from kcli.client.connection import marks
+
+        if kind in self._kinds_to_look_up:
+            return False
+        if marks.stored_marks():
+            topics = self.metadata([MetadataRequestTopic(name=COORDINATOR_TOPICS[kind])]).topics
+            is_missing = any(topic.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION for topic in topics)
+            if is_missing and self._coordinates_nothing(kind):
+                return True
+        self._kinds_to_look_up |= {kind}
+        return False
+
+    def _coordinates_nothing(self, kind: int) -> bool:
+        """Whether all brokers confirm it: other implementations of Kafka hide the coordinators' topic, or have none."""
+        from kcli_protocol.messages.list_groups import ListGroupsRequest
+        from kcli_protocol.messages.list_transactions import ListTransactionsRequest
+
+        def is_idle(broker: int) -> bool:
+            response = self.request_from(broker, ListGroupsRequest() if kind == GROUP else ListTransactionsRequest())
+            return not (response.error_code or (response.groups if kind == GROUP else response.transaction_states))
+
+        return all(map(is_idle, self._live_brokers()))
+
     def _coordinators(self, keys: Iterable[str], kind: int) -> dict[str, int | Refused]:
         from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
 
@@ -296,6 +349,11 @@ class Routing(RetryingRequests):
             return Refused(row.error_code, row.error_message)
         self.remember_address(row.node_id, (row.host, row.port))
         return row.node_id
+
+
+def unknown_group(group: str) -> Refused:
+    """What coordinators answer about a group that does not exist."""
+    return Refused(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group} not found.")
 
 
 def partitions_by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:

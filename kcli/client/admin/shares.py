@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 from kcli.client.admin.groups import delete_groups_of_kind, read_assignment
 from kcli.client.admin.response_values import error_of
-from kcli.client.admin.routing import Routing, partitions_by_topic
+from kcli.client.admin.routing import Routing, partitions_by_topic, unknown_group
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, Group, GroupMember, ShareStart
 from kcli.errors import Refused
@@ -29,7 +29,7 @@ def describe_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[st
         response: ShareGroupDescribeResponse = kafka.request_from(broker, ShareGroupDescribeRequest(group_ids))
         return {row.group_id: error_of(row) or _group(row, place) for row in response.groups}
 
-    return kafka.at_coordinators(groups, send)
+    return kafka.query_coordinators(groups, send, unknown_group)
 
 
 def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping[str, Starts | Refused]:
@@ -44,7 +44,7 @@ def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping
         response: DescribeShareGroupOffsetsResponse = kafka.request_from(broker, DescribeShareGroupOffsetsRequest(rows))
         return {row.group_id: error_of(row) or _starts(row) for row in response.groups}
 
-    return kafka.at_coordinators(groups, send)
+    return kafka.query_coordinators(groups, send, lambda group: {})
 
 
 def alter_share_group_offsets(
@@ -73,7 +73,7 @@ def alter_share_group_offsets(
         }
         return {group: error_of(response) or rows}
 
-    return _raise_error(kafka.at_coordinators([group], send)[group])
+    return _raise_error(kafka.change_at_coordinators([group], send)[group])
 
 
 def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[str]) -> Mapping[str, Refused | None]:
@@ -89,7 +89,7 @@ def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[st
         response: DeleteShareGroupOffsetsResponse = kafka.change_at(broker, request)
         return {group: error_of(response) or {row.topic_name: error_of(row) for row in response.responses}}
 
-    return _raise_error(kafka.at_coordinators([group], send)[group])
+    return _raise_error(kafka.change_at_coordinators([group], send)[group])
 
 
 def _raise_error(response: Answer | Refused) -> Answer:

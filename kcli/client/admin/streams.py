@@ -8,7 +8,7 @@ from typing import Any
 
 from kcli.client.admin.groups import delete_groups_of_kind
 from kcli.client.admin.response_values import error_of
-from kcli.client.admin.routing import Routing
+from kcli.client.admin.routing import Routing, unknown_group
 from kcli.client.model import Broker
 from kcli.client.model.streams import (
     DESCRIPTION_STATUSES,
@@ -44,7 +44,7 @@ def describe_streams_groups(
         response: StreamsGroupDescribeResponse = kafka.request_from(broker, request)
         return {row.group_id: error_of(row) or _group(row, place) for row in response.groups}
 
-    return kafka.at_coordinators(groups, send)
+    return kafka.query_coordinators(groups, send, unknown_group)
 
 
 def _group(row: Any, place: Broker) -> StreamsGroup:

@@ -52,7 +52,8 @@ def describe_transactions(kafka: Routing, ids: Collection[str]) -> Mapping[str, 
         )
         return {row.transactional_id: error_of(row) or _transaction(row, broker) for row in response.transaction_states}
 
-    return kafka.at_coordinators(ids, send, kind=TRANSACTION)
+    unknown = Refused(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
+    return kafka.query_coordinators(ids, send, lambda transactional_id: unknown, kind=TRANSACTION)
 
 
 def describe_producers(
@@ -112,7 +113,7 @@ def fence_producers(kafka: Routing, transactional_id: str) -> None:
     def send(broker: int, keys: list[str]) -> dict[str, Refused | None]:
         return {transactional_id: error_of(kafka.change_at(broker, request))}
 
-    if no := kafka.at_coordinators([transactional_id], send, kind=TRANSACTION)[transactional_id]:
+    if no := kafka.change_at_coordinators([transactional_id], send, kind=TRANSACTION)[transactional_id]:
         raise no
 
 

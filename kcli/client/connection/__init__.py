@@ -1,7 +1,7 @@
 """Which cluster a command connects to, with which settings and login.
 
-`target` chooses the cluster; `contexts` has the clusters that a user has named; `properties` reads settings; `sasl`
-logs in.
+`target` chooses the cluster; `contexts` has the clusters that a user has named, and `marks` their protection;
+`properties` reads settings; `sasl` logs in.
 """
 
 from collections.abc import Mapping
@@ -11,10 +11,11 @@ Address = tuple[str, int]
 
 
 class Connection(NamedTuple):
-    """The bootstrap servers of a client, and its settings (Kafka's names, text values)."""
+    """The bootstrap servers of a client, its settings (Kafka's names, text values), and the context that gave them."""
 
     bootstrap: tuple[Address, ...]
     settings: Mapping[str, str]
+    context: str | None = None
 
     @property
     def named(self) -> str:

@@ -7,6 +7,8 @@ current = "prod"
 bootstrap-server = "a:9092,b:9092"
 command-config = "/home/me/prod.properties"
 schema-registry = "https://registry:8081"
+protection = "read-only"
+cluster-id = "MkU3OEVBNTcwNTJENDM2Qg"
 """
 
 import os
@@ -19,7 +21,9 @@ from kcli.errors import Setup
 from kcli.files import atomic_writes, user_folders
 from kcli.text import spelling
 
-KEYS = ("bootstrap-server", "command-config", "schema-registry")
+SOURCE_KEYS = ("bootstrap-server", "command-config", "schema-registry")
+PROTECTION, CLUSTER_ID = "protection", "cluster-id"
+KEYS = (*SOURCE_KEYS, PROTECTION, CLUSTER_ID)
 DEFAULT_BOOTSTRAP, BY_DEFAULT = "localhost:9092", "the default"
 ADDRESS, CHOSEN = "KCLI_BOOTSTRAP_SERVER", "KCLI_CONTEXT"  # variables
 
@@ -38,6 +42,7 @@ class ClusterSource(NamedTuple):
     bootstrap: str | None
     config: str | None
     schema_registry: str | None = None
+    context: str | None = None
 
 
 def path() -> str:
@@ -68,7 +73,27 @@ def cluster_source(name: str | None = None) -> ClusterSource:
         address = os.environ.get(ADDRESS)
         return ClusterSource(ADDRESS, address, None) if address else ClusterSource(BY_DEFAULT, DEFAULT_BOOTSTRAP, None)
     settings = settings_of(load(), context, f", as {CHOSEN} says" if name is None and os.environ.get(CHOSEN) else "")
-    return ClusterSource(f"context '{context}'", *map(settings.get, KEYS))
+    bootstrap, config, schema_registry = map(settings.get, SOURCE_KEYS)
+    return ClusterSource(f"context '{context}'", bootstrap, config, schema_registry, context)
+
+
+def marked_contexts() -> dict[str, dict[str, str]]:
+    """The contexts that are read-only or protected, also those of a damaged file.
+
+    A command that names its cluster by an address works without the file, and does not parse one without marks.
+    """
+    try:
+        data = _data()
+    except Setup:
+        return {}
+    # UTF-16 has a zero beside each of these letters.
+    if PROTECTION.encode() not in data.replace(b"\0", b""):
+        return {}
+    try:
+        named = parse_contexts(data).named
+    except ValueError:
+        named = read_damaged(data)[0].named
+    return {name: settings for name, settings in named.items() if PROTECTION in settings}
 
 
 def leads_to(bootstrap: str) -> bool:

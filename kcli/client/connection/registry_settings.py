@@ -28,10 +28,11 @@ def without_login(urls: str) -> str:
 
 def override(base: Mapping[str, str], overrides: Mapping[str, str]) -> dict[str, str]:
     """Both sets of settings. If the overrides name another registry, the login in `base` is left out."""
-    if URL in base and URL in overrides and _instances(overrides[URL]) - _instances(base[URL]):
+    if URL in base and URL in overrides and instances(overrides[URL]) - instances(base[URL]):
         base = {name: value for name, value in base.items() if not name.startswith(LOGIN)}
     return {**base, **overrides}
 
 
-def _instances(urls: str) -> set[str]:
-    return {url.strip().rstrip("/").lower() for url in without_login(urls).split(",")}
+def instances(urls: str) -> set[str]:
+    """The addresses in a list, in a form in which they can be compared."""
+    return {url.strip().rstrip("/").lower() for url in without_login(urls).split(",")} - {""}

@@ -57,8 +57,8 @@ def connection(
                 )
             context_settings = {name: value for name, value in context_settings.items() if not name.startswith(LOGIN)}
         address = source.bootstrap or context_settings.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
-        settings = registry_settings.override(context_settings, settings)
-    return Connection(properties.parse_addresses(address), settings)
+        settings, context = registry_settings.override(context_settings, settings), source.context
+    return Connection(properties.parse_addresses(address), settings, context)
 
 
 def options(

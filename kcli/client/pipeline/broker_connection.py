@@ -93,6 +93,8 @@ class BrokerConnection:
         self._now_ms, self.lifetime_ms = now_ms, lifetime_ms  # of the login; 0: unlimited
         self._common_versions: dict[int, int] = {}
         self.meter: Meter | None = None
+        # Gets the name of an API and its request before that is queued, and raises if it must not be sent.
+        self.approve_request: Callable[[str, object], None] = lambda api_name, request: None
         self.scope = CLIENT  # the name of this node in metrics
         self._sent_requests: deque[tuple[int, float]] = deque()  # API and time of each request, if there is a meter
         self._client_id = client_id
@@ -185,6 +187,7 @@ class BrokerConnection:
         newest  the newest version that may be used
         raises  Refused: the broker does not support this API
         """
+        self.approve_request(api_name(api), message)
         version = self.version(api) if newest is None else min(self.version(api), newest)
 
         def on_body(bodies: Sequence[memoryview | None]) -> None:
@@ -239,6 +242,8 @@ class BrokerConnection:
                     self._sent_requests.append((api, self.meter.now_ms()))
 
     def _header_format(self, api: int, version: int) -> HeaderFormat:
+        """Prepare the first request of an API. Encoded requests are approved here, so that later ones cost nothing."""
+        self.approve_request(api_name(api), None)
         frame = frames.request_frame(RequestHeader(api, version, 0, self._client_id), b"")
         header_format = HeaderFormat(frame[_size.size + FRONT_BYTES :], protocol.header_versions(api, version)[1])
         self._header_formats[api, version] = header_format

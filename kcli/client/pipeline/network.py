@@ -26,7 +26,7 @@ from kcli.client.pipeline.idle_connections import IdleConnections
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.pipeline.throttling import ThrottleTime
 from kcli.client.pipeline.topology import Topology
-from kcli.client.transport import cluster_check, parallel, sockets
+from kcli.client.transport import cluster_check, parallel, request_kinds, sockets
 from kcli.errors import NO_BROKER, Failure, HungUp, Unreachable, wrong_advertised_address
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
@@ -439,6 +439,7 @@ class Network:
         self._schedule_renewal(connection)
         self.changes += 1
         connection.meter, connection.scope = self.meter, _scope(node)
+        connection.approve_request = partial(request_kinds.approve_request, self._connection)
         if self.meter:
             self.meter.add(CLIENT, "connection-creation")
         self._selector.register(connection, selectors.EVENT_READ, connection)

@@ -8,7 +8,7 @@ from kcli.cluster import membership, node_settings
 from kcli.cluster import nodes as local
 from kcli.command_line import argparse4j, options
 from kcli.commands.cluster import cluster_folder
-from kcli.commands.cluster.cluster_folder import chosen_nodes, dir_option, existing_cluster
+from kcli.commands.cluster.cluster_folder import chosen_nodes, cluster_to_change, dir_option
 from kcli.report import Report
 
 ADD_EXAMPLES = """
@@ -35,7 +35,7 @@ def add(count: int, rack: str | None, port: int | None, path: str | None, config
 
     They have no partitions at first; kcli reassign balance gives them some. If the cluster is down, they start with it.
     """
-    cluster = existing_cluster(path)
+    cluster = cluster_to_change(path)
     settings = ({} if rack is None else {"broker.rack": rack}) | node_settings.parse_config(config)
     with cluster.locked():
         is_running = any(folder.is_alive for folder in cluster.folders())
@@ -64,7 +64,7 @@ def remove(nodes: Sequence[int], force: bool, path: str | None) -> Report:
 
     To move the replicas away first: kcli reassign drain. The ids of removed brokers are not used again.
     """
-    cluster = existing_cluster(path)
+    cluster = cluster_to_change(path)
     with cluster.locked():
         brokers = chosen_nodes(cluster, nodes)
         remarks = membership.remove_brokers(cluster, brokers, force=force)

@@ -11,6 +11,7 @@ from kcli.cluster import node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import NodeFolder
+from kcli.command_line import protection
 from kcli.errors import Failure, Setup
 from kcli.report import Report
 
@@ -60,6 +61,18 @@ def existing_cluster(path: str | None) -> LocalCluster:
             f"Create one with: kcli cluster up{local.dir_option(cluster)}\n{other_target('')}".rstrip("\n"),
         )
     return cluster
+
+
+def cluster_to_change(path: str | None) -> LocalCluster:
+    """The cluster of --dir, for a change of its data or its nodes. Raises Failure, also if a context forbids that."""
+    cluster = existing_cluster(path)
+    approve_change(cluster)
+    return cluster
+
+
+def approve_change(cluster: LocalCluster) -> None:
+    """Return if the data or the nodes of an existing cluster may be changed. Raises ChangeRefused."""
+    protection.approve_cluster(next(filter(None, (folder.cluster_id for folder in cluster.folders())), None))
 
 
 def other_target(bootstrap: str) -> str:

@@ -129,6 +129,8 @@ def up(
             port, controller_port, host, advertised_host, _registry_port(cluster, registry_port, port)
         )
         if not is_new:
+            if clone_request or settings or (brokers or 0) > _count_brokers(cluster):
+                cluster_folder.approve_change(cluster)
             if secure and not local.read_node(cluster.folders()[0]).login:
                 raise Failure(
                     "--secure: the existing cluster is not secured.", "Create another one with --dir, or wipe this one."
@@ -176,6 +178,10 @@ def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: in
     return 0 if broker_port == 0 else node_settings.DEFAULT_REGISTRY_PORT
 
 
+def _count_brokers(cluster: LocalCluster) -> int:
+    return sum(local.read_node(folder).port is not None for folder in cluster.folders())
+
+
 def _change(
     cluster: LocalCluster, brokers: int | None, controllers: int | None, places: NodeAddresses, settings: dict[str, str]
 ) -> None:
@@ -184,7 +190,7 @@ def _change(
     node_settings.check_counts(nodes, brokers, controllers)
     _change_settings(cluster, settings)
     membership.change_addresses(cluster, places)
-    missing_brokers = 0 if brokers is None else brokers - sum(node.port is not None for node in nodes)
+    missing_brokers = 0 if brokers is None else brokers - _count_brokers(cluster)
     if missing_brokers > 0:
         membership.add_brokers(cluster, missing_brokers, None, settings)
 
@@ -227,7 +233,7 @@ def down(path: str | None) -> Report:
 @options.output
 def wipe(yes: bool, path: str | None) -> Report:
     """Delete a stopped cluster with all records of its topics."""
-    cluster = existing_cluster(path)
+    cluster = cluster_folder.cluster_to_change(path)
     with cluster.locked():
         running = next((folder for folder in cluster.folders() if folder.is_alive), None)
         if running:

@@ -7,7 +7,7 @@ import click
 from kcli.cluster import users
 from kcli.cluster.security_settings import ADMIN
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster
+from kcli.commands.cluster.cluster_folder import cluster_to_change, dir_option
 from kcli.report import Report
 
 
@@ -18,7 +18,7 @@ from kcli.report import Report
 @options.output
 def user(name: str, renew: bool, path: str | None) -> Report:
     """Add a user to a secured cluster, and write its client settings to DIR/NAME.properties."""
-    cluster = existing_cluster(path)
+    cluster = cluster_to_change(path)
     with cluster.locked():
         properties = users.add_user(cluster, name, renew=renew)
     text = f"User {name} logs in with: --command-config {shlex.quote(properties)}\n"

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.topic_subscription import TopicSelection
@@ -17,7 +18,7 @@ from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
-from kcli.command_line import options
+from kcli.command_line import options, protection
 from kcli.command_line.confluent_scripts import FORMATTERS
 from kcli.command_line.notices import PendingNotices, warn
 from kcli.command_line.options import INT, LONG, Given
@@ -207,6 +208,8 @@ def command(request: ConsumerRequest) -> int:
         (*request.command_property, *request.consumer_property),
     )
     connection = connection._replace(settings=_settings(connection.settings, request))
+    if group is not None:
+        guard.approve_change(connection)
     return _run(_task(request, connection, group), connection)
 
 
@@ -241,7 +244,8 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         _expression(request.include) if request.include is not None else None,
         request.partition,
         internal=not flag("exclude.internal.topics", True),
-        create=flag("allow.auto.create.topics", False),
+        # Reading needs no approval, so it creates no topic in a cluster with a mark.
+        create=flag("allow.auto.create.topics", False) and protection.current_mark() is None,
     )
     max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
     until = request.until

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection, properties
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.command_line import confluent_scripts, options
@@ -196,6 +197,7 @@ def command(request: ProducerRequest) -> Report:
     )
     connection = connection._replace(settings=_settings(connection.settings, request.tuning))
     settings = ProducerSettings.of(connection.settings, transactions=True)
+    guard.approve_change(connection)
     texts = (properties.load(request.reader_config) if request.reader_config else {}) | {"topic": request.topic}
     texts |= properties.parse_pairs((*request.reader_property, *request.old_property))
     encoders = _encoders(request, texts, format_options.take_registry_settings(connection, texts))

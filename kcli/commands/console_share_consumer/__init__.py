@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT, RELEASE
 from kcli.client.consumer.shares.share_settings import ShareSettings
@@ -100,6 +101,7 @@ def command(request: ShareConsumerRequest) -> int:
     group = shared.group_id(request.group, config, pairs, "consumer-config") or GROUP
     connection = options.connect_to(request.bootstrap_server, config, pairs)
     connection = connection._replace(settings={"client.id": CLIENT_ID, **connection.settings})
+    guard.approve_change(connection)
     return reader.run(_task(request, connection, group), connection)
 
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, NamedTuple
 
+from kcli import guard
 from kcli.client.consumer.truncation import LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
@@ -89,6 +90,9 @@ class CopyRun:
     def run(self) -> Report:
         """Plan the copy, and carry it out. Raises Failure if nothing was copied."""
         request = self._request
+        if not request.dry_run:
+            with request.target.named_in_failures():
+                guard.approve_change(request.target.connection)
         creations = self._plan_creations()
         run_journal = None if creations else self._open_journal()
         document = run_journal.load() if run_journal and not request.restart else None

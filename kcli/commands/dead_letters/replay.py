@@ -4,9 +4,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from typing import NamedTuple
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import confirmation, options, suggestions
+from kcli.command_line import confirmation, options, protection, suggestions
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.delivery import Delivery, Outgoing
 from kcli.commands.dead_letters.letters import LetterTopic, Selection
@@ -62,6 +63,7 @@ class Replay:
         return render.replay_report(self._preview())
 
     def run(self) -> Report:
+        protection.refuse_read_only(protection.current_mark())
         self._stack.enter_context(self._journal.file.locked())
         if self._load_journal():
             self._journal.save()
@@ -70,6 +72,7 @@ class Replay:
             question = "Every consumer of these topics will get the records again. Replay them?"
             confirmation.confirm_plan(render.replay_lines(preview), question, yes=False)
             self._newer_values.look_again()
+        guard.approve_change()
         result = ReplayResult(self._selection.topic, dry_run=False)
         advice = render.STARTS_OVER if self._rules.again else render.CONTINUE
         try:

@@ -13,6 +13,7 @@ from kcli.commands.hosts.description_file import file_option, read_cluster
 from kcli.commands.hosts.other_commands import run_kcli
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.plan.lost_partitions import partitions_on
+from kcli.commands.hosts.sessions import approve_change
 from kcli.errors import SUCCESS, Failure
 from kcli.files import user_folders
 
@@ -47,6 +48,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
     brokers = list(map(str, host.brokers))
     if dry_run:
         return run_kcli(["reassign", "drain", *brokers, *bootstrap])
+    approve_change(cluster)
     common_options = ["--watch", *(["--throttle", throttle] if throttle is not None else []), *bootstrap]
     plan_file = os.path.join(user_folders.state_folder(), "hosts", f"{cluster.id}-drain-{name}.json")
     os.makedirs(os.path.dirname(plan_file), exist_ok=True)

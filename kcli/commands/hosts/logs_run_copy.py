@@ -14,7 +14,7 @@ from kcli.commands.hosts.description_file import file_option, hosts_argument, re
 from kcli.commands.hosts.model import Host
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.results import report_results
-from kcli.commands.hosts.sessions import connect
+from kcli.commands.hosts.sessions import approve_change, connect
 from kcli.commands.hosts.ssh import openssh, parallel
 from kcli.errors import FAILED, SUCCESS, Failure
 from kcli.report import Report
@@ -55,8 +55,10 @@ def run(line: str, names: Sequence[str], path: str) -> Report:
     The exit code is 1 if the command fails on a host; it still runs on the others. Several words are joined to one
     command, as ssh does it; text in quotes does not change.
     """
-    is_text = options.output_format() == "text"
-    return _run_on_hosts(choose_hosts(read_cluster(path), names), lambda _: line, is_text=is_text)
+    cluster = read_cluster(path)
+    hosts = choose_hosts(cluster, names)
+    approve_change(cluster)
+    return _run_on_hosts(hosts, lambda _: line, is_text=options.output_format() == "text")
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts logs h2\nkcli hosts logs -f")
@@ -152,6 +154,7 @@ def copy(source: str, folder: str, names: Sequence[str], path: str) -> Report:
     if not os.path.isabs(folder):
         raise Failure(f"{folder}: the folder on the hosts must be an absolute path.")
     with tempfile.NamedTemporaryFile() as packed, connect(read_cluster(path)) as sessions:
+        approve_change(sessions.cluster)
         try:
             with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1, dereference=True) as archive:
                 archive.add(source, os.path.basename(os.path.abspath(source)))

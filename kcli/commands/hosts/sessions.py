@@ -5,10 +5,13 @@ import getpass
 import socket
 import time
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import Any
 
 import click
 
+from kcli.command_line import protection
+from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.model import Host, HostsCluster, HostState
 from kcli.commands.hosts.plan.changes import relevant_files
 from kcli.commands.hosts.plan.checks import parse_host_state
@@ -28,7 +31,7 @@ class Sessions:
     def on(self, host: Host) -> Session:
         """The session on a host, opened at first use. Raises Failure if there is no ssh on this machine."""
         if host.name not in self._by_host:
-            self._by_host[host.name] = Session(host.ssh)
+            self._by_host[host.name] = Session(host.ssh, partial(approve_change, self.cluster))
         return self._by_host[host.name]
 
     def each(self, hosts: Sequence[Host], work: Callable[[Host], Any], activity: str) -> dict[str, Any]:
@@ -61,6 +64,7 @@ class Sessions:
 
         It locks the hosts of the controllers one after the other, so that of two operators one gets all locks.
         """
+        approve_change(self.cluster)
         voters = self.cluster.voters
         operator = f"{getpass.getuser()}@{socket.gethostname()}: {click.get_current_context().command_path}"
         began = time.strftime("%H:%M:%S")
@@ -80,6 +84,11 @@ class Sessions:
     def close(self) -> None:
         for session in self._by_host.values():
             session.close()
+
+
+def approve_change(cluster: HostsCluster) -> None:
+    """Return if the hosts of this cluster may be changed. Raises ChangeRefused."""
+    protection.approve_cluster(cluster.id, connection(cluster).bootstrap)
 
 
 @contextlib.contextmanager

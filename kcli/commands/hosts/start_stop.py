@@ -16,7 +16,7 @@ from kcli.commands.hosts.plan import checks, host_files
 from kcli.commands.hosts.plan.description import check_rolling_restart, check_stop, choose_hosts
 from kcli.commands.hosts.results import failure_lines, report_results
 from kcli.commands.hosts.rolling_restart import restart_hosts, serve
-from kcli.commands.hosts.sessions import Sessions, connect
+from kcli.commands.hosts.sessions import Sessions, approve_change, connect
 from kcli.commands.hosts.ssh import parallel
 from kcli.commands.hosts.survey import connection_problems
 from kcli.errors import Failure
@@ -32,6 +32,7 @@ def start(names: Sequence[str], yes: bool, path: str) -> Report:
     """Start the nodes that do not run."""
     with connect(read_cluster(path)) as sessions:
         hosts = choose_hosts(sessions.cluster, names)
+        approve_change(sessions.cluster)
         states, silent = sessions.states(hosts)
         set_up, not_set_up = _split_by_setup(sessions, states)
         started = serve(sessions, [host for host in hosts if host.name in set_up], ["start"], states)

@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
 from kcli.client.pipeline.known_settings import consumer_only_settings
@@ -103,6 +104,7 @@ def sweep(
     if len(combinations) > MAX_RUNS:
         raise Usage(f"These are {len(combinations)} runs; the most is {MAX_RUNS}.")
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
+    guard.approve_change(connection)
     topic = topic or _create_topic(connection)
     rows, failures, complaints = list[dict[str, Any]](), list[str](), list[str]()
     stopped: BaseException | None = None
@@ -182,6 +184,7 @@ def mixed(
     min_size = produce_and_consume_run.STAMP.size
     if record_size < min_size:
         raise Setup(f"--record-size must be at least {min_size}: each value contains the time when it was sent")
+    guard.approve_change(connection)
     topic = topic or _create_topic(connection)
     client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
     bar = progress.ProgressBar(records, options.print_notice, limits.duration_ms)

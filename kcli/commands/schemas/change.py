@@ -2,7 +2,7 @@
 
 import click
 
-from kcli.command_line import options
+from kcli.command_line import cluster_names, options
 from kcli.command_line.confirmation import changed_meanwhile, require_confirmation
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
@@ -102,9 +102,9 @@ def delete(registry: RegistryClient, subject: str, version: int | str | None, pe
         subject, arguments.active_versions(registry, subject), existing, version, permanent=permanent
     )
     _refuse_if_referenced(registry, subject, deletion, is_whole=version is None)
-    require_confirmation(
-        render.consequences(subject, registry.url, deletion, permanent=permanent), "Delete it?", yes=yes
-    )
+    registry.approve_change()
+    consequences = render.consequences(subject, registry.url, deletion, permanent=permanent)
+    require_confirmation(consequences, "Delete it?", yes=yes, where=cluster_names.current())
     if not yes and registry.versions(subject, deleted=True) != existing:
         raise changed_meanwhile(f"The versions of {subject} have changed")
     deleted = set[int]()

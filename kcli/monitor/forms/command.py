@@ -47,6 +47,7 @@ class FormCommand(NamedTuple):
     meaning    sentences that say what the typed values come to
     sends      the record in `stdin`, which is checked before the question
     resets     the group whose offsets it resets
+    approved_context  the protected context whose name the user has typed
     """
 
     words: Words
@@ -60,6 +61,7 @@ class FormCommand(NamedTuple):
     meaning: Words = ()
     sends: OutgoingRecord | None = None
     resets: str | None = None
+    approved_context: str | None = None
 
     def asking_about(self, cluster: str) -> "FormCommand":
         """The same command, with the cluster in its question."""

@@ -125,14 +125,15 @@ async function showSession() {
   } catch {
     return setTimeout(showSession, 1000 * RETRY_S); // `refresh` shows why
   }
-  const { clusters, user, readOnly, canSignIn } = session;
+  const { clusters, user, readOnly, mark, canSignIn } = session;
   document.documentElement.style.setProperty("--cluster-hue", hueOf(shownCluster().title));
   const switchCluster = ({ target }) =>
     location.assign(`/?${new URLSearchParams({ cluster: target.value })}${addressOf(MENU_ENTRY[currentView()] ?? currentView())}`);
   const options = clusters.map(({ name, title }) => el("option", { value: name, selected: name === currentCluster }, title));
   byId("session").replaceChildren(
     clusters.length > 1 ? el("select", { class: "cluster", "aria-label": "Cluster", onchange: switchCluster }, options) : el("b", { class: "cluster", title: clusters[0].description }, clusters[0].title),
-    el("span", { title: readOnly && failureText(readOnly) }, user?.name, " ", readOnly && badge("neutral", "read-only")),
+    mark ? el("b", { class: `mark ${mark.level}`, title: mark.level === "protected" ? "Changes need the name of the context." : failureText(readOnly) }, mark.level) : "",
+    el("span", { title: readOnly && failureText(readOnly) }, user?.name, " ", readOnly && mark?.level !== "read-only" && badge("neutral", "read-only")),
     canSignIn ? el("a", { href: "/sign-in" }, "Sign in as editor") : "",
   );
 }

@@ -2,7 +2,7 @@
 
 import click
 
-from kcli.command_line import confirmation, options
+from kcli.command_line import cluster_names, confirmation, options
 from kcli.errors import Setup
 from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
 from kcli.text import parse_timestamps as timestamps
@@ -108,4 +108,5 @@ def parse_bytes(option: str, text: str | None) -> int | None:
 def confirm_size(estimate: Estimate, *, yes: bool) -> None:
     """Ask a user at a terminal before more than LARGE_BYTES are read. Raises Setup: the answer is no."""
     if estimate.bytes > LARGE_BYTES:
-        confirmation.confirm_plan((), f"Read {describe_size(estimate)}?", yes=yes)
+        # With `where`, this is no question about a change.
+        confirmation.confirm_plan((), f"Read {describe_size(estimate)}?", yes=yes, where=cluster_names.current())

@@ -5,9 +5,10 @@ Source: the API reference of Confluent's Schema Registry.
 
 import functools
 import json
+import re
 import ssl
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, TypeVar
 from urllib.parse import quote, urlencode
@@ -28,6 +29,8 @@ BUSY = frozenset({408, 429, 502, 503, 504})
 INSTANCE_FAILED = BUSY | {500}
 RETRY_PAUSES_S = (0.2, 1.0)
 SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND, CONFIG_NOT_FOUND = 40401, 40403, 40408
+# The requests that only read: each GET, the look-up of a schema in a subject, and the check of its compatibility.
+READING = re.compile(r"GET .*|POST /subjects/[^/]+|POST /compatibility/.*")
 _LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client's properties, and the rights of that user."
 Value = TypeVar("Value")
 
@@ -40,10 +43,14 @@ class RegistryClient:
     """A client for the schema.registry.url in the settings of a Connection. Raises Setup if one of them is invalid.
 
     All requests raise RegistryRefused and RegistryUnreachable. Several threads may use one client.
+
+    approve_change  gets the registry's addresses before a request that does more than read, and raises to prevent it
     """
 
-    def __init__(self, settings: Mapping[str, str]) -> None:
-        self._login = RegistryLogin(settings)
+    def __init__(
+        self, settings: Mapping[str, str], approve_change: Callable[[Sequence[str]], None] = lambda urls: None
+    ) -> None:
+        self._login, self._approve_change = RegistryLogin(settings), approve_change
         self.url = self._login.urls[0]  # the instance that answered last
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
@@ -157,8 +164,14 @@ class RegistryClient:
     def set_mode(self, mode: str, subject: str | None = None) -> None:
         self.request("PUT", _setting_path("mode", subject), {"mode": mode})
 
+    def approve_change(self) -> None:
+        """Return if this registry may be changed. Raises ChangeRefused."""
+        self._approve_change(self._login.urls)
+
     def request(self, method: str, path: str, body: object = None, **query: str | int | bool) -> Any:
         """Send any request, and return the JSON of its response. Parameters that are False or empty are left out."""
+        if not READING.fullmatch(f"{method} {path}"):
+            self.approve_change()
         parameters = {
             name: "true" if value is True else value
             for name, value in query.items()

@@ -7,8 +7,10 @@ import ipaddress
 import os
 import shlex
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from kcli import guard
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.connection.registry_settings import URL
@@ -33,7 +35,7 @@ def schema_source(connection: Connection) -> SchemaSource | None:
     url = connection.settings.get(URL)
     if url is None:
         brokers = _local_brokers(connection)
-        path, registry = _folder_of_clone(brokers), _local_registry(brokers)
+        path, registry = _folder_of_clone(brokers), _local_registry(connection, brokers)
         if path is None:
             return registry
         if registry is not None:
@@ -52,16 +54,16 @@ def find_registry(connection: Connection) -> "RegistryClient | None":
     """The registry of the cluster, if one is known. Raises Setup for an invalid setting."""
     url = connection.settings.get(URL)
     if url is None:
-        return _local_registry(_local_brokers(connection))
+        return _local_registry(connection, _local_brokers(connection))
     if url.startswith(FOLDER_URL):
         raise Setup(f"{url} is a folder: it only serves to decode and encode records", HOW_TO_NAME_ONE)
-    return _client(connection.settings) if url else None  # an empty address turns it off
+    return _client(connection, connection.settings) if url else None  # an empty address turns it off
 
 
-def _client(settings: Mapping[str, str]) -> "RegistryClient":
+def _client(connection: Connection, settings: Mapping[str, str]) -> "RegistryClient":
     from kcli.records.registry.client import RegistryClient  # HTTP is slow to import
 
-    return RegistryClient(settings)
+    return RegistryClient(settings, partial(guard.approve_change, connection))
 
 
 def require_registry(connection: Connection) -> "RegistryClient":
@@ -124,10 +126,10 @@ def _local_brokers(connection: Connection) -> list[_LocalBroker]:
     ]
 
 
-def _local_registry(brokers: Sequence[_LocalBroker]) -> "RegistryClient | None":
+def _local_registry(connection: Connection, brokers: Sequence[_LocalBroker]) -> "RegistryClient | None":
     """It gets no login: one in the client's settings was meant for another registry."""
     urls = [_url(broker.settings[LISTENER], broker.host) for broker in brokers if LISTENER in broker.settings]
-    return _client({URL: ",".join(urls)}) if urls else None
+    return _client(connection, {URL: ",".join(urls)}) if urls else None
 
 
 def _folder_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:

@@ -193,7 +193,7 @@ def pull(path: str | None, discard_local: bool, clone_request: Request | None) -
     Nodes that run are stopped meanwhile, and started again. The options --from... are needed only if the source has
     another address or login than before.
     """
-    cluster = cluster_folder.existing_cluster(path)
+    cluster = cluster_folder.cluster_to_change(path)
     with cluster.locked():
         running = cluster.nodes_to_run()
         outcome = fill(cluster, (clone_request or Request())._replace(discard_local=discard_local))

@@ -6,6 +6,7 @@ The agent is sent over ssh and runs as long as the session. The host needs a she
 import json
 import shlex
 import sys
+from collections.abc import Callable
 from importlib import resources
 from types import TracebackType
 from typing import Any, BinaryIO, Self
@@ -17,6 +18,8 @@ from kcli.errors import Failure
 RESPONSE_S = 30.0
 NO_PYTHON = 97  # an exit code that no other program has
 CHUNK = 1 << 18
+# The actions that leave a host as it is. The ports are those of a test of the network.
+READING = ("ping", "describe", "failure", "open-ports", "close-ports", "reach")
 # The minor version of this Python comes first: hosts with it can use our compiled packages.
 PYTHONS = tuple(
     dict.fromkeys((f"python3.{sys.version_info.minor}", "python3", *(f"python3.{n}" for n in range(16, 10, -1))))
@@ -60,7 +63,10 @@ def agent() -> bytes:
 
 
 class Session:
-    def __init__(self, host: str) -> None:
+    """`approve_change` is called before each request that does more than read, and raises to prevent it."""
+
+    def __init__(self, host: str, approve_change: Callable[[], None]) -> None:
+        self._approve_change = approve_change
         source = agent()
         find = START_PYTHON.format(pythons=" ".join(PYTHONS), length=len(source), code=NO_PYTHON)
         self._ssh = openssh.Process(host, f"exec sh -c {shlex.quote(find)}")
@@ -85,6 +91,8 @@ class Session:
 
         attachment  a file that is sent after the request
         """
+        if action not in READING:
+            self._approve_change()
         length = {} if attachment is None else {"bytes": attachment.seek(0, 2)}
         line = json.dumps({"action": action, **length, **fields}).encode() + b"\n"
         with self._ssh.time_limit(timeout_s):

@@ -29,7 +29,14 @@ export const STATES = {
 //   reword  a function of the command's output: the text that is shown instead
 //   after   a function of the output: what else is shown when it is done
 //   next    a function of the form's values: the address to go to when it is done and the dialog is closed
-export const openChange = (change) => new ChangeDialog(change).begin();
+export const openChange = (change) => new ChangeDialog(withContextName(change)).begin();
+
+// A protected cluster is changed only by a user who types the name of its context.
+function withContextName(change) {
+  if (!session.mark || session.readOnly) return change;
+  const input = { name: "contextName", title: "Name of the context", help: `This cluster is protected. To change it, type ${session.mark.context}.` };
+  return { ...change, inputs: [...(change.inputs ?? []), input] };
+}
 
 // A button that opens a change. change: a function that returns it, when the button is pressed
 export const changeButton = (title, change, attributes) => button(title, () => openChange({ title, ...change() }), attributes);

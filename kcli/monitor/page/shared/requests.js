@@ -12,8 +12,9 @@ export class RequestError extends Error {
   }
 }
 
-// The clusters, the user, and `readOnly`: why the user may not change anything, or null.
-export const session = { clusters: [], user: null, readOnly: { message: "The monitor has not answered yet" } };
+// The clusters, the user, `readOnly`: why the user may not change anything, and the `mark` of a read-only or protected
+// cluster; each of the last two may be null.
+export const session = { clusters: [], user: null, mark: null, readOnly: { message: "The monitor has not answered yet" } };
 
 export const shownCluster = () => session.clusters.find(({ name }) => name === currentCluster) ?? session.clusters[0];
 

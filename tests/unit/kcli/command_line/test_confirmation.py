@@ -61,7 +61,8 @@ def test_only_one_module_asks_questions():
     root = Path(kcli.__file__).parent
     reads_an_answer = re.compile(r"click\.confirm\(|from click import|[ (]input\(\S|stdin\.readline\(\)\.strip")
     askers = [str(path.relative_to(root)) for path in root.rglob("*.py") if reads_an_answer.search(path.read_text())]
-    assert askers == ["command_line/confirmation.py"]
+    # The guard asks for the name of a protected context, also where a command has no question of its own.
+    assert sorted(askers) == ["command_line/confirmation.py", "command_line/protection.py"]
 
 
 @pytest.mark.parametrize("line", sorted({*ABOUT_THE_TOPIC, *ABOUT_THE_GROUP}))

@@ -207,5 +207,5 @@ def test_without_options_the_current_context_applies(tmp_path: Path, monkeypatch
     (tmp_path / "kcli-kafka").mkdir()
     contexts = f'[contexts.prod]\nbootstrap-server = "prod:1"\ncommand-config = "{tmp_path}/prod.properties"\n'
     (tmp_path / "kcli-kafka" / "config.toml").write_text(f'current = "prod"\n{contexts}')
-    assert options.connect_to(None, None) == Connection((("prod", 1),), {"client.id": "prod"})
+    assert options.connect_to(None, None) == Connection((("prod", 1),), {"client.id": "prod"}, "prod")
     assert options.connect_to("other:2", None) == Connection((("other", 2),), {})

@@ -27,7 +27,7 @@ def test_what_is_saved_is_read_again(config: Path) -> None:
     known = Contexts('a "b".c\n', {'a "b".c\n': {"bootstrap-server": "x:1", "command-config": "/é\\"}, "☺😀\x7f": {}})
     contexts.save(known)
     assert contexts.load() == known
-    assert contexts.cluster_source()[1:] == ("x:1", "/é\\", None)
+    assert contexts.cluster_source()[1:] == ("x:1", "/é\\", None, contexts.load().current)
     contexts.save(Contexts(None, {}))
     assert contexts.load() == Contexts(None, {})
 

@@ -1,0 +1,29 @@
+"""Which requests only read. Every other one, also of an API that is added later, needs the approval of the guard."""
+
+from kcli import guard
+from kcli.client.connection import Connection
+
+READING = frozenset({
+    "ApiVersions", "SaslHandshake", "SaslAuthenticate", "Metadata", "DescribeCluster", "DescribeQuorum",
+    "Fetch", "ListOffsets", "OffsetForLeaderEpoch", "DescribeTopicPartitions", "DescribeLogDirs", "GetReplicaLogInfo",
+    "ListPartitionReassignments", "DescribeConfigs", "ListConfigResources",
+    "ListGroups", "DescribeGroups", "ConsumerGroupDescribe", "ShareGroupDescribe", "StreamsGroupDescribe",
+    "OffsetFetch", "DescribeShareGroupOffsets",
+    "ListTransactions", "DescribeTransactions", "DescribeProducers",
+    "DescribeAcls", "DescribeClientQuotas", "DescribeUserScramCredentials", "DescribeDelegationToken", "ReadTelemetry",
+    # The first one creates the coordinators' topic: see `Routing.query_coordinators`.
+    "FindCoordinator",
+})  # fmt: skip
+
+
+def only_reads(api_name: str, request: object = None) -> bool:
+    """Whether a request leaves the cluster as it is. Without the message, only its API decides."""
+    if getattr(request, "allow_auto_topic_creation", False):
+        return False
+    return api_name in READING or bool(getattr(request, "validate_only", False))
+
+
+def approve_request(connection: Connection, api_name: str, request: object = None) -> None:
+    """Return if this request may be sent to the cluster. Raises ChangeRefused."""
+    if not only_reads(api_name, request):
+        guard.approve_change(connection)

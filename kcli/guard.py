@@ -1,0 +1,32 @@
+"""The guard of this process, which is asked before a cluster is changed.
+
+The clients ask it before they send a request that does more than read, and the journal before it writes an entry.
+`kcli.command_line.protection` implements it. A program that uses kcli as a library has none.
+"""
+
+from collections.abc import Sequence
+from typing import Any, Protocol
+
+from kcli.errors import Setup
+
+
+class ChangeRefused(Setup):
+    """The cluster is read-only, or it is protected and the user has not agreed."""
+
+
+class Guard(Protocol):
+    def approve_change(self, connection: Any, registry_urls: Sequence[str]) -> None:
+        """See the function of this name."""
+
+
+current: Guard | None = None
+
+
+def approve_change(connection: Any = None, registry_urls: Sequence[str] = ()) -> None:
+    """Return if a cluster may be changed. This may ask the user, once in a command. Raises ChangeRefused.
+
+    connection     the Connection to the cluster; None: that of the running command
+    registry_urls  the addresses of its schema registry, if that is what would change
+    """
+    if current is not None:
+        current.approve_change(connection, registry_urls)

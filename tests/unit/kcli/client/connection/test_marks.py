@@ -1,0 +1,51 @@
+"""Which mark applies to a cluster."""
+
+from pathlib import Path
+
+import pytest
+
+from kcli.client.connection import contexts
+from kcli.client.connection.marks import PROTECTED, READ_ONLY, Mark, applicable_mark, stored_marks
+
+ADDRESS, OTHER_ADDRESS = ("kafka-1", 9092), ("10.0.0.1", 9092)
+PROD = Mark(READ_ONLY, "prod", "id-1", (ADDRESS,))
+ADMIN = PROD._replace(level=PROTECTED, context="admin")
+
+
+def never_asked():
+    pytest.fail("the cluster was asked for its id")
+
+
+def test_the_id_is_requested_only_if_it_decides():
+    assert applicable_mark([], None, [ADDRESS], never_asked) is None
+    assert applicable_mark([PROD], "prod", [ADDRESS], never_asked) == PROD
+    assert applicable_mark([PROD._replace(cluster_id=None)], None, [OTHER_ADDRESS], never_asked) is None
+
+
+def test_the_variable_comes_before_the_chosen_context_and_that_before_the_strictest():
+    variable = Mark(READ_ONLY, None)
+    assert applicable_mark([ADMIN, PROD, variable], "admin", [ADDRESS], never_asked) == variable
+    assert applicable_mark([ADMIN, PROD], "admin", [ADDRESS], never_asked) == ADMIN
+    assert applicable_mark([ADMIN, PROD], "unmarked", [OTHER_ADDRESS], lambda: "id-1") == PROD
+
+
+def test_another_cluster_at_the_same_address_is_not_marked():
+    assert applicable_mark([PROD], None, [ADDRESS], lambda: "id-2") is None
+    assert applicable_mark([PROD], None, [ADDRESS], lambda: None) == PROD
+
+
+@pytest.mark.parametrize(
+    ("text", "encoding", "marks"),
+    [
+        ("", "utf-8", []),
+        ('protection = "protected"', "utf-16", [Mark(PROTECTED, "prod", None, (ADDRESS,))]),
+        ('protection = "readonly"', "utf-8", [Mark(READ_ONLY, "prod", None, (ADDRESS,))]),
+        ('damaged\nprotection = "read-only"\ncluster-id = "id-1"', "utf-8", [PROD]),
+    ],
+)
+def test_marks_are_found_in_any_file(text, encoding, marks, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    path = Path(contexts.path())
+    path.parent.mkdir()
+    path.write_text(f'[contexts.prod]\nbootstrap-server = "kafka-1:9092"\n{text}\n', encoding)
+    assert stored_marks() == marks

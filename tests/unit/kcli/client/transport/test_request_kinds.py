@@ -1,0 +1,67 @@
+"""Which requests need the approval of the guard."""
+
+import re
+
+import pytest
+
+from kcli import guard
+from kcli.client import admin as admin_client
+from kcli.client.admin.kafka_python import KafkaPythonRequest
+from kcli.client.connection import Connection
+from kcli.client.pipeline.api_versions import METADATA, VERSIONS, api_name
+from kcli.client.pipeline.network import Network
+from kcli.client.transport.request_kinds import READING, only_reads
+from kcli.guard import ChangeRefused
+from kcli_protocol.messages.by_hand import ALL
+from kcli_protocol.messages.create_topics import CreateTopicsRequest
+from kcli_protocol.messages.metadata import MetadataRequest
+
+NAMES = {name for _, name, *_ in ALL.values()}
+
+
+class ReadOnly:
+    def approve_change(self, connection, registry_urls):
+        raise ChangeRefused("read-only")
+
+
+@pytest.fixture
+def connection(broker, monkeypatch):
+    monkeypatch.setattr(guard, "current", ReadOnly())
+    return Connection((("127.0.0.1", broker.port),), {})
+
+
+def test_only_queries_are_listed():
+    others = {"ApiVersions", "Metadata", "Fetch", "OffsetFetch", "OffsetForLeaderEpoch", "FindCoordinator"}
+    others |= {"GetReplicaLogInfo", "ReadTelemetry"}
+    assert {name for name in NAMES if re.search("^List|Describe|^Sasl", name)} | others == READING
+    assert not only_reads("AnApiOfTheFuture")
+
+
+def test_a_field_makes_a_dry_run_or_a_creation():
+    assert only_reads("CreateTopics", CreateTopicsRequest([], 0, validate_only=True))
+    assert not only_reads("CreateTopics", CreateTopicsRequest([], 0, validate_only=False))
+    assert only_reads("AlterClientQuotas", KafkaPythonRequest("AlterClientQuotas", entries=[], validate_only=True))
+    assert only_reads("Metadata", MetadataRequest([], allow_auto_topic_creation=False))
+    assert not only_reads("Metadata", MetadataRequest([], allow_auto_topic_creation=True))
+
+
+def test_the_admin_client_sends_no_other_request(connection):
+    with admin_client.connect(connection) as admin:
+        for name in sorted(NAMES - READING):
+            request = type(f"{name}Request", (), {})()
+            for send in (admin.request_from, admin.change_at):
+                with pytest.raises(ChangeRefused):
+                    send(0, request)
+
+
+def test_the_pipeline_sends_no_other_request(connection):
+    with Network(connection) as network:
+        network.start()
+        to_broker = network.any_connection()
+        for api, (version, _) in VERSIONS.items():
+            if api_name(api) not in READING:
+                with pytest.raises(ChangeRefused):
+                    to_broker.request_encoded(api, version, [[b""]], 0, None)
+        with pytest.raises(ChangeRefused):
+            to_broker.request(METADATA, MetadataRequest([], allow_auto_topic_creation=True), 0, print)
+        assert not to_broker.has_unsent_data

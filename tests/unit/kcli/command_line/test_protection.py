@@ -1,0 +1,290 @@
+"""Read-only and protected contexts, with a real broker and its schema registry."""
+
+import io
+import json
+import os
+import re
+import shlex
+import sys
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+
+from kcli.cli import ALIASES, run
+from kcli.client import admin as admin_client
+from kcli.client.connection import Connection, contexts
+from kcli.client.model.offsets import EARLIEST, LATEST
+from kcli.command_line.help_page import help_page
+from tests.support.broker import Broker
+from tests.support.nodes import CLUSTER_ID, HOST, OPEN_WITH_ACLS
+from tests.support.reference import command_contexts
+from tests.support.waiting import free_port
+
+READ_ONLY = "The cluster of context 'prod' is read-only. To allow changes: kcli context set prod --writable\n"
+NEEDS_YES = "The cluster of context 'prod' is protected. To change it without a terminal, add --yes.\n"
+QUESTION = "The cluster of context 'prod' is protected. To change it, type the name of the context: "
+# The metadata log of an idle cluster gets no empty records.
+QUIET = {
+    "metadata.max.idle.interval.ms": "0",
+    "offsets.topic.num.partitions": "1",
+    "transaction.state.log.num.partitions": "1",
+}
+SCHEMA = '{"type": "record", "name": "Order", "fields": [{"name": "status", "type": "string"}]}'
+
+
+class Result(NamedTuple):
+    code: int
+    out: str
+    err: str
+
+
+class Keyboard(io.StringIO):
+    def isatty(self):
+        return True
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    settings = {"schema.registry.listener": f"{HOST}:{free_port()}"}
+    with Broker(tmp_path_factory.mktemp("prod"), OPEN_WITH_ACLS | QUIET | settings) as broker:
+        yield broker
+
+
+@pytest.fixture
+def kcli(node, tmp_path, monkeypatch, capfd):
+    """Runs a line in this process, with `prod` as the current context. `typed` is typed at a terminal."""
+    for name in ("CONFIG", "STATE"):
+        monkeypatch.setenv(f"XDG_{name}_HOME", str(tmp_path / name.lower()))
+    monkeypatch.chdir(tmp_path)
+
+    def call(line, *, typed=None, piped=""):
+        Path("input").write_text(piped)
+        own_input = os.dup(0)
+        with open("input") as file, monkeypatch.context() as patch:
+            os.dup2(file.fileno(), 0)
+            patch.setattr(sys, "stdin", file if typed is None else Keyboard(typed))
+            try:
+                code = run(shlex.split(line))
+            finally:
+                os.dup2(own_input, 0)
+                os.close(own_input)
+        return Result(code, *capfd.readouterr())
+
+    call(f"context set prod --bootstrap-server {node.bootstrap}")
+    return call
+
+
+def contents(node):
+    """The end of the metadata log, and the offsets of all partitions: commits and schemas are records, too."""
+    with admin_client.connect(Connection(((HOST, node.port),), {})) as admin:
+        partitions = [(topic.name, row.id) for topic in admin.describe_topics() for row in topic.partitions]
+        offsets = [admin.list_offsets(dict.fromkeys(partitions, place)) for place in (EARLIEST, LATEST)]
+        return admin.describe_quorum().high_watermark, offsets
+
+
+def journal_entries():
+    return sorted(Path("state").glob("*/journal/*/*.json"))
+
+
+def test_asking_for_groups_does_not_create_the_coordinators_topics(kcli, tmp_path):
+    with Broker(tmp_path / "new", QUIET) as new:
+        kcli(f"context set prod --bootstrap-server {new.bootstrap} --read-only")
+        before = contents(new)
+        reading = ("consumer-groups describe --group g", "lag --group g", "transactions describe --transactional-id t")
+        answers = [kcli(line) for line in reading]
+        assert kcli("console-consumer --topic t --group g").err == READ_ONLY
+        assert contents(new) == before
+        kcli("context set prod --writable")
+        assert [kcli(line) for line in reading] == answers
+
+
+COMMAND = re.compile(r"""kcli ((?:"[^"]*"|'[^']*'|[^<>|&;\n])*)""")
+MONITOR_PAGE = re.compile("monitor(?!.*--once)")
+# These replacements end the examples that read for long, or until they are interrupted.
+SHORTER = {
+    r" --(interval|report-interval-ms|timeout) \S+": "",
+    r"^(lag|monitor)\b.*": r"\g<0> --interval 0.01",
+    r"^lag.* --watch": r"\g<0> --times 1",
+    r"^(console-consumer|consume) .*": r"\g<0> --timeout-ms 1",
+    r"^(consumer-perf-test|brokers can-stop.* --wait)\b.*": r"\g<0> --timeout 1",
+    r"^jmx(?!.*--one-time).*": r"\g<0> --one-time",
+    r"^(replica-verification.*) --rounds \d+": r"\1 --once",
+}
+FILES = {
+    "order.avsc": SCHEMA.replace("}]", '}, {"name": "note", "type": "string", "default": ""}]'),
+    "kafka.yaml": "topics:\n  refunds:\n    partitions: 1\n",
+    "records.json": '{"version": 1, "partitions": [{"topic": "orders", "partition": 0, "offset": 1}]}',
+    "plan.json": '{"version": 1, "partitions": [{"topic": "orders", "partition": 0, "replicas": [0]}]}',
+    "offsets.csv": "orders,0,1\n",
+    "ann.properties": "",
+}
+
+
+def examples(node):
+    """The examples of the commands that connect to a cluster, with this node's addresses and without a shell."""
+    calls = dict(command_contexts())
+    connecting = {name for name, call in calls.items() if any("--context" in row.opts for row in call.command.params)}
+    text = "\n".join(example for call in calls.values() for example, _ in help_page(call).examples)
+    for example in COMMAND.findall(text.replace("\\\n", "")):
+        first, *rest = example.split()
+        command = ALIASES.get(first, first)
+        # The monitor's page has tests of its own.
+        if connecting.isdisjoint({command, " ".join((command, *rest[:1]))}) or MONITOR_PAGE.match(example):
+            continue
+        line = example.strip().replace("localhost:9092", node.bootstrap)
+        line = line.replace("localhost:19092", f"{HOST}:{node.controller_port}")
+        for pattern, replacement in SHORTER.items():
+            line = re.sub(pattern, replacement, line)
+        yield line
+
+
+def test_no_example_of_the_reference_changes_a_read_only_cluster(kcli, node):
+    Path("order.avsc").write_text(SCHEMA)
+    for line in (
+        "topics create --topic orders --partitions 5",
+        "topics create --topic orders.DLT",
+        "topics create --topic payments",
+        "topics create --topic test-1",
+        "schemas register orders-value order.avsc",
+        "console-producer --topic orders --schema orders-value",
+        "console-producer --topic first",
+        "configs --alter --topic orders --add-config retention.ms=86400000",
+        "acls --add --allow-principal User:ann --operation Read --topic orders",
+        "consumer-groups --reset-offsets --group orders-app --topic orders --to-latest --execute",
+    ):
+        assert kcli(line, piped='{"status": "paid"}\n' * 10).code == 0, line
+    letter = "kafka_dlt-original-topic:orders\tlost\n"
+    assert kcli("console-producer --topic orders.DLT --reader-property parse.headers=true", piped=letter).code == 0
+    for name in ("prod", "production", "staging"):
+        assert kcli(f"context set {name} --bootstrap-server {node.bootstrap} --read-only").code == 0
+    before, entries = contents(node), journal_entries()
+    refused = set()
+    for line in dict.fromkeys(examples(node)):
+        for name, text in FILES.items():
+            Path(name).write_text(text)
+        result = kcli(line, piped="SELECT 1;\n")
+        if "is read-only. To allow changes: kcli context set" in result.err:
+            assert (result.code, "--dry-run" in line) == (1, False), line
+            refused.add(line.split()[0])
+        assert (contents(node), journal_entries()) == (before, entries), line
+    assert refused >= {
+        *("topics", "configs", "acls", "schemas", "manifest", "features", "reassign", "delete-records", "copy"),
+        *("consumer-groups", "console-share-consumer", "verifiable-consumer", "dead-letters", "transactions"),
+        *("console-producer", "verifiable-producer", "producer-perf-test", "e2e-latency"),
+        *("client-metrics", "delegation-tokens", "leader-election", "share-groups", "cluster", "perf"),
+    }
+
+
+def test_records_can_be_read_but_no_topic_is_created_for_it(kcli, node):
+    kcli("console-producer --topic read", piped="a\n")
+    kcli("context set prod --read-only")
+    before = contents(node)
+    assert kcli("console-consumer --topic read --from-beginning --until latest")[:2] == (0, "a\n")
+    creating = "--command-property allow.auto.create.topics=true --timeout-ms 1"
+    assert "read-only" not in kcli(f"console-consumer --topic missing {creating}").err
+    assert kcli("console-consumer --topic read --group g") == (1, "", READ_ONLY)
+    assert contents(node) == before
+
+
+def test_the_refusal_comes_before_the_plan_and_the_question(kcli):
+    kcli("topics create --topic asked")
+    kcli("context set prod --read-only")
+    reset = "consumer-groups --reset-offsets --group asked --topic asked --to-latest"
+    for line in ("topics --delete --topic 'ask.*'", "topics undo", "acls --remove --topic asked", f"{reset} --execute"):
+        result = kcli(line, typed="y\n")
+        assert (result.code, result.out, result.err.removeprefix("There is no group asked yet. ")) == (1, "", READ_ONLY)
+    assert kcli(f"{reset} --dry-run", typed="").code == 0
+
+
+def test_the_mark_holds_under_any_name_of_the_cluster_until_it_is_lifted(kcli, node):
+    other_address = f"localhost:{node.port}"
+    kcli(f"context set other --bootstrap-server {other_address}")
+    assert kcli("context set prod --read-only") == (
+        0,
+        f"Context prod is {node.bootstrap}, read-only. It is the current one.\n",
+        "",
+    )
+    assert contexts.load().named["prod"]["cluster-id"] == CLUSTER_ID
+    for cluster in (f"--bootstrap-server {other_address}", "--context other"):
+        assert kcli(f"topics create --topic lifted {cluster}") == (1, "", READ_ONLY)
+    controller = f"--bootstrap-controller {HOST}:{node.controller_port}"
+    assert kcli(f"features {controller} disable --feature share.version") == (1, "", READ_ONLY)
+    assert kcli("context set other --writable").code == 0
+    assert kcli(READ_ONLY.partition(": kcli ")[2]).code == 0
+    assert contexts.load().named["prod"] == {"bootstrap-server": node.bootstrap}
+    assert kcli("topics create --topic lifted").code == 0
+
+
+def test_a_cluster_that_is_down_is_marked_by_its_name_and_address(kcli):
+    address = f"{HOST}:{free_port()}"
+    result = kcli(f"context set prod --bootstrap-server {address} --read-only")
+    assert (result.code, result.err.splitlines()[1]) == (
+        0,
+        "When the cluster answers, repeat: kcli context set prod --read-only",
+    )
+    assert kcli(f"console-producer --topic t --bootstrap-server {address}") == (1, "", READ_ONLY)
+
+
+def test_the_variable_makes_every_cluster_read_only(kcli, monkeypatch):
+    monkeypatch.setenv("KCLI_READ_ONLY", "1")
+    refusal = "KCLI_READ_ONLY makes every cluster read-only. To allow changes: unset KCLI_READ_ONLY\n"
+    assert kcli("topics create --topic variable") == (1, "", refusal)
+    assert kcli("topics create --topic variable --dry-run").code == 0
+    assert kcli("context set prod --writable").err == "The cluster is still read-only, because of KCLI_READ_ONLY.\n"
+    monkeypatch.setenv("KCLI_READ_ONLY", "0")
+    assert kcli("topics create --topic variable").code == 0
+
+
+def test_a_protected_cluster_needs_its_name_at_a_terminal(kcli):
+    kcli("context set prod --protected")
+    wrong_name = f"{QUESTION}That is not the name of the context 'prod'\nNothing was changed.\n"
+    assert kcli("topics create --topic named", typed="y\n") == (1, "", wrong_name)
+    assert kcli("topics create --topic named", typed="prod\n") == (0, "Created topic named.\n", QUESTION)
+    result = kcli("topics --delete --topic 'name.*'", typed="y\nprod\n")
+    assert (result.code, result.err.count(QUESTION)) == (0, 1)
+
+
+def test_a_protected_cluster_needs_yes_without_a_terminal(kcli):
+    kcli("topics create --topic scripted")
+    kcli("context set prod --protected")
+    for line in ("topics --delete --topic scripted",):
+        entries = journal_entries()
+        assert (kcli(line, piped="prod\n"), journal_entries()) == ((1, "", NEEDS_YES), entries)
+        assert kcli(f"{line} --yes", piped="a\n").code == 0
+
+
+def test_a_read_only_cluster_is_copied_and_cloned_but_is_no_target(kcli, node, tmp_path):
+    kcli("console-producer --topic source", piped="a\n")
+    kcli("context set prod --read-only")
+    before, clone = contents(node), f"--dir {tmp_path / 'clone'}"
+    try:
+        result = kcli(f"cluster up --from prod --topic source --port 0 {clone} --output json")
+        assert result.code == 0, result
+        kcli(f"context set staging --bootstrap-server {json.loads(result.out)['bootstrapServers']}")
+        assert kcli("copy source --to-context staging --to-topic copied --create").code == 0
+        assert kcli("copy copied --context staging --to-context prod --create").err == f"Target cluster: {READ_ONLY}"
+        kcli("context set staging --read-only")
+        for line in ("pull", "up --from prod --topic source", "add", "wipe --yes"):
+            assert kcli(f"cluster {line} {clone}") == (1, "", READ_ONLY.replace("prod", "staging")), line
+    finally:
+        kcli(f"cluster down {clone}")
+    assert contents(node) == before
+
+
+def test_the_registry_of_a_marked_context_is_guarded_from_another_cluster(kcli, node):
+    url = f"http://{node.properties['schema.registry.listener']}"
+    kcli(f"context set prod --schema-registry {url} --read-only")
+    kcli(f"context set registry --bootstrap-server {HOST}:{free_port()} --schema-registry {url}/")
+    assert kcli("schemas compatibility --set NONE --context registry") == (1, "", READ_ONLY)
+    assert kcli("schemas compatibility --context registry").code == 0
+
+
+def test_the_hosts_of_a_read_only_cluster_are_not_changed(kcli, monkeypatch):
+    # Without ssh, no mistake reaches another host.
+    monkeypatch.setenv("PATH", "")
+    description = kcli(f"hosts init {HOST}").out
+    Path("cluster.yaml").write_text(re.sub("cluster_id: .*", f"cluster_id: {CLUSTER_ID}", description))
+    kcli("context set prod --read-only")
+    for line in ("up --yes", "start", "stop", "restart", "run uptime", "copy input /tmp", "upgrade --finalize"):
+        assert kcli(f"hosts {line}") == (1, "", READ_ONLY), line
