@@ -1,6 +1,5 @@
-"""What pages and docstrings point to exists: the targets of links, their anchors, and the paths of files."""
+"""What pages and docstrings point to exists: links, anchors, paths, names in the code, commands and options."""
 
-import ast
 import re
 from collections.abc import Iterable, Iterator
 from functools import cache
@@ -9,9 +8,10 @@ from urllib.parse import unquote, urlsplit
 
 import pytest
 
-from tests.support.pages import PAGES, ROOT, anchors, links, quoted
+from tests.support import mentions
+from tests.support.mentions import SOURCE_FOLDERS
+from tests.support.pages import PAGES, ROOT, anchors, code_blocks, links, quoted
 
-SOURCE_FOLDERS = ("kcli", "server", "tests")
 FOLDERS = (*SOURCE_FOLDERS, "docs", "schemas", "docker")
 
 # A path begins with a folder of the repository or a package of the server, or names a module in a folder.
@@ -21,6 +21,19 @@ PATH = re.compile(
 
 # Placeholders in capitals, and the files that the recipes of docs/internals/development.md create.
 EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|describe_things|disks.js")
+
+# What the code cannot have: names of other programs, and names that it puts together while it runs.
+NOT_IN_THE_CODE = re.compile(
+    r"kafka_\w+|https?_proxy|no_proxy|TIMESTAMPTZ_NS|TLSV13_\w+|KafkaContainer.*|nextInt.*|Set\.copyOf"
+    r"|shouldClientThrottle|keySchema|\w+_"
+)
+
+# Two pages speak of earlier versions. tests/unit/server/metrics/test_own_board.py compares the third with a node.
+WITH_OTHER_NAMES = ("CHANGELOG.md", "upgrading.md", "metrics.md")
+
+# "`check_batch` in `records/batch_validation.py`", or with the module in brackets.
+NAME_IN_MODULE = re.compile(r"`(\w+)`\s+(?:in |of |\()\s*`([\w/]+\.py)`")
+CALL = re.compile(r"(\w+)\(")
 
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.relative_to(ROOT).as_posix())
 
@@ -50,10 +63,31 @@ def missing_paths(texts: Iterable[str]) -> list[str]:
     return [path for path in paths if path.rstrip("/") not in known_paths()]
 
 
-def docstrings(module: Path) -> Iterator[str]:
-    for node in ast.walk(ast.parse(module.read_text())):
-        if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
-            yield ast.get_docstring(node) or ""
+def missing_mentions(texts: Iterable[str]) -> Iterator[str]:
+    """The texts in backquotes that are a name, a command line or a target of make, if that does not exist."""
+    for text in texts:
+        if NOT_IN_THE_CODE.fullmatch(text):
+            continue
+        yield from mentions.wrong_command_lines(text)
+        if text.startswith("--"):
+            yield from filter(mentions.is_missing_option, mentions.OPTION.findall(text))
+        elif mentions.is_missing_name(text) or mentions.is_missing_target(text):
+            yield text
+
+
+def missing_in_page(text: str) -> Iterator[str]:
+    yield from missing_mentions(quoted(text))
+    for commands in code_blocks(text, "sh", "shell"):
+        yield from mentions.wrong_command_lines(commands)
+    for session in code_blocks(text, "console"):
+        yield from mentions.wrong_command_lines("\n".join(re.findall(r"^\$ .*", session, re.MULTILINE)))
+    example = "\n".join(code_blocks(text, "python"))
+    calls = set(CALL.findall(example)) - set(re.findall(r"(?:def|class|import) (\w+)", example))
+    yield from missing_mentions(f"{name}()" for name in sorted(calls))
+    for name, path in NAME_IN_MODULE.findall(text):
+        modules = [module for module in mentions.sources() if module.as_posix().endswith(f"/{path}")]
+        if not EXAMPLES.search(path) and not any(mentions.module_has(module, [name]) for module in modules):
+            yield f"{name} in {path}"
 
 
 @each_page
@@ -66,14 +100,38 @@ def test_paths_in_a_page_exist(page: Path) -> None:
     assert missing_paths(quoted(page.read_text())) == []
 
 
-@pytest.mark.parametrize("folder", SOURCE_FOLDERS)
-def test_paths_in_docstrings_exist(folder: str) -> None:
-    # Parsing takes most of the time, and few modules have a path anywhere.
-    modules = [module for module in (ROOT / folder).rglob("*.py") if missing_paths([module.read_text()])]
-    missing = [
-        f"{module.relative_to(ROOT)}: {path}" for module in modules for path in missing_paths(docstrings(module))
-    ]
+def test_names_commands_and_options_in_the_pages_exist() -> None:
+    pages = [page for page in PAGES if page.parent.name != "commands" and page.name not in WITH_OTHER_NAMES]
+    assert [f"{page.name}: {text}" for page in pages for text in missing_in_page(page.read_text())] == []
+
+
+def test_what_docstrings_and_comments_mention_exists() -> None:
+    missing = []
+    for module, source in mentions.sources().items():
+        prose = "\n".join(mentions.PROSE.findall(source))
+        texts = [*missing_paths([prose]), *missing_mentions(re.findall(r"`([^`\n]+)`", prose))]
+        missing += [f"{module.relative_to(ROOT)}: {text}" for text in texts]
     assert missing == []
+
+
+@pytest.mark.parametrize(
+    ("right", "wrong"),
+    [
+        ("`journal_of_changes`", "`journal.of_changes`"),
+        ("```python\njournal_of_changes('acls')\n```", "```python\njournal.of_changes('acls')\n```"),
+        ("`KafkaCommand`", "`KafkaComand`"),
+        ("`kcli_protocol.schema_text.parse`", "`kcli_protocol.notation.parse`"),
+        ("`check_batch` in `records/batch_validation.py`", "`check` in `records/batch_validation.py`"),
+        ("`kcli reassign drain 2 --to 3`", "`kcli reassign empty 2`"),
+        ("`kcli topics describe orders`", "`kcli topic describe orders`"),
+        ("```sh\nseq 3 | kcli produce a \\\n  --topic a\n```", "```sh\nseq 3 | kcli produce a \\\n  --group a\n```"),
+        ("```console\n$ kcli cluster up\n```", "```console\n$ kcli cluster begin\n```"),
+        ("`--moves-per-broker 5`", "`--moves-per-node 5`"),
+        ("`make sim SEED=7`", "`make simulation`"),
+    ],
+)
+def test_a_wrong_mention_is_found(right: str, wrong: str) -> None:
+    assert (len(list(missing_in_page(right))), len(list(missing_in_page(wrong)))) == (0, 1)
 
 
 def test_a_missing_file_or_heading_breaks_a_link(tmp_path: Path) -> None:

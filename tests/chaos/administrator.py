@@ -2,7 +2,7 @@
 
 What it asks for and what it is told are events (invoke, ok, fail, info), as in tests/support/history.py: `ok` only when
 the cluster acknowledged, `fail` only where it certainly did nothing. At the end every topic whose making was
-acknowledged is there, unless its deletion was asked for; and none is whose deletion was acknowledged (I9).
+acknowledged is there, unless its deletion was asked for; and none is whose deletion was acknowledged.
 """
 
 import json

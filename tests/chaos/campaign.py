@@ -2,8 +2,8 @@
 
     report = Campaign(Plan(seconds=60), folder, seed=7, say=print).run()
 
-While it runs, clients write histories. When it is over the cluster is healed, must be in sync within 30 s (I11), is
-read from start to end, judged (tests/support/history.py), stopped cleanly, and its replicas' bytes are compared (I6).
+While it runs, clients write histories. When it is over the cluster is healed, must be in sync within 30 s, is
+read from start to end, judged (tests/support/history.py), stopped cleanly, and its replicas' bytes are compared.
 """
 
 import threading

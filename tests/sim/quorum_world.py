@@ -2,7 +2,7 @@
 
     report = run(seed)      # raises AssertionError that names what went wrong; one seed, one trace
 
-What must hold (design/acceptance.md, I9): no acknowledged admin operation is lost, an epoch of the quorum has one
+What must hold: no acknowledged admin operation is lost, an epoch of the quorum has one
 leader, what one node has committed all others commit alike, and in the end the metadata logs hold the same bytes.
 """
 

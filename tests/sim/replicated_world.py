@@ -251,7 +251,7 @@ class World(quorum_world.World):
         ]
 
     async def _in_sync(self) -> None:
-        """I11: after healing, no partition is under-replicated."""
+        """After healing, no partition is under-replicated."""
         try:
             async with asyncio.timeout(HEAL_S):
                 while True:

@@ -1,4 +1,4 @@
-"""The pages of the repository as a Markdown parser reads them: their links, anchors and texts in backquotes."""
+"""The pages of the repository as a Markdown parser reads them: their links, anchors, code and texts in backquotes."""
 
 import re
 from collections import Counter
@@ -33,6 +33,10 @@ def links(text: str) -> list[str]:
 def quoted(text: str) -> list[str]:
     """What stands in backquotes, outside of code blocks."""
     return [span.content for span in _spans(text) if span.type == "code_inline"]
+
+
+def code_blocks(text: str, *languages: str) -> list[str]:
+    return [block.content for block in blocks(text) if block.type == "fence" and block.info in languages]
 
 
 def anchors(text: str) -> set[str]:

@@ -1,0 +1,132 @@
+"""Whether the names, commands and options that a text mentions exist."""
+
+import re
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+
+import click
+
+from kcli.cli import ALIASES, HIDDEN
+from kcli.command_line.conventions import SUBCOMMAND_ALIASES
+from tests.support.pages import ROOT
+from tests.support.reference import command_contexts
+
+SOURCE_FOLDERS = ("kcli", "server", "tests")
+
+PROSE = re.compile(r'^ *r?""".*?"""$|(?:^| ) *# [^\n]*', re.MULTILINE | re.DOTALL)
+NAME = re.compile(r"([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)(\(.*\))?", re.DOTALL)
+# Other words in backquotes are often values, or the names of examples.
+LOOKS_LIKE_CODE = re.compile(r"_|[a-z][A-Z]")
+OPTION = re.compile(r"(?<![\w-])--[a-z][a-z0-9-]*[a-z0-9](?![\w*.-])")
+# The words after `kcli`, up to the end of the shell's command.
+COMMAND_LINE = re.compile(r"(?:^|[|;(&$] ?)kcli ([a-z][^|;&)#\n]*)", re.MULTILINE)
+QUOTED = re.compile(r"'[^']*'|\"[^\"]*\"")
+
+
+def without_prose(source: str) -> str:
+    """Python's source without docstrings and comments."""
+    return PROSE.sub("", source)
+
+
+@cache
+def sources() -> dict[Path, str]:
+    return {path: path.read_text() for folder in SOURCE_FOLDERS for path in (ROOT / folder).rglob("*.py")}
+
+
+@cache
+def _code() -> str:
+    """All that the project runs or reads, except the examples of wrong names in the tests of this module."""
+    patterns = ("kcli/monitor/page/**/*.js", "schemas/**/*.json", "docker/**/*", "Makefile", "pyproject.toml")
+    other_files = [path.read_text() for pattern in patterns for path in ROOT.glob(pattern) if path.is_file()]
+    modules = [f"{path.stem} {without_prose(text)}" for path, text in sources().items() if path.name != "test_docs.py"]
+    return "\n".join([*modules, *other_files])
+
+
+@cache
+def _words() -> frozenset[str]:
+    return frozenset(re.findall(r"\w+", " ".join(set(_code().split()))))
+
+
+def is_missing_name(text: str) -> bool:
+    """Whether a text in backquotes is the name of a module, class, function or constant that the code does not have."""
+    match = NAME.fullmatch(text)
+    if match is None or text.endswith(".py"):
+        return False
+    parts = match[1].split(".")
+    for folder in (ROOT, ROOT / "server"):
+        if parts[1:] and (folder / parts[0] / "__init__.py").exists():
+            return not _exists_in(folder, parts) and match[1] not in _code()
+    return bool(match[2] or LOOKS_LIKE_CODE.search(match[1])) and not _words().issuperset(parts)
+
+
+def _exists_in(folder: Path, parts: list[str]) -> bool:
+    """Follow a dotted name through packages to a module, which must have the rest of it."""
+    if parts and (folder / parts[0]).is_dir():
+        return _exists_in(folder / parts[0], parts[1:])
+    if parts and (folder / f"{parts[0]}.py").exists():
+        return module_has(folder / f"{parts[0]}.py", parts[1:])
+    return module_has(folder / "__init__.py", parts)
+
+
+def module_has(module: Path, names: list[str]) -> bool:
+    return set(re.findall(r"\w+", without_prose(sources().get(module, "")))).issuperset(names)
+
+
+def is_missing_target(text: str) -> bool:
+    """Whether a text is a call of make with a target that the Makefile does not have."""
+    call = re.match(r"make ([a-z-]+)", text)
+    return call is not None and f"\n{call[1]}:" not in (ROOT / "Makefile").read_text()
+
+
+@cache
+def _options() -> dict[str, frozenset[str]]:
+    """The options of each command and sub-command."""
+    return {
+        name: frozenset(
+            spelling
+            for parameter in context.command.get_params(context)
+            for spelling in parameter.opts + parameter.secondary_opts
+        )
+        for name, context in command_contexts()
+    }
+
+
+@cache
+def _first_words() -> dict[str, set[str]]:
+    """The words that may follow each command that needs an action or a sub-command."""
+    return {
+        name: {*getattr(context.command, "actions", ()), *SUBCOMMAND_ALIASES.get(name, ())}
+        for name, context in command_contexts()
+        if isinstance(context.command, click.Group) or getattr(context.command, "actions", None)
+    }
+
+
+def is_missing_option(option: str) -> bool:
+    """Whether no command has this option, and the code does not name it as one of another program."""
+    return not any(option in options for options in _options().values()) and not re.search(
+        rf"{option}(?![\w-])", _code()
+    )
+
+
+def wrong_command_lines(text: str) -> Iterator[str]:
+    """The lines of kcli in a text that name a command, sub-command or option that does not exist."""
+    for line in COMMAND_LINE.findall(QUOTED.sub("TEXT", text.replace("\\\n", " "))):
+        if not _is_known(line):
+            yield f"kcli {line.strip()}"
+
+
+def _is_known(line: str) -> bool:
+    typed, *words = line.split()
+    name = ALIASES.get(typed, typed)
+    if name in (*HIDDEN, "help") or name.startswith("kafka-"):
+        return True
+    if name not in _options():
+        return False
+    if words and f"{name} {words[0]}" in _options():
+        name = f"{name} {words[0]}"
+    elif words and words[0].islower() and words[0][0].isalpha() and words[0] not in _first_words().get(name, words):
+        return False
+    # Some tools of Kafka take their options before the sub-command.
+    names = [name, *(f"{name} {SUBCOMMAND_ALIASES.get(name, {}).get(word, word)}" for word in words)]
+    return all(any(option in _options().get(name, ()) for name in names) for option in OPTION.findall(line))
