@@ -13,6 +13,7 @@ from kcli.client.connection import Connection
 from kcli.client.model import ConfigResource, LocalNode, Quorum, Topic
 from kcli.cluster import availability, node_settings
 from kcli.errors import Failure, Refused, Unreachable
+from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 POLL_S = 0.05
 # A node that is queried here may be cut off, or have no controller.
@@ -25,8 +26,8 @@ SHORT_TIMEOUTS = {
 
 @contextlib.contextmanager
 def connect(nodes: Sequence[LocalNode]) -> Iterator[admin_client.Admin]:
-    """An admin client of these nodes, with short time-outs."""
-    settings = {**nodes[0].login, **SHORT_TIMEOUTS}
+    """An admin client of these nodes, with short time-outs. No fault rule applies to its requests."""
+    settings = {**nodes[0].login, **SHORT_TIMEOUTS, "client.id": CONTROL_CLIENT_ID}
     with admin_client.connect(Connection(tuple(node_settings.address(node) for node in nodes), settings)) as admin:
         yield admin
 

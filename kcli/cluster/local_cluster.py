@@ -13,6 +13,7 @@ from kcli.cluster.security_settings import ADMIN, USER
 from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli_protocol.properties import format_properties
+from kcli_server.model.cluster_folder import FAULTS, RECORDINGS
 
 LOCK, PARTITION, REMOVED = ".lock", "partition", "removed"
 CERTIFICATE, USERS = "ca.pem", "users"  # of a secured cluster: its authority, and who has a client.properties here
@@ -151,7 +152,7 @@ class LocalCluster:
         """Remove the cluster. Its folder goes when the lock is released, if nothing else is in it."""
         self.delete_folders(self.folders())
         files = [self._path(name) for name in (REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE, TO_RESTART)]
-        for name in (CLONE_SCHEMAS, PENDING_SNAPSHOT):
+        for name in (CLONE_SCHEMAS, PENDING_SNAPSHOT, FAULTS, RECORDINGS):
             shutil.rmtree(self._path(name), ignore_errors=not os.path.exists(self._path(name)))
         for path in (*map(self.client_properties, self.users()), *files):
             if os.path.exists(path):

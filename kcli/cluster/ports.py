@@ -7,7 +7,6 @@ import errno
 import os
 import random
 import socket
-import struct
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
@@ -17,12 +16,14 @@ from typing import Any, NamedTuple
 from kcli.client.transport.deadlines import Deadline, receive, send
 from kcli.cluster.node_settings import FIRST_CONNECTION_PORT
 from kcli.errors import Failure
+from kcli_protocol.frames import RequestHeader, request_frame
+from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 RESPONSE_S = 1.0
-# ApiVersions version 0, correlation id 0, no client id; the size comes first.
-API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 0, -1)
+# ApiVersions version 0, correlation id 0. No fault rule applies to its client id.
+API_VERSIONS = request_frame(RequestHeader(18, 0, 0, CONTROL_CLIENT_ID), b"")
 # DescribeCluster version 0, as above, without the authorized operations.
-DESCRIBE_CLUSTER = struct.pack(">ihhihxxx", 13, 60, 0, 0, -1)
+DESCRIBE_CLUSTER = request_frame(RequestHeader(60, 0, 0, CONTROL_CLIENT_ID), bytes(2))
 MAX_RESPONSE_BYTES = 1 << 20
 LISTEN, TIME_WAIT = "0A", "06"  # states in /proc/net/tcp
 FIRST_FREE_PORT = 10_000
@@ -209,7 +210,7 @@ def _connect(host: str, port: int, login: Mapping[str, str]) -> socket.socket:
         return socket.create_connection((host, port), RESPONSE_S)
     from kcli.client.transport import sockets  # only for secured clusters
 
-    return sockets.open_session((host, port), login, RESPONSE_S).socket
+    return sockets.open_session((host, port), {**login, "client.id": CONTROL_CLIENT_ID}, RESPONSE_S).socket
 
 
 def accepts_connections(host: str, port: int) -> bool:

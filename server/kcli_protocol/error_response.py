@@ -15,14 +15,20 @@ from kcli_protocol.schema import Rows
 
 CODES, MESSAGE = ("error_code", "partition_error_code"), "error_message"
 # Fields that have different names in requests and responses.
-ALIASES = {"topic": "name", "topic_name": "name", "user": "name", "partition": "index", "partition_index": "index"}
-KEYS = {"name", "index", "topic_id", "group_id", "resource_type", "resource_name", "producer_id", "entity"}
+ALIASES = {"topic": "name", "topic_name": "name", "user": "name", "partition": "index", "partition_index": "index",
+           "partition_id": "index"}  # fmt: skip
+KEYS = {"name", "index", "topic_id", "group_id", "key", "transactional_id", "resource_type", "resource_name",
+        "producer_id", "entity"}  # fmt: skip
 BOTH = (43, 45)  # ElectLeaders and AlterPartitionReassignments have a code at the top, and in each row
 # Fields that are -1 if there is an error, as their default could be a real value.
 UNKNOWN = frozenset(("base_offset", "high_watermark", "low_watermark", "committed_offset", "node_id", "port",
                      "producer_epoch"))  # fmt: skip
 NULL = frozenset(("protocol_name", "entries"))  # null if there is an error, where other fields are empty
-BARE = {"[]string": "name", "[]int32": "index"}  # the field for rows that are not structs
+# The fields that a row of a request can stand for if it is no struct.
+BARE = {"[]string": ("name", "group_id", "key", "transactional_id"), "[]int32": ("index",)}
+# A session forgets these partitions, so the response has no rows for them.
+FORGOTTEN = "forgotten_topics_data"
+ALTER_REPLICA_LOG_DIRS, DESCRIBE_LOG_DIRS, ALTER_USER_SCRAM_CREDENTIALS = 34, 35, 51
 
 
 def refusal(key: int, version: int, request: Any, code: ErrorCode, message: str | None) -> Any | None:
@@ -37,36 +43,52 @@ def refusal(key: int, version: int, request: Any, code: ErrorCode, message: str 
             return response
     if _coded_rows(schema, name, version) is None:
         return None
-    array, refused = refused_rows(key, version, request, code, message)
-    setattr(response, array, refused)
+    if has_error_rows(key, version):
+        setattr(response, *refused_rows(key, version, request, code, message))
     return response
 
 
+def has_error_rows(key: int, version: int) -> bool:
+    """Whether the rows of a request can have errors of their own. Those of DescribeLogDirs belong to directories."""
+    schema: Rows = import_module(f"kcli_protocol.messages.{ALL[key][0]}").SCHEMA
+    return key != DESCRIBE_LOG_DIRS and _coded_rows(schema, f"{ALL[key][1]}Response", version) is not None
+
+
 def refused_rows(
-    key: int, version: int, request: Any, code: ErrorCode, message: str | None = None
+    key: int, version: int, request: Any, code: ErrorCode, message: str | None = None, *, innermost: bool = False
 ) -> tuple[str, list[Any]]:
-    """The name of the response's array of rows, and a row with this error for each row of `request`."""
+    """The name of the response's array of rows, and a row with this error for each row of `request`.
+
+    innermost  where both a row and its own rows can have an error, the latter get it: partitions, not their group
+    """
     module = import_module(f"kcli_protocol.messages.{ALL[key][0]}")
     schema: Rows = module.SCHEMA
     rows = _coded_rows(schema, f"{ALL[key][1]}Response", version)
     assert rows is not None, ALL[key]
     array, struct = rows
     request_rows = _request_rows(schema, f"{ALL[key][1]}Request", version, request)
-    return array, [_echo(module, struct, version, row, code, message) for row in request_rows]
+    if key == ALTER_REPLICA_LOG_DIRS:
+        request_rows = [topic for directory in request_rows for topic in directory["rows"]]
+    elif key == ALTER_USER_SCRAM_CREDENTIALS:
+        request_rows = list({row["name"]: row for row in request_rows}.values())
+    return array, [_echo(module, struct, version, row, code, message, innermost) for row in request_rows]
 
 
-def _echo(module: Any, struct: str, version: int, row: dict[str, Any], code: ErrorCode, message: str | None) -> Any:
+def _echo(
+    module: Any, struct: str, version: int, row: dict[str, Any], code: ErrorCode, message: str | None, innermost: bool
+) -> Any:
     response_row = getattr(module, struct)()
     for field in fields(response_row):
         alias = ALIASES.get(field.name, field.name)
         if alias in KEYS and alias in row:
             setattr(response_row, field.name, row[alias])
-    if (code_field := _code(module.SCHEMA, struct, version)) is not None:
+    code_field, rows = _code(module.SCHEMA, struct, version), _coded_rows(module.SCHEMA, struct, version)
+    if code_field is not None and not (innermost and rows and row["rows"]):
         _set_error(response_row, code_field, code, message)
         return response_row
-    rows = _coded_rows(module.SCHEMA, struct, version)
     assert rows is not None
-    setattr(response_row, rows[0], [_echo(module, rows[1], version, r, code, message) for r in row["rows"]])
+    inner_rows = [_echo(module, rows[1], version, inner, code, message, innermost) for inner in row["rows"]]
+    setattr(response_row, rows[0], inner_rows)
     return response_row
 
 
@@ -87,7 +109,7 @@ def _request_rows(schema: Rows, struct: str, version: int, message: Any) -> list
     """The rows of a request, or of one of its rows, as dicts. Rows of a row are in "rows"."""
     rows: list[dict[str, Any]] = []
     for field, type_, first, last, *_ in schema[struct]:
-        if not first <= version <= last or not type_.startswith("[]"):
+        if not first <= version <= last or not type_.startswith("[]") or field == FORGOTTEN:
             continue
         inner = type_.removeprefix("[]")
         for row in getattr(message, field) or ():
@@ -95,7 +117,7 @@ def _request_rows(schema: Rows, struct: str, version: int, message: Any) -> list
                 scalars = {ALIASES.get(f.name, f.name): getattr(row, f.name) for f in fields(row)}
                 rows.append(scalars | {"rows": _request_rows(schema, inner, version, row)})
             elif type_ in BARE:
-                rows.append({BARE[type_]: row, "rows": []})
+                rows.append(dict.fromkeys(BARE[type_], row) | {"rows": []})
     return rows
 
 

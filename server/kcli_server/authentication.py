@@ -90,10 +90,10 @@ class LogIn:
         self._broker = broker
         self._access = access
         self._peer = peer
-        self._client = client
+        self.client = client
         self._session = session
         self._clock, self._rng = broker.clock, broker.rng
-        self._has_asked_versions = self._without_headers = False
+        self._has_asked_versions = self.without_headers = False
         self._current: tuple[str, Mechanism] | None = None
         self._logged_in_as: tuple[str, str] | None = None  # mechanism and principal, once logged in
         self._expires_ms = 0  # of the log-in; 0: it does not expire
@@ -118,9 +118,9 @@ class LogIn:
         """Answer a frame as a step of the log-in, or pass it on if the client is logged in. Raises Disconnect."""
         if self._logged_in_as is not None and self._current is None and not self._starts_again(frame):
             if self._expires_ms and self._clock.now_ms() >= self._expires_ms:
-                raise Disconnect(f"the log-in of {self._client.principal} has expired, and was not repeated")
+                raise Disconnect(f"the log-in of {self.client.principal} has expired, and was not repeated")
             return self._session(frame)
-        if self._without_headers:
+        if self.without_headers:
             return self._receive(bytes(frame), _encode_without_header)
         return self._negotiate(frame)
 
@@ -177,7 +177,7 @@ class LogIn:
             response = encode(SaslHandshakeResponse(ErrorCode.UNSUPPORTED_SASL_MECHANISM, enabled))
             return self._fail(f"it wants to log in by {mechanism[:32]!r}", response)
         self._current = mechanism, self._new_mechanism(mechanism)
-        self._without_headers = version == 0
+        self.without_headers = version == 0
         return encode(SaslHandshakeResponse(ErrorCode.NONE, enabled))
 
     @property
@@ -189,7 +189,7 @@ class LogIn:
         """Pass a message of the client to its mechanism."""
         name, mechanism = self._mechanism
         if self._logged_in_as is not None and self._logged_in_as[0] != name:
-            return self._fail(f"{self._client.principal} repeats its log-in by another mechanism, {name}", [])
+            return self._fail(f"{self.client.principal} repeats its log-in by another mechanism, {name}", [])
         try:
             reply = mechanism.respond(message)
         except scram.LoginRefused as e:
@@ -220,7 +220,7 @@ class LogIn:
         """Refuse the log-in, with a reason for the log and a message for the client."""
         if self._logged_in_as is not None:
             message = message.replace(FIRST_TIME, REPEATED)
-        last_answer = [] if self._without_headers else encode(b"", message, 0)
+        last_answer = [] if self.without_headers else encode(b"", message, 0)
         return self._fail(f"no log-in by {self._mechanism[0]}: {reason}", last_answer)
 
     def _new_mechanism(self, name: str) -> Mechanism:
@@ -240,16 +240,16 @@ class LogIn:
         self._count(Outcome.SUCCEEDED if self._logged_in_as is None else Outcome.REPEATED)
         self._timer.cancel()
         self._peer.limit_frames(None)
-        self._client.principal, self._client.authenticated_by_token = f"User:{user.name}", user.by_token
+        self.client.principal, self.client.authenticated_by_token = f"User:{user.name}", user.by_token
         self._session.forget()
-        self._logged_in_as, self._current, self._without_headers = (mechanism, user.name), None, False
+        self._logged_in_as, self._current, self.without_headers = (mechanism, user.name), None, False
         remaining_ms = max(user.expires_ms - self._clock.timestamp_ms(), 1) if user.expires_ms else 0
         lifetime_ms = min(filter(None, (self._access.mechanisms[mechanism], remaining_ms)), default=0)
         self._expires_ms = self._clock.now_ms() + lifetime_ms if lifetime_ms else 0
         return lifetime_ms
 
     def _count(self, outcome: Outcome) -> None:
-        self._broker.request_metrics.log_ins[self._client.listener, outcome] += 1
+        self._broker.request_metrics.log_ins[self.client.listener, outcome] += 1
 
     def _fail(self, reason: str, last_answer: Bytes) -> Awaitable[Bytes]:
         """Send the last answer after a delay, which makes guessing passwords slow, and close the connection."""

@@ -4,6 +4,8 @@ Ports are bound before the node writes anything, so that a port in use is notice
 the node is ready are closed.
 """
 
+from collections.abc import Callable
+
 from kcli_server import apis, authentication
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.settings import connection_limits
@@ -29,7 +31,7 @@ class Listeners:
     """The listeners of a node.
 
     `serves` has the kinds that are open: apis.BROKER, apis.CONTROLLER. Controllers must talk to each other before a
-    node can be ready, so their listeners open first.
+    node can be ready, so their listeners open first. `intercept` may replace the service of a broker's client.
     """
 
     def __init__(
@@ -47,6 +49,7 @@ class Listeners:
         }
         self._listening: dict[str, Listening] = {}
         self.serves: set[int] = set()
+        self.intercept: Callable[[Service], Service] = lambda service: service
 
     async def open(self) -> None:
         """Bind all ports. Raises CannotListen."""
@@ -69,7 +72,8 @@ class Listeners:
         def serve(peer: ConnectionPeer) -> Service:
             if plane not in self.serves:
                 return _not_yet
-            return authentication.service(self._broker, peer, listener.name, plane, access)
+            service = authentication.service(self._broker, peer, listener.name, plane, access)
+            return self.intercept(service) if plane == apis.BROKER else service
 
         return ConnectionOptions(
             self._registries[plane],

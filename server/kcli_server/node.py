@@ -43,6 +43,7 @@ from kcli_server.model.features import METADATA_VERSION, unsupported_level
 from kcli_server.model.settings.definition import ResourceType
 from kcli_server.model.settings.validators import host_and_port
 from kcli_server.net.connection_limits import INT_MAX
+from kcli_server.net.service import Service
 from kcli_server.ports import Clock, Disk, Network, Rng, Tls, Workers
 from kcli_server.quorum import metadata_log_loader
 
@@ -140,6 +141,10 @@ class Node:
             )
             self._listeners = Listeners(config, network, listener_security, self.broker, most_connections)
             cleanup.pop_all()
+
+    def intercept_clients(self, intercept: Callable[[Service], Service]) -> None:
+        """Let a function replace the service of each new connection to the broker's listeners."""
+        self._listeners.intercept = intercept
 
     # Starting
 

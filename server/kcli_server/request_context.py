@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
+from kcli_protocol.ids import TopicIdPartition
 from kcli_server.quotas.quota_meters import ClientQuotaMeter
 
 ANONYMOUS = "User:ANONYMOUS"
@@ -17,6 +18,7 @@ class ClientConnection:
     mute                    stops reading from the connection for some seconds
     connected               whether this is an open connection to this node
     forwarded               the request has come through a broker, which has checked its own part of it
+    withheld_partitions     a fault rule keeps its current ShareFetch from acquiring records of these
     """
 
     host: str
@@ -30,6 +32,7 @@ class ClientConnection:
     mute: Callable[[float], None] = field(default=lambda seconds: None, repr=False, compare=False)
     connected: bool = field(default=False, repr=False, compare=False)
     forwarded: bool = field(default=False, repr=False, compare=False)
+    withheld_partitions: frozenset[TopicIdPartition] = field(default=frozenset(), repr=False, compare=False)
 
     def disconnected(self) -> None:
         self.connected = False

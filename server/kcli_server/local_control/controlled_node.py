@@ -5,6 +5,7 @@ NODE_COMMANDS. `kcli/cluster/node_commands.py` sends it.
 """
 
 import asyncio
+import logging
 import os
 import signal
 from collections.abc import Awaitable, Callable, Mapping
@@ -12,6 +13,7 @@ from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.local_control.command_channel import CommandChannel
+from kcli_server.local_control.interceptor import Interceptor
 from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS, RELOAD
 from kcli_server.net.partitioned_network import PartitionedNetwork
 from kcli_server.node import Node
@@ -29,15 +31,18 @@ class ControlledNode:
         self._channel = CommandChannel(os.path.join(folder, COMMANDS), self._carry_out)
         self._is_ready = asyncio.Event()
         self._node: Node
+        self._interceptor: Interceptor | None = None
 
     def open(self, node: Node) -> None:
         """Read the files, and receive commands from now on."""
         self._node = node
+        self._interceptor = Interceptor(os.path.dirname(self._folder), node.broker)
+        node.intercept_clients(self._interceptor.intercept)
         loop = asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGURG, self._channel.receive)
         # A paused node gets no commands, so it has to find out what has changed meanwhile.
-        loop.add_signal_handler(signal.SIGCONT, self._reload)
-        self._reload()
+        loop.add_signal_handler(signal.SIGCONT, self._reload_unasked)
+        self._reload_unasked()
         self._channel.receive()
 
     def on_ready(self) -> None:
@@ -45,6 +50,8 @@ class ControlledNode:
 
     def close(self) -> None:
         self._channel.close()
+        if self._interceptor is not None:
+            self._interceptor.close()
 
     async def _carry_out(self, name: str, arguments: Mapping[str, Any]) -> object:
         if name == RELOAD:
@@ -56,7 +63,17 @@ class ControlledNode:
         return await NODE_COMMANDS[name](self._node, **arguments)
 
     def _reload(self) -> None:
+        """Read all files again. Raises OSError, and ValueError if one is damaged."""
         self.network.update(_read_text(os.path.join(self._folder, BLOCKED_ADDRESSES)))
+        if self._interceptor is not None:
+            self._interceptor.reload()
+
+    def _reload_unasked(self) -> None:
+        """No command waits that could report a damaged file, and the node has to run all the same."""
+        try:
+            self._reload()
+        except (OSError, ValueError) as error:
+            logging.getLogger(__name__).warning("The faults of this cluster cannot be read: %s", error)
 
 
 def _read_text(path: str) -> str:

@@ -129,6 +129,8 @@ class ShareFetchReader:
         read_batches, size, records = list[tuple[TopicIdPartition, SharePartitionLeader, ReadBatches]](), 0, 0
         self._uncached = []
         for key in self.session.rotated_partitions():
+            if key in self.ctx.client.withheld_partitions:
+                continue
             try:
                 share_partition = self._find(key)
                 partitions.append(share_partition)

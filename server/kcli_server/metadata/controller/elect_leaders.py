@@ -10,6 +10,7 @@ Source: KIP-183 (preferred), KIP-460 (unclean, on request); the error messages a
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from itertools import islice
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import LOST_DIR, NO_LEADER, UNASSIGNED_DIR
@@ -136,6 +137,21 @@ def elect_preferred_leaders(image: Image, static: StaticSettings) -> ControllerR
 def elect_unclean_leaders(image: Image, static: StaticSettings) -> ControllerResult[bool]:
     """Elect leaders for partitions without one, if their topics allow unclean election. In batches, as above."""
     return _elect_batch(image, static, partitions_without_leader(image), Election.UNCLEAN)
+
+
+def elect_next_leaders(image: Image, static: StaticSettings, name: str) -> ControllerResult[int]:
+    """Let another replica in the ISR lead each partition of a topic, up to ELECTIONS_A_BATCH. Returns their number."""
+    if name not in image.topics:
+        return ControllerResult((), 0)
+    topic, rules = image.topics[name], election_rules(image, static, name)
+    records = []
+    for index, partition in islice(topic.partitions.items(), ELECTIONS_A_BATCH):
+        others = set(filter(leadership_check(image, partition), partition.isr)) - {partition.leader}
+        if others:
+            next_leader = min((node for node in others if node > partition.leader), default=min(others))
+            only_next = replace(rules, can_lead={next_leader}.__contains__)
+            records.append(change_partition(topic.topic_id, index, partition, partition.isr, only_next))
+    return ControllerResult(tuple(filter(None, records)), len(records))
 
 
 def _elect_batch(

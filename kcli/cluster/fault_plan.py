@@ -1,0 +1,176 @@
+"""Make selectors and fault rules of what a user has given, and refuse those that could never work. Pure.
+
+The messages name no option, because they are also for callers in Python.
+"""
+
+import math
+from collections.abc import Collection, Iterable, Mapping
+
+from kcli.errors import Failure, few_of
+from kcli.text import spelling
+from kcli_protocol import api as wire
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.by_hand import ALL
+from kcli_server.interception import random_faults
+from kcli_server.interception.rules import Effect, Rule
+from kcli_server.interception.selector import CLIENT_APIS, Selector, is_exempt
+from kcli_server.interception.subjects import KINDS, subject_kinds
+
+REQUEST_NAMES = tuple(CLIENT_APIS)
+MAX_WAIT_S = 3600
+# The nodes count these with one byte each.
+MAX_COUNT = 1_000_000
+MAX_PARTITION = (1 << 31) - 1
+# Names of errors before Kafka 2.6, which librdkafka and kafka-python still use.
+OLD_ERROR_NAMES = {"NOT_LEADER_FOR_PARTITION": "NOT_LEADER_OR_FOLLOWER", "UNKNOWN": "UNKNOWN_SERVER_ERROR"}
+
+
+def checked_selector(selector: Selector, brokers: Collection[int]) -> Selector:
+    """The selector with Kafka's spelling of its requests. Raises Failure: it would select nothing."""
+    selector = selector._replace(requests=tuple(dict.fromkeys(map(request_name, selector.requests))))
+    for kind in ("topic", "group", "transactional_id", "client_id"):
+        name = getattr(selector, kind)
+        if name is not None and not (isinstance(name, str) and spelling.is_text(name)):
+            raise Failure(f"The {_words(kind)} {name!r} is no text.")
+        if name == "" and kind != "client_id":
+            raise Failure(f"The {_words(kind)} is empty.", "Is it a variable that is not set?")
+    if selector.partition is not None:
+        _check_whole_number("The partition", selector.partition, 0, MAX_PARTITION)
+    if selector.node is not None and selector.node not in brokers:
+        raise Failure(f"The cluster has no broker {selector.node}: it has {', '.join(map(str, brokers))}.")
+    if is_exempt(selector.client_id):
+        raise Failure(
+            f"The client id {selector.client_id} belongs to the cluster itself, whose requests are left alone.",
+            "Give your client another id.",
+        )
+    for request in selector.requests:
+        _check_kinds(request, selector)
+    return selector
+
+
+def _check_kinds(request: str, selector: Selector) -> None:
+    kinds = subject_kinds(CLIENT_APIS[request])
+    if missing := [kind for kind in selector.subject if kind not in kinds]:
+        usable = [_words(kind) for kind in KINDS if kind in kinds]
+        raise Failure(
+            f"{request} requests have no {_words(missing[0])}.",
+            f"Select them by {', '.join([*usable, 'client id'])} or node.",
+        )
+
+
+def request_name(typed: str) -> str:
+    """Kafka's name of a request. Case, "-", "_" and the ending "Request" do not matter. Raises Failure."""
+    names = {_plain(name): name for _, name, *_ in ALL.values()}
+    name = names.get(_plain(typed).removesuffix("request"))
+    if name is None:
+        advice = spelling.did_you_mean(str(typed), REQUEST_NAMES) or "See all of them: kcli cluster api-versions"
+        raise Failure(f"There is no request '{typed}'.", advice)
+    if name not in CLIENT_APIS:
+        raise Failure(
+            f"Only nodes send {name} requests, and those are left alone.",
+            "To cut nodes off from one another, see: kcli cluster partition --help",
+        )
+    return name
+
+
+def error_name(typed: str | int) -> str:
+    """Kafka's name of an error that is given by its name, its number or its Java exception. Raises Failure."""
+    codes = [code for code in ErrorCode if code]
+    names: Mapping[str, str] = {
+        _plain(spelled): name
+        for spelled, name in (
+            *((spelled, code.name) for code in codes for spelled in (code.exception, code.name)),
+            *OLD_ERROR_NAMES.items(),
+        )
+    }
+    numbers = {str(int(code)): code.name for code in codes}
+    text = str(int(typed)) if isinstance(typed, int) else str(typed).strip()
+    name = numbers.get(text) or names.get(_plain(text))
+    if name is None:
+        advice = spelling.did_you_mean(text, numbers.values()) or "Give one of Kafka's, such as NOT_ENOUGH_REPLICAS."
+        raise Failure(f"There is no error '{typed}'.", advice)
+    return name
+
+
+def wait_ms(name: str, seconds: float | None) -> int:
+    """The milliseconds of a delay or a throttle time; 0 if there is none. Raises Failure."""
+    if seconds is None:
+        return 0
+    if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0.001 <= seconds <= MAX_WAIT_S:
+        raise Failure(f"The {name} must be from 0.001 to {MAX_WAIT_S} seconds, not {seconds!r}.")
+    return round(seconds * 1000)
+
+
+def plan_rule(
+    selector: Selector,
+    effect: Effect,
+    *,
+    random: bool,
+    times: int | None,
+    skip: int,
+    probability: float | None,
+    seed: int | None,
+    any_seed: int,
+) -> Rule:
+    """A rule for a checked selector. It gets `any_seed` if it needs a seed and has none. Raises Failure."""
+    if times is not None:
+        _check_whole_number("The number of times", times, 1, MAX_COUNT)
+    _check_whole_number("The number of requests to skip", skip, 0, MAX_COUNT)
+    if probability is not None and not (isinstance(probability, int | float) and 0 < probability <= 1):
+        raise Failure(f"The probability must be above 0, and at most 1, not {probability!r}.", "Write 10% as 0.1.")
+    is_seeded = random or probability is not None
+    if seed is not None:
+        _check_whole_number("The seed", seed, 0, math.inf)
+        if not is_seeded:
+            raise Failure("A seed needs a probability, or random faults.")
+    if random:
+        _check_random(selector, effect, is_counted=times is not None or skip > 0)
+    else:
+        _check_effect(selector.requests, effect)
+    default_probability = random_faults.DEFAULT_PROBABILITY if random else 1.0
+    seed = (any_seed if is_seeded else 0) if seed is None else seed
+    return Rule(selector, effect, random, times, skip, probability or default_probability, seed)
+
+
+def _check_random(selector: Selector, effect: Effect, *, is_counted: bool) -> None:
+    if effect != Effect():
+        raise Failure("Random faults choose their own effects.", "To have an effect now and then, give a probability.")
+    if is_counted:
+        raise Failure("Random faults go on until they are cleared: they cannot be counted or skipped.")
+    if others := [request for request in selector.requests if request not in random_faults.EFFECTS]:
+        raise Failure(
+            f"There are no random faults for {others[0]} requests.", f"There are for {few_of(random_faults.EFFECTS)}."
+        )
+
+
+def _check_effect(requests: Iterable[str], effect: Effect) -> None:
+    if effect.after_work and effect.error is None:
+        raise Failure("Only an error can come after the work.", "Give one, such as REQUEST_TIMED_OUT.")
+    if effect == Effect():
+        raise Failure(
+            "The fault has no effect.",
+            "Give an error, a delay, a throttle time, a closed connection or a lost response.",
+        )
+    if sum((effect.error is not None, effect.close_connection, effect.lose_response)) > 1:
+        raise Failure("A fault has only one of an error, a closed connection and a lost response.")
+    if effect.throttle_ms and (effect.close_connection or effect.lose_response):
+        raise Failure("A throttle time needs a response, and this fault closes the connection instead.")
+    for request in requests if effect.throttle_ms else ():
+        key = CLIENT_APIS[request]
+        fields = wire.response_struct(key, wire.served_versions(key)[1]).fields
+        if all(field.name != "throttle_time_ms" for field in fields):
+            raise Failure(f"The response to {request} has no throttle time.", "A delay works for every request.")
+
+
+def _check_whole_number(name: str, number: object, lowest: int, highest: float) -> None:
+    if isinstance(number, bool) or not isinstance(number, int) or not lowest <= number <= highest:
+        bounds = f"from {lowest} on" if highest == math.inf else f"from {lowest} to {highest}"
+        raise Failure(f"{name} must be a whole number {bounds}, not {number!r}.")
+
+
+def _plain(name: object) -> str:
+    return str(name).strip().casefold().replace("_", "").replace("-", "")
+
+
+def _words(kind: str) -> str:
+    return kind.replace("_", " ")

@@ -1,0 +1,95 @@
+"""The texts and JSON data of fault rules."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kcli.report import printable
+from kcli.text.tables import table_text
+from kcli.text.units import count_of
+from kcli_server.interception.rules import Rule
+from kcli_server.interception.selector import Selector
+
+
+class CountedRule(NamedTuple):
+    """A rule, and how often it has fired in the whole cluster."""
+
+    rule: Rule
+    fired: int
+
+    @property
+    def is_active(self) -> bool:
+        """Whether it can fire again."""
+        return self.rule.times is None or self.fired < self.rule.times
+
+
+def selector_text(selector: Selector) -> str:
+    """For example "Produce, topic orders, node 1"."""
+    values = [
+        f"{kind.replace('_', ' ')} {printable(str(value)) or repr(value)}"
+        for kind, value in selector._asdict().items()
+        if kind != "requests" and value is not None
+    ]
+    return ", ".join([" or ".join(selector.requests) or "any request", *values])
+
+
+def _effect_text(rule: Rule) -> str:
+    return "random faults" if rule.random else str(rule.effect)
+
+
+def _when_text(rule: Rule) -> str:
+    parts = {
+        f"after {count_of(rule.skip, 'request')}": rule.skip,
+        f"probability {rule.probability:g}, seed {rule.seed}": rule.random or rule.probability < 1,
+        "once" if rule.times == 1 else f"{rule.times} times": rule.times,
+    }
+    return ", ".join(text for text, is_set in parts.items() if is_set) or "always"
+
+
+def rule_text(rule: Rule) -> str:
+    """For example "NOT_ENOUGH_REPLICAS for Produce, topic orders (3 times)"."""
+    return f"{_effect_text(rule)} for {selector_text(rule.selector)} ({_when_text(rule)})"
+
+
+def rules_table(rules: Sequence[CountedRule]) -> str:
+    rows = [
+        (str(rule.id), selector_text(rule.selector), _effect_text(rule), _when_text(rule), str(fired))
+        for rule, fired in rules
+    ]
+    return table_text(("ID", "REQUESTS", "EFFECT", "WHEN", "FIRED"), rows)
+
+
+def status_lines(rules: Sequence[CountedRule], dir_option: str) -> str:
+    """The active rules for the status of a cluster; empty if there are none."""
+    lines = "".join(
+        f"fault {counted.rule.id}: {rule_text(counted.rule)}; fired {count_of(counted.fired, 'time')}\n"
+        for counted in rules
+        if counted.is_active
+    )
+    return lines and f"{lines}End the faults with: kcli cluster fault --clear{dir_option}\n"
+
+
+def rule_data(counted: CountedRule) -> dict[str, object]:
+    rule, selector, effect = counted.rule, counted.rule.selector, counted.rule.effect
+    return {
+        "id": rule.id,
+        "requests": list(selector.requests),
+        "topic": selector.topic,
+        "partition": selector.partition,
+        "group": selector.group,
+        "transactionalId": selector.transactional_id,
+        "clientId": selector.client_id,
+        "node": selector.node,
+        "error": effect.error,
+        "afterWork": effect.after_work,
+        "closeConnection": effect.close_connection,
+        "loseResponse": effect.lose_response,
+        "delayMs": effect.delay_ms,
+        "throttleMs": effect.throttle_ms,
+        "random": rule.random,
+        "times": rule.times,
+        "skip": rule.skip,
+        "probability": rule.probability,
+        "seed": rule.seed if rule.random or rule.probability < 1 else None,
+        "fired": counted.fired,
+        "active": counted.is_active,
+    }

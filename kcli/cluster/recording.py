@@ -1,0 +1,158 @@
+"""Watch the requests of clients at a local cluster. The nodes record them only as long as a `Recording` is open.
+
+To keep an eye on a whole test at little cost, record only the requests that fail:
+
+    recording = Recording(cluster, errors_only=True)
+    ...
+    lines = [str(request) for request in recording.last(20)]
+    recording.close()
+"""
+
+import fcntl
+import json
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, suppress
+from operator import attrgetter
+from types import TracebackType
+from typing import Self, Unpack, overload
+
+from kcli.cluster import node_commands
+from kcli.cluster.atomic_files import reading, writing
+from kcli.cluster.faults import Selection, make_selector
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.recorded_request import RecordedRequest
+from kcli.errors import Failure
+from kcli_server.model.cluster_folder import RECORDINGS, UNFINISHED_SUFFIX, WATCHER, segment_name, segment_numbers
+
+
+class Recording(Sequence[RecordedRequest]):
+    """The selected requests that have ended between its creation and `close`, or the end of its `with` block.
+
+    It is a sequence, in the order in which the requests arrived, and can be read while it is open, too. Reading raises
+    Failure if requests are missing because the nodes had reached their limit on disk.
+
+    errors_only  record only responses with errors, and requests for which a fault has fired. The fast paths then stay
+                 on, so a batch that one of them has appended is not recorded if its replication fails
+    """
+
+    def __init__(
+        self,
+        cluster: LocalCluster,
+        request: str | Sequence[str] = (),
+        *,
+        errors_only: bool = False,
+        **selection: Unpack[Selection],
+    ) -> None:
+        """Returns when all running nodes record. Raises Failure."""
+        selector = make_selector(cluster, request, selection, Selection)
+        self._cluster = cluster
+        self._requests: list[RecordedRequest] = []
+        # For each node, the number of a segment, and the position in it up to which it has been read.
+        self._positions: dict[int, tuple[int, int]] = {}
+        self.has_gaps = False
+        parent = os.path.join(cluster.path, RECORDINGS)
+        with writing(parent), ExitStack() as files:
+            os.makedirs(parent, exist_ok=True)
+            self._folder = tempfile.mkdtemp(prefix="", dir=parent)
+            files.callback(shutil.rmtree, self._folder, ignore_errors=True)
+            # Nodes remove a recording whose file is not locked, so the file gets its name after its lock.
+            path = os.path.join(self._folder, WATCHER)
+            watcher = files.enter_context(open(path + UNFINISHED_SUFFIX, "w", encoding="utf-8"))
+            fcntl.flock(watcher, fcntl.LOCK_EX)
+            json.dump({"selector": selector._asdict(), "errors_only": errors_only}, watcher)
+            watcher.flush()
+            os.replace(path + UNFINISHED_SUFFIX, path)
+            node_commands.reload_nodes(cluster.folders())
+            self._files: ExitStack | None = files.pop_all()
+
+    def take(self) -> list[RecordedRequest]:
+        """Remove the requests that have been recorded so far, and return them. It does not mind gaps."""
+        self._read()
+        requests, self._requests = self._requests, []
+        return requests
+
+    def last(self, count: int) -> list[RecordedRequest]:
+        """The newest requests. It does not mind gaps."""
+        self._read()
+        return self._requests[max(len(self._requests) - count, 0) :]
+
+    def close(self) -> None:
+        """End the recording on all nodes, and remove its files. What it has recorded can still be read."""
+        if self._files is None:
+            return
+        try:
+            with writing(self._folder), suppress(FileNotFoundError):
+                os.remove(os.path.join(self._folder, WATCHER))
+            node_commands.reload_nodes([folder for folder in self._cluster.folders() if folder.has_channel])
+            self._read()
+        finally:
+            self._files.close()
+            self._files = None
+
+    def _read(self) -> None:
+        """Add what the nodes have written since the last call. Raises Failure."""
+        if self._files is None:
+            return
+        # The folder is gone if the cluster was wiped.
+        with suppress(FileNotFoundError), reading(self._folder):
+            for node, segments in segment_numbers(os.listdir(self._folder)).items():
+                self._read_segments(node, segments)
+        self._requests.sort(key=attrgetter("time_ns"))
+
+    def _read_segments(self, node: int, segments: Sequence[int]) -> None:
+        next_segment, position = self._positions.get(node, (0, 0))
+        for segment in [segment for segment in segments if segment >= next_segment]:
+            if segment > next_segment:
+                self.has_gaps, position = True, 0
+            # The node may have deleted it by now, or be writing its last line.
+            with (
+                suppress(FileNotFoundError),
+                open(os.path.join(self._folder, segment_name(node, segment)), "rb") as file,
+            ):
+                file.seek(position)
+                lines, newline, _ = file.read().rpartition(b"\n")
+                self._requests += [RecordedRequest(**json.loads(line)) for line in lines.splitlines()]
+                self._positions[node] = segment, position + len(lines) + len(newline)
+                next_segment, position = segment + 1, 0
+
+    def _complete(self) -> list[RecordedRequest]:
+        self._read()
+        if self.has_gaps:
+            raise Failure(
+                "Requests are missing: there were more than the nodes keep on disk.",
+                "Select fewer of them, or call take() from time to time.",
+            )
+        return self._requests
+
+    @overload
+    def __getitem__(self, index: int) -> RecordedRequest: ...
+
+    @overload
+    def __getitem__(self, index: slice) -> list[RecordedRequest]: ...
+
+    def __getitem__(self, index: int | slice) -> RecordedRequest | list[RecordedRequest]:
+        return self._complete()[index]
+
+    def __len__(self) -> int:
+        return len(self._complete())
+
+    def __iter__(self) -> Iterator[RecordedRequest]:
+        return iter(list(self._complete()))
+
+    def __eq__(self, other: object) -> bool:
+        return list(self) == list(other) if isinstance(other, Sequence) else NotImplemented
+
+    __hash__ = None  # type: ignore[assignment]
+
+    def __repr__(self) -> str:
+        self._read()
+        return repr(self._requests)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
+        self.close()

@@ -1,0 +1,102 @@
+"""Where the error of a rule stands in a response, and how it is combined with the rows that were served.
+
+An error for a whole request stands where Apache Kafka's getErrorResponse puts it. An error for some rows stands in
+those, and so does one that Kafka gives only to topics and partitions: clients look for it nowhere else.
+"""
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from kcli_protocol import api as wire
+from kcli_protocol.error_response import CODES, has_error_rows, refusal, refused_rows, response_of
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.schema import Struct
+from kcli_server.interception.selector import Selector
+from kcli_server.interception.subjects import PARTITION, TOPIC, Subject, TopicNames, keep_rows, subjects
+
+FETCH, METADATA, DESCRIBE_USER_SCRAM_CREDENTIALS = 1, 3, 50
+FIRST_FETCH_WITH_IDS = 13
+PARTITION_ERRORS = frozenset({
+    ErrorCode.CORRUPT_MESSAGE, ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.INCONSISTENT_TOPIC_ID,
+    ErrorCode.INVALID_RECORD_STATE, ErrorCode.INVALID_TOPIC_EXCEPTION, ErrorCode.KAFKA_STORAGE_ERROR,
+    ErrorCode.LEADER_NOT_AVAILABLE, ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE,
+    ErrorCode.OFFSET_NOT_AVAILABLE, ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.REPLICA_NOT_AVAILABLE,
+    ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.UNKNOWN_TOPIC_ID,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNSTABLE_OFFSET_COMMIT, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
+})  # fmt: skip
+# The fields that tell the rows of a response apart.
+IDENTIFYING = (
+    "name", "topic", "topic_name", "topic_id", "index", "partition", "partition_index", "partition_id", "group_id",
+    "key", "transactional_id", "resource_type", "resource_name",
+)  # fmt: skip
+
+
+class InjectedError(NamedTuple):
+    """An error for all or a part of a request.
+
+    response  has only the rows with the error
+    is_whole  whether it is the entire response; otherwise `merge` adds its rows to that for the other rows
+    """
+
+    response: Any
+    is_whole: bool
+
+
+def inject_error(
+    api_key: int, version: int, request: Any, selector: Selector, code: ErrorCode, topic_names: TopicNames
+) -> InjectedError:
+    """The error for the rows of a request that a selector selects. There must be such rows."""
+    struct = wire.request_struct(api_key, version)
+    selected = keep_rows(struct, request, topic_names, selector.selects_subject)
+    is_for_topics = not {TOPIC, PARTITION}.isdisjoint(selector.subject) or (
+        code in PARTITION_ERRORS and any(TOPIC in subject for subject in subjects(struct, selected, topic_names))
+    )
+    has_others = keep_rows(struct, request, topic_names, is_not_selected(selector)) is not None
+    if not (is_for_topics or has_others) or not has_error_rows(api_key, version):
+        return InjectedError(error_response(api_key, version, request, code), is_whole=True)
+    array, rows = refused_rows(api_key, version, selected, code, code.words, innermost=is_for_topics)
+    return InjectedError(replace(response_of(api_key), **{array: rows}), is_whole=False)
+
+
+def is_not_selected(selector: Selector) -> Callable[[Subject], bool]:
+    return lambda subject: not selector.selects_subject(subject)
+
+
+def error_response(api_key: int, version: int, request: Any, code: ErrorCode) -> Any:
+    """The response to a request that has failed as a whole."""
+    response = refusal(api_key, version, request, code, code.words)
+    if response is None:
+        return response_of(api_key)
+    # Here Kafka repeats the error in the rows, unless it is one that concerns only the top, like that of a session.
+    if api_key in (METADATA, DESCRIBE_USER_SCRAM_CREDENTIALS) or (api_key == FETCH and version < FIRST_FETCH_WITH_IDS):
+        setattr(response, *refused_rows(api_key, version, request, code, code.words))
+    return response
+
+
+def merge(struct: Struct, served: Any, refused: Any) -> Any:
+    """A response, or one of its rows, in which the refused rows replace the served ones or are added to them."""
+    if any(getattr(refused, field.name) for field in struct.fields if field.name in CODES):
+        return refused
+    arrays = {}
+    for field in struct.fields:
+        if field.array and isinstance(field.type, Struct) and (refused_array := getattr(refused, field.name)):
+            rows = list(getattr(served, field.name) or ())
+            names = _identifying_fields(field.type, refused_array[0])
+            positions = {tuple(getattr(row, name) for name in names): at for at, row in enumerate(rows)}
+            for row in refused_array:
+                position = positions.get(tuple(getattr(row, name) for name in names))
+                if position is None:
+                    rows.append(row)
+                else:
+                    rows[position] = merge(field.type, rows[position], row)
+            arrays[field.name] = rows
+    return replace(served, **arrays)
+
+
+def _identifying_fields(struct: Struct, refused_row: Any) -> list[str]:
+    """A served row may have both the name and the id of a topic, and a refused one only what the request has."""
+    names = [field.name for field in struct.fields if field.name in IDENTIFYING]
+    if "topic_id" not in names:
+        return names
+    return ["topic_id"] if refused_row.topic_id.int else [name for name in names if name != "topic_id"]

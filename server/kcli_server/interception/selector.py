@@ -1,0 +1,55 @@
+"""Which requests a fault rule or a recording concerns."""
+
+import re
+from collections.abc import Mapping
+from typing import Any, NamedTuple, Self
+
+from kcli_protocol.messages.by_hand import ALL
+from kcli_server.interception.subjects import KINDS, Subject
+from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
+
+# The APIs that only nodes use, on the listeners of controllers or of brokers.
+NODE_APIS = frozenset({52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 83, 84, 85, 86, 87, 10966})
+# The key of each API that clients use, by Kafka's name of it.
+CLIENT_APIS: Mapping[str, int] = {name: key for key, (_, name, *_) in ALL.items() if key not in NODE_APIS}
+# Nodes connect to the same listeners as clients. Only their client ids tell them apart.
+NODE_CLIENT_ID = re.compile(r"broker-\d+(-(fetcher-\d+|groups|dead-letters|schemas))?|unclean-recovery-\d+")
+
+
+def is_exempt(client_id: str | None) -> bool:
+    """Whether this is a node or `kcli cluster` itself, whose requests neither fail nor are recorded."""
+    return client_id == CONTROL_CLIENT_ID or NODE_CLIENT_ID.fullmatch(client_id or "") is not None
+
+
+class Selector(NamedTuple):
+    """A request is selected if it has all values that are given here.
+
+    requests  names of CLIENT_APIS; empty: all of them
+    node      the node that receives the request
+    """
+
+    requests: tuple[str, ...] = ()
+    topic: str | None = None
+    partition: int | None = None
+    group: str | None = None
+    transactional_id: str | None = None
+    client_id: str | None = None
+    node: int | None = None
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> Self:
+        return cls(**{**data, "requests": tuple(data["requests"])})
+
+    @property
+    def subject(self) -> Subject:
+        """The values that a subject of the request must have."""
+        return {kind: getattr(self, kind) for kind in KINDS if getattr(self, kind) is not None}
+
+    def selects_api(self, api_key: int) -> bool:
+        return ALL[api_key][1] in (self.requests or CLIENT_APIS)
+
+    def selects_header(self, api_key: int, client_id: str | None) -> bool:
+        return self.selects_api(api_key) and self.client_id in (None, client_id)
+
+    def selects_subject(self, subject: Subject) -> bool:
+        return self.subject.items() <= subject.items()

@@ -1,0 +1,120 @@
+"""The fault rules that are in force on this node, and their counts, which all nodes share through files.
+
+A node takes a number by appending one byte to a file: the position of that byte is the number. This needs no lock,
+which a paused node could hold for ever. `model/cluster_folder` names the files.
+"""
+
+import asyncio
+import json
+import logging
+import os
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import ExitStack
+
+from kcli_server.interception import random_faults
+from kcli_server.interception.rules import Effect, Rule, draw
+from kcli_server.model.cluster_folder import FIRED_COUNT, FIRED_SUFFIX, RULES, SKIP_SUFFIX, TIMES_SUFFIX
+
+log = logging.getLogger(__name__)
+
+
+class ActiveRule:
+    """A rule, and how far it has counted.
+
+    fired_here  how often it has fired on this node
+    removed     is set when the rule ends
+    """
+
+    def __init__(self, rule: Rule, folder: str, node: int) -> None:
+        """Open the rule's files in `folder`, and go on where their counts are. Raises OSError."""
+        self.rule, self.removed = rule, asyncio.Event()
+        self._position = node * FIRED_COUNT.size
+        self._matches: Counter[str] = Counter()
+        path = os.path.join(folder, str(rule.id))
+        with ExitStack() as files:
+            self._skip = _SharedLimit(_open(files, path + SKIP_SUFFIX, os.O_APPEND), rule.skip)
+            self._times = _SharedLimit(_open(files, path + TIMES_SUFFIX, os.O_APPEND), rule.times)
+            self._fired_file = _open(files, path + FIRED_SUFFIX)
+            count = os.pread(self._fired_file, FIRED_COUNT.size, self._position)
+            self.fired_here: int = FIRED_COUNT.unpack(count)[0] if count else 0
+            self._files = files.pop_all()
+
+    @property
+    def is_spent(self) -> bool:
+        """Whether this node knows that the rule will not fire again."""
+        return self._times.is_reached
+
+    def fire(self, request: str) -> Effect | None:
+        """Count a selected request of this name, and return what happens to it; None: nothing. Raises OSError."""
+        rule = self.rule
+        if (rule.random and request not in random_faults.EFFECTS) or self._skip.take():
+            return None
+        self._matches[request] += 1
+        number = self._matches[request]
+        if draw(rule.seed, request, number) >= rule.probability or not self._times.take():
+            return None
+        self.count_fired()
+        return random_faults.random_effect(rule.seed, request, number) if rule.random else rule.effect
+
+    def count_fired(self) -> None:
+        """Count that the rule has fired, where `kcli cluster` reads it. Raises OSError."""
+        self.fired_here += 1
+        os.pwrite(self._fired_file, FIRED_COUNT.pack(self.fired_here), self._position)
+
+    def close(self) -> None:
+        self.removed.set()
+        self._files.close()
+
+
+class _SharedLimit:
+    """A limit on how often all nodes together may do something; None: there is no limit."""
+
+    def __init__(self, file: int, limit: int | None) -> None:
+        self._file, self._limit = file, limit
+        self.is_reached = limit is not None and os.fstat(file).st_size >= limit
+
+    def take(self) -> bool:
+        """Count one more time, and return whether it is within the limit. Raises OSError."""
+        if self._limit is None or self.is_reached:
+            return self._limit is None
+        os.write(self._file, b".")
+        number = os.lseek(self._file, 0, os.SEEK_CUR)
+        self.is_reached = number >= self._limit
+        return number <= self._limit
+
+
+def _open(files: ExitStack, path: str, flags: int = 0) -> int:
+    file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | flags, 0o666)
+    files.callback(os.close, file)
+    return file
+
+
+class ActiveRules:
+    """The rules in the cluster's folder `folder`. Iterating gives those that can still fire, the oldest first."""
+
+    def __init__(self, folder: str, node: int) -> None:
+        self._folder, self._node = folder, node
+        self._rules: dict[Rule, ActiveRule] = {}
+
+    def __iter__(self) -> Iterator[ActiveRule]:
+        return iter([active for active in self._rules.values() if not active.is_spent])
+
+    def reload(self) -> None:
+        """Begin and end rules as their file says. Raises OSError, and ValueError if it is damaged."""
+        try:
+            with open(os.path.join(self._folder, RULES), encoding="utf-8") as file:
+                rules = [Rule.from_json(rule) for rule in json.load(file)["rules"]]
+        except FileNotFoundError:
+            rules = []
+        except (KeyError, TypeError) as error:
+            raise ValueError(f"{RULES} is damaged: {error!r}") from error
+        for rule in self._rules.keys() - rules:
+            self._rules.pop(rule).close()
+        for rule in rules:
+            if rule not in self._rules:
+                self._rules[rule] = ActiveRule(rule, self._folder, self._node)
+
+    def close(self) -> None:
+        while self._rules:
+            self._rules.popitem()[1].close()

@@ -1,0 +1,197 @@
+"""A request for which fault rules have fired: the part of it that is carried out, and what the client gets instead.
+
+All delays and throttle times apply. Each row can fail only once, so a rule does not count a request whose rows an
+older rule has failed already.
+"""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Collection
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from kcli_protocol.error_response import response_of
+from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.ids import TopicIdPartition
+from kcli_protocol.messages.share_fetch import ShareFetchRequest, ShareFetchResponse
+from kcli_server.apis import FETCH, PRODUCE, SHARE_FETCH
+from kcli_server.broker.requests.share_acknowledgements import acknowledgements_of
+from kcli_server.interception.injected_errors import METADATA, inject_error, is_not_selected, merge
+from kcli_server.interception.rules import Effect
+from kcli_server.interception.selector import Selector
+from kcli_server.interception.subjects import Subject, keep_rows, without_rows
+from kcli_server.local_control.active_rules import ActiveRule
+from kcli_server.local_control.exchange import Exchange
+from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, Service
+
+SHARE_ACKNOWLEDGE = 79
+# These are served even if no row is left: Metadata lists the brokers, and a share session counts its requests.
+SERVED_WITHOUT_ROWS = (METADATA, SHARE_ACKNOWLEDGE)
+# A rule that always fires would fill the log. One that is random has no other record of what it did.
+MAX_LOGGED, MAX_LOGGED_RANDOM = 100, 100_000
+
+log = logging.getLogger(__name__)
+
+
+class FaultyCall:
+    """Fire the rules with `try_rule`, the oldest first; then get the answer from `serve`."""
+
+    def __init__(self, exchange: Exchange) -> None:
+        """Begin with a request of which nothing fails. Raises Malformed."""
+        self._exchange = exchange
+        # The request with the rows that have not failed, and with those that are carried out; None: there are none.
+        self._intact: Any | None = exchange.full_request
+        self._carried_out: Any | None = exchange.full_request
+        # A response for each error of some rows; the response if the remaining rows fail as a whole.
+        self._row_errors: list[Any] = []
+        self._whole_error: Any | None = None
+        self._is_served = True
+        self._close_reason: str | None = None
+        self._delays: list[tuple[ActiveRule, int]] = []
+        self._throttle_ms = 0
+
+    def try_rule(self, active: ActiveRule) -> None:
+        """Let a rule that selects the request count it, and fire if it is time to. Raises OSError."""
+        exchange, rule = self._exchange, active.rule
+        if (rule.random or rule.effect.is_failure) and self._keep(self._intact, rule.selector.selects_subject) is None:
+            return
+        effect = active.fire(exchange.name)
+        if effect is None:
+            return
+        exchange.faults.append(rule.id)
+        if active.fired_here <= (MAX_LOGGED_RANDOM if rule.random else MAX_LOGGED):
+            log.info("Fault %d: %s of client %r: %s", rule.id, exchange.name, exchange.header.client_id, effect)
+        if effect.delay_ms:
+            self._delays.append((active, effect.delay_ms))
+        self._throttle_ms = max(self._throttle_ms, effect.throttle_ms)
+        if effect.error is not None:
+            self._add_error(rule.selector, ErrorCode[effect.error], effect)
+        elif effect.is_failure:
+            self._intact, self._is_served = None, effect.lose_response
+        # A producer that expects no response learns of an error by the end of its connection.
+        if effect.is_failure and (effect.error is None or (exchange.api_key == PRODUCE and not exchange.request.acks)):
+            self._close_reason = f"fault {rule.id} has fired for {exchange.name}: {effect}"
+
+    def _add_error(self, selector: Selector, code: ErrorCode, effect: Effect) -> None:
+        exchange = self._exchange
+        error = inject_error(exchange.api_key, exchange.version, self._intact, selector, code, exchange.topic_names)
+        if error.is_whole:
+            self._intact, self._whole_error, self._is_served = None, error.response, effect.after_work
+            return
+        self._row_errors.append(error.response)
+        self._intact = self._keep(self._intact, is_not_selected(selector))
+        if not effect.after_work:
+            self._carried_out = self._keep(self._carried_out, is_not_selected(selector))
+
+    def _keep(self, request: Any | None, is_kept: Callable[[Subject], bool]) -> Any | None:
+        exchange = self._exchange
+        return None if request is None else keep_rows(exchange.request_struct, request, exchange.topic_names, is_kept)
+
+    def serve(self, service: Service, frame: memoryview, earlier: Collection[asyncio.Future[Bytes]]) -> Answer:
+        """Let the service carry out what is left of the request. Raises Disconnect.
+
+        earlier  the answers of this connection that still wait for replicas; it is not closed before they are sent
+        """
+        exchange, answer = self._exchange, None
+        if exchange.api_key == PRODUCE:
+            self._note_refused_batches()
+        if self._is_served and not self._row_errors:
+            answer = service(frame)
+        elif self._is_served and (request := self._remaining_request()) is not None:
+            answer = service(exchange.frame_with(request))
+        return self._answer(answer, earlier)
+
+    def _note_refused_batches(self) -> None:
+        """Keep a later batch of an idempotent producer from overtaking one that is refused here."""
+        topics = self._carried_out.topic_data if self._is_served and self._carried_out is not None else ()
+        appended = {(topic.name or topic.topic_id, row.index) for topic in topics for row in topic.partition_data}
+        for topic in self._exchange.request.topic_data:
+            for row in topic.partition_data:
+                if (topic.name or topic.topic_id, row.index) not in appended:
+                    self._exchange.broker.rejected_batches.note(
+                        topic.name or topic.topic_id, row.index, row.records or b""
+                    )
+
+    def _remaining_request(self) -> Any | None:
+        """The request for the service if some rows fail; None if there is nothing for it to do."""
+        exchange = self._exchange
+        # A session must keep its failed partitions, so these two keep their rows. An error is reported without a wait.
+        if exchange.api_key == FETCH:
+            return replace(exchange.request, max_wait_ms=0)
+        if exchange.api_key == SHARE_FETCH:
+            return self._remaining_share_fetch(exchange.request)
+        if self._carried_out is None and exchange.api_key in SERVED_WITHOUT_ROWS:
+            return without_rows(exchange.request_struct, exchange.request)
+        return self._carried_out
+
+    def _remaining_share_fetch(self, request: ShareFetchRequest) -> ShareFetchRequest:
+        """Neither acknowledge nor acquire records of the partitions that are not carried out."""
+        withheld = _share_partitions(self._exchange.full_request) - _share_partitions(self._carried_out)
+        self._exchange.client.withheld_partitions = withheld
+        topics = [
+            replace(
+                topic,
+                partitions=[
+                    replace(row, acknowledgement_batches=())
+                    if (topic.topic_id, row.partition_index) in withheld
+                    else row
+                    for row in topic.partitions
+                ],
+            )
+            for topic in request.topics
+        ]
+        return replace(request, topics=topics, max_wait_ms=0)
+
+    async def _answer(self, answer: Answer, earlier: Collection[asyncio.Future[Bytes]]) -> Bytes | None:
+        """This begins after the connection has written the staged records."""
+        settled = answer.settle() if isinstance(answer, AfterWrite) else answer
+        try:
+            pieces = await settled if isinstance(settled, Awaitable) else settled
+        finally:
+            self._exchange.client.withheld_partitions = frozenset()
+        if self._close_reason is None:
+            pieces = self._response(pieces)
+        for active, delay_ms in self._delays:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(delay_ms / 1000):
+                    await active.removed.wait()
+        if self._close_reason is not None:
+            if earlier:
+                await asyncio.wait(earlier)
+            raise Disconnect(self._close_reason)
+        if self._throttle_ms:
+            self._exchange.client.mute(self._throttle_ms / 1000)
+        return pieces
+
+    def _response(self, served: Bytes | None) -> Bytes | None:
+        """The response with the errors and the throttle time. Raises Disconnect."""
+        exchange, response = self._exchange, self._whole_error
+        if response is None and not self._row_errors and not (served and self._throttle_ms):
+            return served
+        if response is None:
+            try:
+                response = (
+                    exchange.decode_response(served, with_records=True) if served else response_of(exchange.api_key)
+                )
+            except Rejected as error:
+                raise Disconnect(f"its answer cannot be read: {error}") from error
+        for errors in self._row_errors:
+            if exchange.api_key == SHARE_FETCH:
+                _fail_acknowledgements(exchange.request, errors)
+            response = merge(exchange.response_struct, response, errors)
+        return exchange.encode_response(response, self._throttle_ms)
+
+
+def _share_partitions(request: ShareFetchRequest | None) -> frozenset[TopicIdPartition]:
+    topics = () if request is None else request.topics
+    return frozenset((topic.topic_id, row.partition_index) for topic in topics for row in topic.partitions)
+
+
+def _fail_acknowledgements(request: ShareFetchRequest, errors: ShareFetchResponse) -> None:
+    """Give the error of a partition also to its acknowledgements, which have a field of their own."""
+    acknowledged = acknowledgements_of(request.topics)
+    for topic in errors.responses:
+        for row in topic.partitions:
+            if (topic.topic_id, row.partition_index) in acknowledged:
+                row.acknowledge_error_code, row.acknowledge_error_message = row.error_code, row.error_message

@@ -1,0 +1,191 @@
+"""Stands between the connections of clients and their services, and applies fault rules and recordings.
+
+It works on frames, so it treats all requests alike: log-ins, forwarded ones, and those with quotas or ACLs. While there
+are neither rules nor recordings, it only passes frames on. The listeners of controllers have no interceptor.
+"""
+
+import asyncio
+import logging
+import os
+from collections.abc import Awaitable
+from functools import partial
+from typing import Protocol
+
+from kcli_protocol.codec import Malformed
+from kcli_protocol.errors import Rejected
+from kcli_protocol.frames import decode_request_header
+from kcli_server import apis
+from kcli_server.authentication import LogIn
+from kcli_server.broker.broker import Broker
+from kcli_server.dispatch import ClientSession
+from kcli_server.interception.selector import is_exempt
+from kcli_server.local_control.active_rules import ActiveRule, ActiveRules
+from kcli_server.local_control.exchange import Exchange
+from kcli_server.local_control.faulty_call import FaultyCall
+from kcli_server.local_control.leader_changes import LeaderChanges
+from kcli_server.local_control.recordings import Recording, Recordings, record
+from kcli_server.model.cluster_folder import FAULTS, RECORDINGS
+from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, ServedFrames, Service, Settled
+
+log = logging.getLogger(__name__)
+
+
+class Interceptor:
+    """The rules and recordings of a node, from the cluster's folder `folder`.
+
+    rules, recordings  those that concern this node
+    stops_fast_paths   whether one of them has to see each Produce or Fetch of clients
+    """
+
+    def __init__(self, folder: str, broker: Broker) -> None:
+        self.broker = broker
+        self._all_rules = ActiveRules(os.path.join(folder, FAULTS), broker.node_id)
+        self._all_recordings = Recordings(os.path.join(folder, RECORDINGS), broker.node_id, self.update)
+        self._leader_changes = LeaderChanges(broker)
+        self.rules: list[ActiveRule] = []
+        self.recordings: list[Recording] = []
+        self.stops_fast_paths = False
+
+    def intercept(self, service: Service) -> Service:
+        """The service that a new connection gets instead of this one."""
+        return InterceptedService(self, service) if isinstance(service, ClientSession | LogIn) else service
+
+    def reload(self) -> None:
+        """Read the rules and recordings again. Raises OSError, and ValueError if a file is damaged."""
+        self._all_rules.reload()
+        self._leader_changes.follow(self._all_rules)
+        self.update()
+        self._all_recordings.reload()
+
+    def update(self) -> None:
+        """Take note of rules and recordings that have begun or ended."""
+        here = None, self.broker.node_id
+        self.rules = [active for active in self._all_rules if active.rule.selector.node in here]
+        self.recordings = [recording for recording in self._all_recordings if recording.selector.node in here]
+        selectors = [active.rule.selector for active in self.rules]
+        selectors += [recording.selector for recording in self.recordings if not recording.errors_only]
+        self.stops_fast_paths = any(
+            selector.selects_api(apis.PRODUCE) or selector.selects_api(apis.FETCH) for selector in selectors
+        )
+
+    def close(self) -> None:
+        self._leader_changes.follow(())
+        self._all_rules.close()
+        self._all_recordings.close()
+        self.update()
+
+
+class InterceptedService:
+    """The service of one connection."""
+
+    def __init__(self, interceptor: Interceptor, service: ClientSession | LogIn) -> None:
+        self._interceptor, self._service = interceptor, service
+        self.reserve_turn = service.reserve_turn
+        # Followers keep their fast paths.
+        self._is_exempt = False
+        self._waiting_answers: set[asyncio.Future[Bytes]] = set()
+
+    def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
+        if self._interceptor.stops_fast_paths and not self._is_exempt:
+            return None
+        return self._service.serve_repeated(received, start, end)
+
+    def __call__(self, frame: memoryview) -> Answer:
+        interceptor = self._interceptor
+        exchange = self._exchange(frame) if interceptor.rules or interceptor.recordings else None
+        if exchange is None:
+            return self._service(frame)
+        try:
+            recordings = [recording for recording in interceptor.recordings if exchange.is_selected(recording.selector)]
+            call = self._fire_rules(exchange)
+        except Malformed:
+            # The service closes the connection, and logs why.
+            return self._service(frame)
+        on_end = partial(record, exchange, recordings) if recordings else _ignore_end
+        try:
+            answer = self._service(frame) if call is None else call.serve(self._service, frame, self._waiting_answers)
+        except Disconnect:
+            on_end(None, is_closed=True)
+            raise
+        if isinstance(answer, AfterWrite):
+            return _ObservedAfterWrite(answer, on_end, self._waiting_answers)
+        if isinstance(answer, Awaitable):
+            return _observe(answer, on_end)
+        on_end(answer, is_closed=False)
+        return answer
+
+    def _exchange(self, frame: memoryview) -> Exchange | None:
+        """None: the frame is no request that this node serves, or it is exempt."""
+        # After an old handshake, a frame has no header, and may begin with a password.
+        if isinstance(self._service, LogIn) and self._service.without_headers:
+            return None
+        try:
+            header, body_at = decode_request_header(frame)
+        except Rejected:
+            return None
+        self._is_exempt = is_exempt(header.client_id)
+        route = apis.route(apis.BROKER, header.api_key, header.version)
+        if route is None or self._is_exempt:
+            return None
+        return Exchange(self._interceptor.broker, self._service.client, route, header, bytes(frame), body_at)
+
+    def _fire_rules(self, exchange: Exchange) -> FaultyCall | None:
+        """None: no rule has fired. Raises Malformed."""
+        rules = [active for active in self._interceptor.rules if exchange.is_selected(active.rule.selector)]
+        if not rules:
+            return None
+        call = FaultyCall(exchange)
+        for active in rules:
+            try:
+                call.try_rule(active)
+            except OSError as error:
+                log.warning("Fault %d cannot be counted, and does not fire: %s", active.rule.id, error.strerror)
+        if any(active.is_spent for active in rules):
+            self._interceptor.update()
+        return call if exchange.faults else None
+
+
+class _OnEnd(Protocol):
+    def __call__(self, response: Bytes | None, *, is_closed: bool) -> None: ...
+
+
+def _ignore_end(response: Bytes | None, *, is_closed: bool) -> None:
+    """For a request that nobody records."""
+
+
+async def _observe(answer: Awaitable[Bytes | None], on_end: _OnEnd) -> Bytes | None:
+    try:
+        response = await answer
+    except Disconnect as disconnect:
+        on_end(disconnect.last, is_closed=True)
+        raise
+    except asyncio.CancelledError:
+        on_end(None, is_closed=True)
+        raise
+    on_end(response, is_closed=False)
+    return response
+
+
+class _ObservedAfterWrite(AfterWrite[Settled]):
+    """Reports the response, and lets the connection serve further requests while it waits for replicas."""
+
+    __slots__ = ("_answer", "_on_end", "_waiting_answers")
+
+    def __init__(
+        self, answer: AfterWrite[Settled], on_end: _OnEnd, waiting_answers: set[asyncio.Future[Bytes]]
+    ) -> None:
+        self._answer, self._on_end, self._waiting_answers = answer, on_end, waiting_answers
+
+    def settle(self) -> Settled:
+        settled = self._answer.settle()
+        if isinstance(settled, asyncio.Future):
+            self._waiting_answers.add(settled)
+            settled.add_done_callback(self._on_replicated)
+        else:
+            self._on_end(settled, is_closed=False)
+        return settled
+
+    def _on_replicated(self, answer: asyncio.Future[Bytes]) -> None:
+        self._waiting_answers.discard(answer)
+        has_failed = answer.cancelled() or answer.exception() is not None
+        self._on_end(None if has_failed else answer.result(), is_closed=has_failed)

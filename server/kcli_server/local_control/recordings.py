@@ -1,0 +1,154 @@
+"""The recordings of requests that this node writes, one for each program that watches.
+
+A watcher holds a lock on the file that says what it wants to see. If it is killed, its lock goes, and the node ends
+that recording. Each request is a line of JSON, which is written before the response is sent. `model/cluster_folder`
+names the files.
+"""
+
+import asyncio
+import errno
+import fcntl
+import json
+import logging
+import os
+import shutil
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from io import FileIO
+from typing import Any
+
+from kcli_protocol.codec import Malformed
+from kcli_server.interception.descriptions import describe_errors, describe_fields
+from kcli_server.interception.selector import Selector
+from kcli_server.local_control.exchange import Exchange
+from kcli_server.model.cluster_folder import WATCHER, segment_name, segment_numbers
+from kcli_server.net.service import Bytes
+
+WATCHER_CHECK_S = 1.0
+# A node keeps two segments of a recording, and deletes the older one when it begins a third.
+SEGMENT_BYTES, KEPT_SEGMENTS = 16 << 20, 2
+# The fields of a longer request are left out. Records do not count, as they are never shown.
+MAX_FIELDS_BYTES = 1 << 20
+ANSWERED, NO_RESPONSE_EXPECTED, CONNECTION_CLOSED = "answered", "no response expected", "connection closed"
+
+log = logging.getLogger(__name__)
+
+
+class Recording:
+    def __init__(self, folder: str, node: int) -> None:
+        """Read what the watcher wants to see, and go on with this node's last segment. Raises OSError."""
+        self._folder, self._node = folder, node
+        with open(os.path.join(folder, WATCHER), encoding="utf-8") as file:
+            wanted = json.load(file)
+        self.selector, self.errors_only = Selector.from_json(wanted["selector"]), bool(wanted["errors_only"])
+        self._segment = max(segment_numbers(os.listdir(folder)).get(node, ()), default=0)
+        self._file = self._open_segment()
+
+    def write(self, line: bytes) -> None:
+        """Does nothing if the recording has ended since the request arrived."""
+        if self._file.closed:
+            return
+        try:
+            if self._file.tell() + len(line) > SEGMENT_BYTES:
+                self._file.close()
+                self._segment += 1
+                with suppress(FileNotFoundError):
+                    os.remove(os.path.join(self._folder, segment_name(self._node, self._segment - KEPT_SEGMENTS)))
+                self._file = self._open_segment()
+            if (written := self._file.write(line)) < len(line):
+                self._file.truncate(self._file.tell() - written)
+                raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        except OSError as error:
+            log.warning("The recording in %s ends: %s", self._folder, error.strerror)
+            self.close()
+
+    def _open_segment(self) -> FileIO:
+        return FileIO(os.path.join(self._folder, segment_name(self._node, self._segment)), "a")
+
+    def close(self) -> None:
+        self._file.close()
+
+
+class Recordings:
+    """The recordings in the cluster's folder `folder`."""
+
+    def __init__(self, folder: str, node: int, on_change: Callable[[], None]) -> None:
+        self._folder, self._node, self._on_change = folder, node, on_change
+        self._recordings: dict[str, Recording] = {}
+        self._timer: asyncio.TimerHandle | None = None
+
+    def __iter__(self) -> Iterator[Recording]:
+        return iter(self._recordings.values())
+
+    def reload(self) -> None:
+        """Begin and end recordings. While there are any, this repeats itself."""
+        watched = []
+        with suppress(FileNotFoundError):
+            watched = [name for name in os.listdir(self._folder) if _is_watched(os.path.join(self._folder, name))]
+        for name in self._recordings.keys() - watched:
+            self._recordings.pop(name).close()
+        for name in watched:
+            # The watcher may have ended meanwhile.
+            with suppress(FileNotFoundError):
+                if name not in self._recordings:
+                    self._recordings[name] = Recording(os.path.join(self._folder, name), self._node)
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = asyncio.get_running_loop().call_later(WATCHER_CHECK_S, self.reload) if watched else None
+        self._on_change()
+
+    def close(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        while self._recordings:
+            self._recordings.popitem()[1].close()
+
+
+def _is_watched(folder: str) -> bool:
+    """Whether the watcher of a recording still runs. If it has been killed, its recording is removed."""
+    try:
+        with open(os.path.join(folder, WATCHER), "rb") as file:
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return True
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    shutil.rmtree(folder, ignore_errors=True)
+    return False
+
+
+def record(exchange: Exchange, recordings: Sequence[Recording], response: Bytes | None, *, is_closed: bool) -> None:
+    """Write a request that has ended to the recordings that select it.
+
+    is_closed  its connection has ended, after the response if there is one
+    """
+    duration_ns, errors = exchange.duration_ns, {}
+    if response:
+        decoded = exchange.decode_response(response, with_records=False)
+        errors = describe_errors(exchange.response_struct, decoded, exchange.topic_names)
+    recordings = [recording for recording in recordings if errors or exchange.faults or not recording.errors_only]
+    if not recordings:
+        return
+    try:
+        fields = describe_fields(exchange.request_struct, exchange.request, exchange.topic_names)
+    except Malformed:
+        fields = None
+    entry: dict[str, Any] = {
+        "time_ns": exchange.received_ns,
+        "node": exchange.broker.node_id,
+        "client_id": exchange.header.client_id,
+        "client_address": f"{exchange.client.host}:{exchange.client.port}",
+        "principal": exchange.principal,
+        "api": exchange.name,
+        "version": exchange.version,
+        "fields": fields,
+        "error_rows": errors,
+        "outcome": ANSWERED if response else CONNECTION_CLOSED if is_closed else NO_RESPONSE_EXPECTED,
+        "faults": exchange.faults,
+        "duration_ms": round(duration_ns / 1e6, 3),
+    }
+    line = json.dumps(entry)
+    if len(line) > MAX_FIELDS_BYTES:
+        line = json.dumps(entry | {"fields": None, "error_rows": dict.fromkeys(errors, ())})
+    for recording in recordings:
+        recording.write(f"{line}\n".encode())

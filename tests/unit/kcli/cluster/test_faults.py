@@ -1,0 +1,107 @@
+"""The rules that users give: their spellings, those that are refused, and their files."""
+
+import re
+
+import pytest
+
+from kcli.cluster import fault_plan, faults
+from kcli.cluster.fault_text import rule_text
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.errors import Failure
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    return LocalCluster(str(tmp_path))
+
+
+@pytest.mark.parametrize(
+    "typed", ["OffsetCommit", "offset-commit", "OFFSET_COMMIT", "OffsetCommitRequest", " offsetcommit"]
+)
+def test_a_request_has_several_spellings(typed) -> None:
+    assert fault_plan.request_name(typed) == "OffsetCommit"
+
+
+@pytest.mark.parametrize(
+    "typed", ["not-leader-or-follower", "NOT_LEADER_FOR_PARTITION", "NotLeaderOrFollowerException", 6, "6"]
+)
+def test_an_error_has_several_spellings(typed) -> None:
+    assert fault_plan.error_name(typed) == "NOT_LEADER_OR_FOLLOWER"
+
+
+@pytest.mark.parametrize(
+    ("request_name", "options", "lines"),
+    [
+        ("Prodcue", {"delay": 1}, "There is no request 'Prodcue'. Did you mean Produce?"),
+        ("BrokerHeartbeat", {"delay": 1}, "Only nodes send BrokerHeartbeat requests"),
+        ("Produce", {"error": "NOT_ENOUGH_REPLICA"}, "Did you mean NOT_ENOUGH_REPLICAS?"),
+        ("Produce", {"error": "NONE"}, "There is no error 'NONE'."),
+        (
+            "Fetch",
+            {"group": "g", "delay": 1},
+            "Fetch requests have no group. Select them by topic, partition, client id or node.",
+        ),
+        ("Metadata", {"partition": 0, "delay": 1}, "Metadata requests have no partition."),
+        ("Produce", {"topic": "", "delay": 1}, "The topic is empty."),
+        ("Produce", {"partition": "0", "delay": 1}, "The partition must be a whole number"),
+        ("Produce", {"node": 4, "delay": 1}, "The cluster has no broker 4"),
+        ("Fetch", {"client_id": "broker-1-fetcher-0", "delay": 1}, "belongs to the cluster itself"),
+        ("Produce", {}, "The fault has no effect."),
+        ("Produce", {"after_work": True, "delay": 1}, "Only an error can come after the work."),
+        (
+            "Produce",
+            {"error": 6, "lose_response": True},
+            "only one of an error, a closed connection and a lost response",
+        ),
+        ("Produce", {"throttle": 1, "lose_response": True}, "A throttle time needs a response"),
+        ("SaslHandshake", {"throttle": 1}, "The response to SaslHandshake has no throttle time."),
+        ("Produce", {"delay": float("nan")}, "The delay must be from 0.001 to 3600 seconds, not nan."),
+        ("Produce", {"delay": "2s"}, "The delay must be from 0.001 to 3600 seconds, not '2s'."),
+        ("Produce", {"delay": 1, "times": 0}, "The number of times must be a whole number from 1 to 1000000, not 0."),
+        ("Produce", {"delay": 1, "probability": 10}, "Write 10% as 0.1."),
+        ("Produce", {"delay": 1, "seed": 7}, "A seed needs a probability"),
+        ("Produce", {"random": True, "delay": 1}, "Random faults choose their own effects."),
+        ("CreateTopics", {"random": True}, "There are no random faults for CreateTopics requests."),
+    ],
+)
+def test_a_rule_that_cannot_work_is_refused(cluster, request_name, options, lines) -> None:
+    with pytest.raises(Failure) as refusal:
+        faults.Fault(cluster, request_name, **options)
+    assert lines in " ".join(refusal.value.lines)
+    assert faults.list_rules(cluster) == []
+
+
+def test_a_mistyped_argument_is_a_type_error(cluster) -> None:
+    with pytest.raises(TypeError, match=r"There is no argument 'lost_response'\. Did you mean lose_response"):
+        faults.Fault(cluster, "Produce", lost_response=True)
+
+
+def test_a_block_whose_fault_never_fires_fails_unless_it_has_failed_itself(cluster) -> None:
+    message = "The fault has never fired: lost response for Produce, topic orders (once)."
+    with (
+        pytest.raises(AssertionError, match=re.escape(message)),
+        faults.Fault(cluster, "Produce", topic="orders", lose_response=True, times=1),
+    ):
+        assert len(faults.list_rules(cluster)) == 1
+    with pytest.raises(KeyError), faults.Fault(cluster, "Produce", delay=1):
+        raise KeyError
+    assert faults.list_rules(cluster) == []
+
+
+def test_ids_are_not_used_again_and_removing_one_rule_keeps_the_others(cluster) -> None:
+    first = faults.Fault(cluster, "Produce", delay=0.5, error=7, after_work=True, skip=2, times=3)
+    second = faults.Fault(cluster, (), random=True, seed=7)
+    second.clear()
+    faults.Fault(cluster, ["Fetch", "ListOffsets"], client_id="a\nb", throttle=2, probability=0.5, seed=1)
+    assert [(counted.rule.id, rule_text(counted.rule)) for counted in faults.list_rules(cluster)] == [
+        (first.rule.id, "delay of 0.5 s, REQUEST_TIMED_OUT after the work for Produce (after 2 requests, 3 times)"),
+        (3, "throttle time of 2 s for Fetch or ListOffsets, client id a\\nb (probability 0.5, seed 1)"),
+    ]
+
+
+def test_damaged_rules_are_reported_and_can_be_cleared(cluster, tmp_path) -> None:
+    faults.Fault(cluster, "Produce", delay=1)
+    (tmp_path / "faults" / "rules.json").write_text("{")
+    with pytest.raises(Failure, match=r"rules\.json is damaged"):
+        faults.list_rules(cluster)
+    assert faults.remove_rules(cluster) == faults.list_rules(cluster) == []

@@ -1,0 +1,91 @@
+"""A recording shows the fields of requests, and no secrets."""
+
+import json
+
+import pytest
+
+from kcli_protocol import api
+from kcli_protocol.messages import alter_client_quotas, produce
+from kcli_protocol.messages import incremental_alter_configs as configs
+from kcli_protocol.records.batch import Record
+from kcli_protocol.records.build import build
+from kcli_protocol.schema import Struct
+from kcli_server.interception.descriptions import HIDDEN, SHOWN_TEXTS, describe_fields
+from kcli_server.interception.selector import CLIENT_APIS
+from tests.support.error_places import TOPIC_NAMES, two_row_request, versions
+
+TOPIC_A, _ = TOPIC_NAMES
+
+
+def leaves(struct, fields):
+    """The field and the shown value of each text, number and string of bytes in a description."""
+    for field in struct.fields:
+        for value in fields[field.name] if field.array else [fields[field.name]]:
+            yield from leaves(field.type, value) if isinstance(field.type, Struct) else [(field, value)]
+
+
+def test_no_version_of_any_api_shows_bytes_or_a_text_that_could_be_secret() -> None:
+    hidden, sized, shown_texts = set(), set(), set()
+    for name, key in CLIENT_APIS.items():
+        for version in versions(key):
+            struct = api.request_struct(key, version)
+            fields = json.loads(json.dumps(describe_fields(struct, two_row_request(key, version), TOPIC_NAMES)))
+            for field, value in leaves(struct, fields):
+                if value == HIDDEN:
+                    hidden.add(field.name)
+                elif field.type in ("bytes", "records"):
+                    assert value == {"bytes": 0}, (name, version)
+                    sized.add(field.name)
+                elif field.type == "string":
+                    shown_texts.add(field.name)
+    assert hidden == {"auth_bytes", "committed_metadata", "hmac", "salt", "salted_password", "value"}
+    assert sized == {"assignment", "metadata", "metrics", "records"}
+    assert shown_texts == SHOWN_TEXTS
+
+
+@pytest.mark.parametrize(
+    ("name", "shown"),
+    [
+        ("retention.ms", "7"),
+        ("log.cleaner.threads", "7"),
+        ("consumer.session.timeout.ms", "7"),
+        ("ssl.keystore.password", HIDDEN),
+        ("sasl.jaas.config", HIDDEN),
+        ("listener.name.external.plain.sasl.jaas.config", HIDDEN),
+        ("my.plugin.api.key", HIDDEN),
+    ],
+)
+def test_the_value_of_a_setting_is_shown_if_it_is_known_to_be_no_password(name, shown) -> None:
+    resource = configs.AlterConfigsResource(4, "0", [configs.AlterableConfig(name, 0, "7")])
+    fields = describe_fields(api.request_struct(44, 1), configs.IncrementalAlterConfigsRequest([resource]), {})
+    assert fields["resources"][0]["configs"] == [{"name": name, "config_operation": 0, "value": shown}]
+
+
+def produced(records, version=13):
+    topic = produce.TopicProduceData("a", TOPIC_A, [produce.PartitionProduceData(2, records)])
+    return describe_fields(api.request_struct(0, version), produce.ProduceRequest(None, 1, 500, [topic]), TOPIC_NAMES)
+
+
+def test_of_records_it_shows_count_size_and_codec_and_of_a_topic_id_also_the_name() -> None:
+    batch = build([Record(offset, 0, b"key", b"secret") for offset in range(3)], codec=1)
+    records = {
+        "bytes": len(batch),
+        "count": 3,
+        "codec": "gzip",
+        "producer_id": -1,
+        "producer_epoch": -1,
+        "base_sequence": -1,
+    }
+    topic = {"name": "a", "topic_id": "AAAAAAAAAAAAAAAAAAAAZA", "partition_data": [{"index": 2, "records": records}]}
+    assert produced(batch) == {"transactional_id": None, "acks": 1, "timeout_ms": 500, "topic_data": [topic]}
+
+
+@pytest.mark.parametrize("records", [b"secret", bytes(100), b"secret" * 20])
+def test_of_bytes_that_are_no_batch_it_shows_only_the_size(records) -> None:
+    assert produced(records, 9)["topic_data"][0]["partition_data"][0]["records"] == {"bytes": len(records)}
+
+
+def test_a_number_that_json_lacks_is_a_text() -> None:
+    entry = alter_client_quotas.RequestEntryData([], [alter_client_quotas.OpData("rate", float("nan"))])
+    fields = describe_fields(api.request_struct(49, 1), alter_client_quotas.AlterClientQuotasRequest([entry]), {})
+    assert fields["entries"][0]["ops"] == [{"key": "rate", "value": "nan", "remove": False}]

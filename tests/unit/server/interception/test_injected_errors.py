@@ -1,0 +1,144 @@
+"""The place of an injected error, in every version of every API that clients use."""
+
+from uuid import UUID
+
+import pytest
+
+from kcli_protocol import api
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages import describe_configs, fetch, find_coordinator, metadata, offset_fetch
+from kcli_server import apis
+from kcli_server.authorization import cluster_rules
+from kcli_server.interception.descriptions import describe_errors
+from kcli_server.interception.injected_errors import inject_error, is_not_selected, merge
+from kcli_server.interception.selector import CLIENT_APIS, Selector, is_exempt
+from kcli_server.interception.subjects import keep_rows, subject_kinds, subjects
+from tests.support.error_places import ONLY_IN_KCLI, TOPIC_NAMES, error_places, kafka_places, two_row_request, versions
+
+CODE, OTHER_CODE = ErrorCode.REQUEST_TIMED_OUT, ErrorCode.POLICY_VIOLATION
+TOPIC_A, TOPIC_B = TOPIC_NAMES
+
+
+def injected(name, version, request, code=CODE, **selected):
+    """The errors that a client finds in the response, with their rows."""
+    key = CLIENT_APIS[name]
+    response = inject_error(key, version, request, Selector(**selected), code, TOPIC_NAMES).response
+    return errors_on_the_wire(key, version, response)
+
+
+def errors_on_the_wire(key, version, response):
+    decoded = api.decode_response(key, version, api.encode_response(key, version, response))
+    return describe_errors(api.response_struct(key, version), decoded, TOPIC_NAMES)
+
+
+def test_client_apis_are_those_of_brokers_that_do_not_need_the_rights_of_a_node() -> None:
+    share_state = set(range(83, 88))
+    served = {key for key, row in apis.TABLE.items() if row.planes & apis.BROKER}
+    for_nodes = {key for key in served if apis.TABLE[key].rights is cluster_rules.nodes_only}
+    assert set(CLIENT_APIS.values()) == served - for_nodes - share_state
+
+
+def test_the_error_of_a_whole_request_stands_where_apache_kafka_puts_it() -> None:
+    places = {}
+    for name, key in CLIENT_APIS.items():
+        for version in versions(key):
+            error = inject_error(key, version, two_row_request(key, version), Selector(), CODE, TOPIC_NAMES)
+            decoded = api.decode_response(key, version, api.encode_response(key, version, error.response))
+            assert error.is_whole
+            places[name, version] = error_places(key, version, decoded)
+    assert places == kafka_places() | {(ONLY_IN_KCLI, 0): "error_code x1"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "value"), [("topic", "b"), ("partition", 1), ("group", "b"), ("transactional_id", "b")]
+)
+def test_only_the_selected_rows_get_the_error_and_the_others_keep_their_results(kind, value) -> None:
+    selector, failing_as_a_whole = Selector(**{kind: value}), set()
+    for name, key in CLIENT_APIS.items():
+        for version in versions(key):
+            struct, request = api.request_struct(key, version), two_row_request(key, version)
+            # Only brokers send several transactions in one request.
+            is_for_brokers = kind == "transactional_id" and name == "AddPartitionsToTxn"
+            if is_for_brokers or not any(map(selector.selects_subject, subjects(struct, request, TOPIC_NAMES))):
+                continue
+            error = inject_error(key, version, request, selector, CODE, TOPIC_NAMES)
+            if error.is_whole:
+                failing_as_a_whole.add(name)
+                continue
+            # Another error stands for what the handler answers for the other rows.
+            others = keep_rows(struct, request, TOPIC_NAMES, is_not_selected(selector))
+            assert not any(map(selector.selects_subject, subjects(struct, others, TOPIC_NAMES))), (name, version)
+            served = inject_error(
+                key, version, others, Selector(**{kind: 0 if value == 1 else "a"}), OTHER_CODE, TOPIC_NAMES
+            )
+            response = merge(api.response_struct(key, version), served.response, error.response)
+            errors = errors_on_the_wire(key, version, response)
+            part = -1 if kind == "partition" else 0
+            assert {row.split("-")[part] for row in errors[CODE.name]} == {str(value)}, (name, version)
+            assert str(value) not in {row.split("-")[part] for row in errors[OTHER_CODE.name]}, (name, version)
+            assert not getattr(response, "error_code", 0), (name, version)
+    without_errors_in_rows = {"DescribeLogDirs", "ListPartitionReassignments"}
+    assert failing_as_a_whole == (without_errors_in_rows if kind in ("topic", "partition") else set())
+
+
+@pytest.mark.parametrize(
+    ("name", "kinds"),
+    [
+        ("Produce", {"topic", "partition", "transactional_id"}),
+        ("Fetch", {"topic", "partition"}),
+        ("Metadata", {"topic"}),
+        ("OffsetCommit", {"group", "topic", "partition"}),
+        ("TxnOffsetCommit", {"group", "topic", "partition", "transactional_id"}),
+        ("FindCoordinator", {"group", "transactional_id"}),
+        ("JoinGroup", {"group"}),
+        ("ConsumerGroupHeartbeat", {"group"}),
+        ("StreamsGroupHeartbeat", {"group"}),
+        ("CreateTopics", {"topic"}),
+        ("DescribeConfigs", {"topic", "group"}),
+        ("AlterUserScramCredentials", set()),
+        ("ApiVersions", set()),
+    ],
+)
+def test_the_schema_says_by_what_a_request_can_be_selected(name, kinds) -> None:
+    assert subject_kinds(CLIENT_APIS[name]) == kinds
+
+
+def test_an_error_that_kafka_gives_to_partitions_stands_there_without_a_selector_too() -> None:
+    request = fetch.FetchRequest(topics=[fetch.FetchTopic("", TOPIC_A, [fetch.FetchPartition(3)])])
+    assert injected("Fetch", 17, request, ErrorCode.OFFSET_OUT_OF_RANGE) == {"OFFSET_OUT_OF_RANGE": ["a-3"]}
+    assert injected("Fetch", 17, request, ErrorCode.FETCH_SESSION_ID_NOT_FOUND) == {"FETCH_SESSION_ID_NOT_FOUND": []}
+
+
+def test_the_error_for_a_group_stands_at_the_group_and_that_for_a_topic_at_its_partitions() -> None:
+    request = two_row_request(9, 8)
+    assert injected("OffsetFetch", 8, request, group="b") == {CODE.name: ["b"]}
+    assert injected("OffsetFetch", 8, request, group="b", topic="a") == {CODE.name: ["a-0", "a-1"]}
+    all_topics = offset_fetch.OffsetFetchRequest("g", None)
+    assert injected("OffsetFetch", 7, all_topics, ErrorCode.UNSTABLE_OFFSET_COMMIT) == {"UNSTABLE_OFFSET_COMMIT": []}
+
+
+def test_a_name_is_that_of_a_group_or_a_topic_only_if_its_type_says_so() -> None:
+    lookup = find_coordinator.FindCoordinatorRequest(key_type=1, coordinator_keys=["a"])
+    assert subjects(api.request_struct(10, 4), lookup, {}) == [{"transactional_id": "a"}]
+    rows = [describe_configs.DescribeConfigsResource(kind, "a") for kind in (2, 4, 32)]
+    request = describe_configs.DescribeConfigsRequest(rows)
+    assert subjects(api.request_struct(32, 4), request, {}) == [{"topic": "a"}, {}, {"group": "a"}]
+
+
+def test_a_topic_with_an_unknown_id_is_not_selected_by_any_name() -> None:
+    request = fetch.FetchRequest(topics=[fetch.FetchTopic("", UUID(int=999), [fetch.FetchPartition(0)])])
+    assert subjects(api.request_struct(1, 17), request, TOPIC_NAMES) == [{"topic": None, "partition": 0}]
+
+
+def test_an_error_after_the_work_replaces_the_served_row_which_has_both_a_name_and_an_id() -> None:
+    request = metadata.MetadataRequest([metadata.MetadataRequestTopic(name=name) for name in "ab"])
+    rows = [metadata.MetadataResponseTopic(name=name, topic_id=topic_id) for topic_id, name in TOPIC_NAMES.items()]
+    error = inject_error(3, 12, request, Selector(topic="a"), CODE, TOPIC_NAMES)
+    response = merge(api.response_struct(3, 12), metadata.MetadataResponse(topics=rows, cluster_id="c"), error.response)
+    assert [(row.name, row.error_code) for row in response.topics] == [("a", CODE), ("b", 0)]
+    assert response.cluster_id == "c"
+
+
+def test_only_the_client_ids_of_nodes_and_of_kcli_cluster_are_exempt() -> None:
+    assert all(map(is_exempt, ("broker-0", "broker-12-fetcher-0", "broker-1-schemas", "kcli-cluster")))
+    assert not any(map(is_exempt, (None, "", "kcli", "broker-monitor", "broker-1-monitor", "my-broker-1")))

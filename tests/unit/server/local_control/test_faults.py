@@ -1,0 +1,244 @@
+"""What fault rules do to the requests of a connection, on a whole node in virtual time."""
+
+import asyncio
+
+import pytest
+
+from kcli_protocol import api
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
+from kcli_protocol.messages.list_groups import ListGroupsRequest
+from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
+from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
+from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
+from kcli_protocol.messages.share_fetch import AcknowledgementBatch, FetchPartition, FetchTopic, ShareFetchRequest
+from kcli_server.interception.descriptions import describe_errors
+from kcli_server.interception.selector import CLIENT_APIS
+from tests.sim.client import Broken
+from tests.support import login_node
+from tests.support.asking import KEYS
+from tests.support.error_places import ONLY_IN_KCLI, error_places, kafka_places, two_row_request, versions
+from tests.support.intercepted_node import InterceptedNode
+
+REFUSED = "NOT_ENOUGH_REPLICAS"
+ACCEPT = 1
+
+
+async def errors(world, request, version=None):
+    """The errors of the response to a request, with their rows."""
+    key = KEYS[type(request).__module__.rpartition(".")[2]]
+    struct = api.response_struct(key, api.served_versions(key)[1] if version is None else version)
+    return describe_errors(struct, await world.send(request, version), world.node.broker.image.topic_names)
+
+
+async def failures(world, count):
+    """For some Produce requests in a row, "x" if it fails and "." if not."""
+    return "".join(["x" if await errors(world, world.produce_request()) else "." for _ in range(count)])
+
+
+async def seconds_for(response):
+    loop = asyncio.get_running_loop()
+    began = loop.time()
+    await response
+    return round(loop.time() - began, 1)
+
+
+async def test_every_version_of_every_api_gets_the_error_where_apache_kafka_puts_it(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        fault, places = world.fault(error="REQUEST_TIMED_OUT"), {}
+        for name, key in CLIENT_APIS.items():
+            for version in versions(key):
+                response = await world.connection.send(key, version, two_row_request(key, version))
+                places[name, version] = error_places(key, version, response)
+        assert places == kafka_places() | {(ONLY_IN_KCLI, 0): "error_code x1"}
+        assert fault.fired == len(places)
+
+
+@pytest.mark.parametrize("version", [9, 13])
+async def test_a_refused_batch_is_not_in_the_log_and_the_others_of_its_request_are(tmp_path, version) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("Produce", topic="users", partition=1, error=REFUSED)
+        request = world.produce_request(("orders", 0), ("users", 0), ("users", 1))
+        assert await errors(world, request, version) == {REFUSED: ["users-1"]}
+        assert [world.end_offset(), world.end_offset("users", 0), world.end_offset("users", 1)] == [1, 1, 0]
+
+
+async def test_an_error_after_the_work_leaves_the_batch_in_the_log(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("Produce", topic="users", error="REQUEST_TIMED_OUT", after_work=True)
+        request = world.produce_request(("orders", 0), ("users", 0))
+        assert await errors(world, request) == {"REQUEST_TIMED_OUT": ["users-0"]}
+        assert [world.end_offset(), world.end_offset("users")] == [1, 1]
+
+
+@pytest.mark.parametrize(("effect", "end_offset"), [("close_connection", 1), ("lose_response", 2)])
+async def test_a_connection_ends_after_the_earlier_responses_and_before_later_requests(
+    tmp_path, effect, end_offset
+) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("Produce", skip=1, times=1, **{effect: True})
+        responses = [world.send(world.produce_request()) for _ in range(3)]
+        first, *others = await asyncio.gather(*responses, return_exceptions=True)
+        assert first.responses[0].partition_responses[0].base_offset == 0
+        assert [type(other) for other in others] == [Broken, Broken]
+        assert world.end_offset() == end_offset
+
+
+async def test_a_producer_with_acks_0_learns_of_an_error_by_the_end_of_its_connection(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("Produce", topic="users", error=REFUSED)
+        with pytest.raises(Broken):
+            await world.send(world.produce_request(("orders", 0), ("users", 0), acks=0))
+        assert [world.end_offset(), world.end_offset("users")] == [1, 0]
+
+
+async def test_a_later_batch_of_an_idempotent_producer_does_not_overtake_a_refused_one(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("Produce", error=REFUSED, times=1)
+        first, second = (world.produce_request(producer_id=7, producer_epoch=0, base_sequence=n) for n in (0, 1))
+        results = [list(await errors(world, request)) for request in (first, second, first, second)]
+        assert results == [[REFUSED], ["OUT_OF_ORDER_SEQUENCE_NUMBER"], [], []]
+
+
+async def test_a_delay_holds_back_later_responses_too_and_ends_with_its_rule(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        fault = world.fault("Produce", delay=30)
+        world.send(world.produce_request())
+        assert await seconds_for(world.send(ListGroupsRequest())) == 30
+        response = world.send(world.produce_request())
+        await asyncio.sleep(1)
+        assert world.end_offset() == 2
+        world.clear(fault)
+        assert await seconds_for(response) == 0
+
+
+async def test_a_throttled_client_is_answered_at_once_and_then_not_read(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        await world.produce(b"value")
+        world.fault("Fetch", throttle=2, times=1)
+        response = await world.send(world.fetch_request(("orders", 0)))
+        assert response.throttle_time_ms == 2000
+        assert b"value" in bytes(response.responses[0].partitions[0].records)
+        assert await seconds_for(world.send(ListGroupsRequest())) == 2
+
+
+async def test_skip_and_times_count_on_after_a_restart_and_then_the_fast_paths_return(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        assert await failures(world, 4) == "...."
+        fault = world.fault("Produce", error=REFUSED, skip=2, times=3)
+        assert await failures(world, 3) == "..x"
+        world.interceptor.close()
+        await world.intercept()
+        assert world.interceptor.stops_fast_paths
+        assert await failures(world, 4) == "xx.."
+        assert (fault.fired, world.interceptor.stops_fast_paths) == (3, False)
+
+
+async def test_the_same_seed_hits_the_same_requests(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        runs = []
+        for seed in (7, 7, 8):
+            fault = world.fault("Produce", error=REFUSED, probability=0.3, seed=seed)
+            runs.append(await failures(world, 40))
+            world.clear(fault)
+        assert runs[0] == runs[1] != runs[2]
+        assert 6 <= runs[0].count("x") <= 18
+
+
+async def test_rules_for_the_same_rows_take_turns_and_those_for_other_rows_fire_together(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("Produce", topic="orders", error=REFUSED, times=1)
+        world.fault("Produce", topic="orders", error="KAFKA_STORAGE_ERROR", times=1)
+        world.fault("Produce", topic="users", error="CORRUPT_MESSAGE", times=1)
+        delay = world.fault("Produce", delay=1)
+        request = world.produce_request(("orders", 0), ("users", 0))
+        assert await errors(world, request) == {REFUSED: ["orders-0"], "CORRUPT_MESSAGE": ["users-0"]}
+        assert await errors(world, request) == {"KAFKA_STORAGE_ERROR": ["orders-0"]}
+        assert await errors(world, request) == {}
+        assert delay.fired == 3
+
+
+async def test_a_rule_for_another_client_topic_or_request_does_not_count(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        rules = [
+            world.fault("Produce", client_id="other", error=REFUSED),
+            world.fault("Produce", topic="users", error=REFUSED),
+            world.fault("Produce", transactional_id="payments", error=REFUSED),
+            world.fault("Fetch", error=REFUSED),
+        ]
+        assert await failures(world, 1) == "."
+        assert [rule.fired for rule in rules] == [0, 0, 0, 0]
+
+
+async def test_a_fetch_is_selected_by_the_partitions_of_its_session_which_goes_on(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        opened = await world.send(world.fetch_request(("orders", 0), ("users", 0), session_epoch=0))
+        await world.send(world.produce_request(("orders", 0), ("users", 0)))
+        world.fault("Fetch", topic="users", error="NOT_LEADER_OR_FOLLOWER", times=1)
+        results = []
+        for epoch in (1, 2):
+            response = await world.send(world.fetch_request(session_id=opened.session_id, session_epoch=epoch))
+            rows = {topic.topic_id: topic.partitions[0] for topic in response.responses}
+            results.append(
+                [
+                    (row.error_code, bool(row.records))
+                    for row in (rows[world.topic_id(name)] for name in ("orders", "users"))
+                ]
+            )
+        assert results == [[(0, True), (ErrorCode.NOT_LEADER_OR_FOLLOWER, False)], [(0, True), (0, True)]]
+
+
+async def test_a_share_fetch_that_fails_neither_acknowledges_nor_acquires(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        await world.produce(b"first")
+        await world.join()
+
+        async def share_fetch(epoch, *acknowledged):
+            batches = [AcknowledgementBatch(offset, offset, [ACCEPT]) for offset in acknowledged]
+            topics = (
+                [FetchTopic(world.topic_id("orders"), [FetchPartition(0, batches)])] if batches or not epoch else []
+            )
+            response = await world.send(ShareFetchRequest("workers", "me", epoch, 500, 1, 1 << 20, 9, 9, topics=topics))
+            (row,) = response.responses[0].partitions
+            acquired = [(records.first_offset, records.delivery_count) for records in row.acquired_records]
+            return row.error_code, row.acknowledge_error_code, acquired
+
+        assert await share_fetch(0) == (0, 0, [(0, 1)])
+        await world.produce(b"second")
+        world.fault("ShareFetch", topic="orders", error="NOT_LEADER_OR_FOLLOWER", times=2)
+        code = ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert await share_fetch(1) == (code, 0, [])
+        assert await share_fetch(2, 0) == (code, code, [])
+        assert await share_fetch(3, 0) == (0, 0, [(1, 1)])
+
+
+async def test_metadata_for_a_failed_topic_still_lists_the_brokers(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("Metadata", error="LEADER_NOT_AVAILABLE")
+        response = await world.send(MetadataRequest([MetadataRequestTopic(name="orders")]))
+        assert [(topic.name, topic.error_code) for topic in response.topics] == [("orders", 5)]
+        assert (response.error_code, len(response.brokers)) == (0, 1)
+
+
+async def test_of_several_groups_or_new_topics_only_the_selected_one_fails(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        await world.join()
+        world.fault(group="billing", error="NOT_COORDINATOR")
+        world.fault(topic="b", error="POLICY_VIOLATION")
+        response = await world.send(DescribeGroupsRequest(["billing", "other"]), 5)
+        assert {row.group_id: row.error_code for row in response.groups} == {"billing": 16, "other": 0}
+        creation = CreateTopicsRequest([CreatableTopic(name, 1, 1) for name in "ab"], 1000)
+        assert await errors(world, creation) == {"POLICY_VIOLATION": ["b"]}
+        assert world.node.broker.image.topics.keys() & {"a", "b"} == {"a"}
+
+
+async def test_a_login_can_fail(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("SaslAuthenticate", error="SASL_AUTHENTICATION_FAILED", times=1)
+        results = []
+        for _ in range(2):
+            await world.connect(login_node.PORT)
+            await world.send(SaslHandshakeRequest("PLAIN"))
+            results.append(await errors(world, SaslAuthenticateRequest(b"\0ann\0secret")))
+        assert results == [{"SASL_AUTHENTICATION_FAILED": []}, {}]
