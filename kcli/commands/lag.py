@@ -11,19 +11,21 @@ import shutil
 import sys
 import time
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import click
 
 from kcli.client.admin import Admin
-from kcli.command_line import options, unknown
+from kcli.command_line import options, suggestions, unknown
 from kcli.command_line.options import Given
-from kcli.command_line.printing import print_safely
+from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.command_line.seconds import Seconds
 from kcli.errors import Usage
 from kcli.groups import lag as group_lag
 from kcli.groups.plan import lag as plan
+from kcli.groups.plan.stuck import StuckPartition
 from kcli.groups.render import lag as render
+from kcli.groups.render import stuck as stuck_render
 from kcli.report import Report
 from kcli.topics.plan.selection import topic_matcher
 
@@ -91,6 +93,9 @@ def command(
     LAG counts records, without transaction markers and deleted records. Far from the end of a partition it counts
     offsets, some of which may have no record. ">=" means that the number is incomplete: what could not be read is
     reported.
+
+    If a group is named and stands still in a partition, this says where, how the record there differs from its
+    neighbours, and how to skip it.
     """
     if watch and not interval:
         raise Usage("Option interval has to be more than 0 if watch is used")
@@ -113,11 +118,26 @@ def command(
         text = render.partitions(lags, _utc, window) if partitions else render.groups(lags, window)
         data = render.data(lags, exceeded, polled.failed)
         report = Report(text, data, failures, exit_code=EXCEEDED if exceeded else 0)
+        if group and not watch:
+            stuck = group_lag.stuck_partitions(admin, polled, history[0] if history else None)
+            return _with_causes(report, [stuck[lag.group] for lag in lags if lag.group in stuck], data)
         if not watch or number == times:
             return report
         _print_table(report)
         _remember(history, polled.offsets)
     raise AssertionError("the count does not end")
+
+
+def _with_causes(report: Report, groups: Sequence[Sequence[StuckPartition]], data: Mapping[str, object]) -> Report:
+    """Add where these groups are stuck: on standard error, since scripts read the table, or in a field of its own."""
+    if not groups:
+        return report
+    cluster = suggestions.cluster_options()
+    if options.output_format() != "text":
+        rows = [stuck_render.data(stuck, cluster) for partitions in groups for stuck in partitions]
+        return report._replace(data={**data, "stuck": rows})
+    columns = terminal_columns()
+    return report._replace(advice="\n".join(stuck_render.text(partitions, cluster, columns) for partitions in groups))
 
 
 def _remember(history: "deque[plan.OffsetSnapshot]", offsets: plan.OffsetSnapshot) -> None:

@@ -4,23 +4,25 @@ Most groups are always close to the end. Time indexes show which ones are not, a
 that lag far behind, to get its age.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem
 from kcli.client.model.offsets import EARLIEST, LATEST
-from kcli.doctor.model import GroupProgress, UnreadPartition
-from kcli.doctor.plan.consumer_groups import OLD_MS
+from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
+from kcli.doctor.plan.consumer_groups import CONSOLE_CONSUMER, OLD_MS
 from kcli.errors import Refused
 from kcli.groups import lookup, unread_records
+from kcli.groups.plan.stuck import GroupOffsets
 from kcli.groups.plan.unread_records import KnownLog, count_unread
+from kcli.groups.stuck import stuck_partitions
 
 MAX_PARTITIONS_READ = 200  # each response has up to 64 kB
 Failed = dict[FailedItem, Refused]
 
 
-def group_progress(admin: Admin, now_ms: int, failed: Failed) -> tuple[GroupProgress, ...]:
+def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[GroupProgress, ...]:
     names = [listing.id for listing in lookup.list_groups(admin, failed)]
     answers = admin.describe_groups(names) if names else {}
     groups = {name: group for name, group in answers.items() if not isinstance(group, Refused)}
@@ -30,8 +32,8 @@ def group_progress(admin: Admin, now_ms: int, failed: Failed) -> tuple[GroupProg
     committed = {name: offsets for name, offsets in offset_answers.items() if not isinstance(offsets, Refused)}
     partitions = sorted({partition for offsets in committed.values() for partition in offsets})
     ends = lookup.list_offsets(admin, partitions, LATEST, failed)
-    unread_partitions = _unread_partitions(admin, committed, ends, now_ms, failed)
-    return tuple(
+    unread_partitions = _unread_partitions(admin, committed, ends, snapshot.now_ms, failed)
+    progress = tuple(
         GroupProgress(
             name,
             groups[name].state,
@@ -45,6 +47,20 @@ def group_progress(admin: Admin, now_ms: int, failed: Failed) -> tuple[GroupProg
         )
         for name, offsets in committed.items()
     )
+    stuck = stuck_partitions(admin, _offsets_over_time(progress, snapshot), ends, snapshot.now_ms)
+    return tuple(group._replace(stuck=stuck.get(group.group, ())) for group in progress)
+
+
+def _offsets_over_time(groups: Iterable[GroupProgress], snapshot: Snapshot) -> list[GroupOffsets]:
+    """The offsets of the groups with those of the previous snapshot. Console consumers that have ended are left out."""
+    previous = snapshot.earlier.previous or snapshot
+    earlier = {group.group: group.committed for group in previous.groups or ()}
+    watched_ms = snapshot.seen_ms - previous.seen_ms
+    return [
+        GroupOffsets(group.group, group.members, group.committed, earlier.get(group.group, {}), watched_ms)
+        for group in groups
+        if group.members or not CONSOLE_CONSUMER.fullmatch(group.group)
+    ]
 
 
 def _unread_partitions(

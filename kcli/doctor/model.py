@@ -11,6 +11,7 @@ from kcli.client.model import Broker, Cluster, Partition, Quorum, Setting, Topic
 from kcli.client.model.moves import LogDirectory
 from kcli.client.model.quotas import Entity
 from kcli.client.model.transactions import BlockingTransaction, HangingTransaction
+from kcli.groups.plan.stuck import StuckPartition
 
 CRITICAL, WARNING, NOTE = "critical", "warning", "note"
 SEVERITIES = (CRITICAL, WARNING, NOTE)  # the most serious first
@@ -65,13 +66,14 @@ class UnreadPartition(NamedTuple):
 
 
 class GroupProgress(NamedTuple):
-    """A consumer group, with its committed offsets and the partitions in which it has unread records."""
+    """A consumer group, with its committed offsets, and the partitions in which it has unread records or is stuck."""
 
     group: str
     state: str
     members: int
     committed: Mapping[TopicPartition, int] = {}
     unread: tuple[UnreadPartition, ...] = ()
+    stuck: tuple[StuckPartition, ...] = ()
 
 
 class DeadLetterSetup(NamedTuple):

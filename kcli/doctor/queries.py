@@ -67,7 +67,7 @@ def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def groups(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    groups = group_progress(admin, snapshot.now_ms, failed)
+    groups = group_progress(admin, snapshot, failed)
     return lambda snapshot: snapshot._replace(groups=groups)
 
 

@@ -13,9 +13,10 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
 from kcli.client.model.offsets import EARLIEST, LATEST, MAX_TIMESTAMP, LogPosition
 from kcli.errors import Failure, Refused
-from kcli.groups import unread_records
+from kcli.groups import stuck, unread_records
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan import lag as plan
+from kcli.groups.plan.stuck import GroupOffsets, StuckPartition
 from kcli.groups.plan.unread_records import KnownLog
 from kcli.text.spelling import did_you_mean
 from kcli.topics.plan.selection import topic_matcher
@@ -80,6 +81,23 @@ def lags(admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None) -> tu
         GroupLag(item, UNKNOWN, None, None) for item in failed if isinstance(item, str) and item not in groups
     ]
     return plan.worst_first((*not_described, *plan.group_lags(groups, before, after, logs, now_ms)))
+
+
+def stuck_partitions(
+    admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None
+) -> Mapping[str, Sequence[StuckPartition]]:
+    """Where each group stands still, and why."""
+
+    def numbers(snapshot: plan.OffsetSnapshot | None, name: str) -> dict[TopicPartition, int]:
+        return {key: row.offset for key, row in snapshot.committed.get(name, {}).items()} if snapshot else {}
+
+    after = polled.offsets
+    watched_ms = after.now_ms - before.now_ms if before else 0
+    groups = (
+        GroupOffsets(name, len(group.members), numbers(after, name), numbers(before, name), watched_ms)
+        for name, group in polled.groups.items()
+    )
+    return stuck.stuck_partitions(admin, groups, after.ends, time.time_ns() // 1_000_000)
 
 
 def _describe_groups(admin: Admin, names: Sequence[str], failed: Failed) -> dict[str, Group]:

@@ -113,7 +113,11 @@ class Endpoints:
         group = next((group for group in state.groups if group.group == name), None)
         if group is None:
             raise NotFound(f"There is no group {name}", did_you_mean(name, state.poll.groups))
-        return json_output.group_details(group, state, self._earlier_sample(state), self._cluster.cluster_options)
+        cluster_options = self._cluster.cluster_options
+        return {
+            **json_output.group_details(group, state, self._earlier_sample(state), cluster_options),
+            "stuckAt": json_output.stuck_rows(group, self.poll_loop.doctor_loop.snapshot, cluster_options),
+        }
 
     def history(self, query: QueryParams) -> Row:
         """The values of a chart: of a kind (cluster, topic, group or broker), its name, and measures."""

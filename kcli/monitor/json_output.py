@@ -12,9 +12,10 @@ from kcli.client.model.groups import GroupLag
 from kcli.client.model.transactions import ActiveProducer, TransactionListing
 from kcli.command_line import unknown
 from kcli.doctor import render as doctor
-from kcli.doctor.model import Finding
+from kcli.doctor.model import Finding, Snapshot
 from kcli.errors import Failure
 from kcli.groups.render import lag as lag_render
+from kcli.groups.render import stuck as stuck_render
 from kcli.monitor import health_summary, rates, samples, sentences, traffic
 from kcli.monitor.alert_rules import ActiveAlert, Alert, AlertNews, AlertRule
 from kcli.monitor.changes import ClusterChange
@@ -313,6 +314,17 @@ def group_details(lag: GroupLag, state: ClusterState, earlier: Sample, cluster_o
         ],
         "commands": {name: line(words, cluster_options) for name, words in commands.items()},
     }
+
+
+def stuck_rows(lag: GroupLag, snapshot: Snapshot | None, cluster_options: Sequence[str]) -> list[Row]:
+    """Where the doctor has found a group stuck, unless it has moved since."""
+    places = {((row.topic, row.partition), row.committed) for row in lag.partitions or ()}
+    return [
+        stuck_render.data(stuck, cluster_options)
+        for group in (snapshot.groups or () if snapshot else ())
+        for stuck in group.stuck
+        if group.group == lag.group and (stuck.place.partition, stuck.place.offset) in places
+    ]
 
 
 def failure_row(failure: Failure | None) -> Row | None:

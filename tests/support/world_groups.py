@@ -112,7 +112,7 @@ class GroupsWorld:
             for partition, before in offsets.items()
         }
 
-    def read_records(self, places: Collection[Place]) -> Mapping[Place, bytes | Refused]:
+    def read_records(self, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | Refused]:
         self._called("read_records")
         return {
             (partition, at): self._troubled(partition) or self.logs.get(partition, Log()).read(at)

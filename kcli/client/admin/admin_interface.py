@@ -166,8 +166,11 @@ class Admin(Protocol):
     def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:
         """Delete the records before these offsets (-1: up to the high watermark); returns the new low watermarks."""
 
-    def read_records(self, places: Collection[Place]) -> Mapping[Place, bytes | Refused]:
-        """A few record batches from each of these offsets on; the last one may be incomplete."""
+    def read_records(self, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | Refused]:
+        """A few record batches from each of these offsets on; the last one may be incomplete.
+
+        whole  whether the first one is complete, however large it is
+        """
 
     def list_groups(self, missing: dict[FailedItem, Refused] | None = None) -> tuple[GroupListing, ...]:
         """All groups of all coordinators, by id.

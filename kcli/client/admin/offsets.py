@@ -98,7 +98,16 @@ def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Map
     return refused | kafka.at_leaders([partition for partition in offsets if partition not in refused], send)
 
 
-def read_records(kafka: Routing, places: Collection[Place]) -> Mapping[Place, bytes | Refused]:
+def read_records(kafka: Routing, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | Refused]:
+    from kcli_protocol.records.batch import LENGTH_END
+
+    limit = None if whole else SAMPLE_BYTES
+
+    def is_missing(data: bytes | Refused) -> bool:
+        if isinstance(data, Refused):
+            return False
+        return not data or (whole and len(data) < LENGTH_END + int.from_bytes(data[LENGTH_END - 4 : LENGTH_END]))
+
     def find(places_to_find: list[Place]) -> dict[Place, int | Refused]:
         leaders = kafka.leaders(dict.fromkeys(partition for partition, _ in places_to_find))
         return {place: leaders[place[0]] for place in places_to_find}
@@ -111,10 +120,10 @@ def read_records(kafka: Routing, places: Collection[Place]) -> Mapping[Place, by
                 requests.append({})
             requests[requests_with[partition]][partition] = offset
             requests_with[partition] += 1
-        batches = _samples(kafka, broker, requests)
+        batches = _samples(kafka, broker, requests, limit)
         # A batch larger than its share of the response is returned only alone.
-        empty = [{partition: offset} for (partition, offset), data in batches.items() if data == b""]
-        return batches | _samples(kafka, broker, empty) if empty and len(batches) > 1 else batches
+        empty = [{partition: offset} for (partition, offset), data in batches.items() if is_missing(data)]
+        return batches | _samples(kafka, broker, empty, limit) if empty and len(batches) > 1 else batches
 
     return kafka.request_each(places, find, send, LEADER_ERRORS, lambda here: chunks(here, SAMPLES))
 
@@ -127,11 +136,11 @@ def read_replicas(
 
 
 def _samples(
-    kafka: Routing, broker: int, requests: Sequence[Mapping[TopicPartition, int]]
+    kafka: Routing, broker: int, requests: Sequence[Mapping[TopicPartition, int]], limit: int | None
 ) -> dict[Place, bytes | Refused]:
     answers = _fetched(kafka, broker, requests, SAMPLE_BYTES)
     return {
-        (partition, request[partition]): copy if isinstance(copy, Refused) else copy.data[:SAMPLE_BYTES]
+        (partition, request[partition]): copy if isinstance(copy, Refused) else copy.data[:limit]
         for request, response in zip(requests, answers, strict=True)
         for partition, copy in response.items()
     }

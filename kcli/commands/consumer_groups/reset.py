@@ -1,10 +1,10 @@
 """kcli consumer-groups --reset-offsets: plan new offsets, show them, commit them.
 
-Beyond Kafka: at a terminal it shows what each partition would skip or read again, and asks; the former offsets go into
-the journal, from which `kcli consumer-groups undo` restores them.
+Beyond Kafka: a dry run works while the group has members; at a terminal it shows what each partition would skip or read
+again, and asks; the former offsets go into the journal, from which `kcli consumer-groups undo` restores them.
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -12,7 +12,7 @@ from kcli.client.model.groups import EMPTY, OffsetReset
 from kcli.client.model.offsets import EARLIEST
 from kcli.command_line import confirmation, unknown
 from kcli.command_line.printing import print_safely
-from kcli.errors import Failure, Refused
+from kcli.errors import Refused
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import commit_resets
 from kcli.groups.options import GroupsRequest
@@ -24,8 +24,6 @@ from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
 Resets = Mapping[str, Sequence[OffsetReset]]
-# Returns the new offsets of groups with these committed ones, and adds to the failures.
-ChooseOffsets = Callable[[Mapping[str, Offsets], lookup.Failed], dict[str, plan.Plan]]
 
 
 def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
@@ -34,21 +32,17 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)
     plans_of_file = scenario.read_file(names)
     states, inactive = _inactive_groups(admin, names, failed)
-    notes = [render.active_group_error(name, state) for name, state in states.items()]
-
-    def choose_offsets(committed: Mapping[str, Offsets], failed: lookup.Failed) -> dict[str, plan.Plan]:
-        if plans_of_file is None:
-            partitions = _partitions(admin, request.topic, committed, failed, all_topics=request.all_topics)
-        else:
-            partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
-        if not request.all_topics:
-            reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
-        return scenario.offsets(admin, partitions, committed, failed)
-
-    committed = lookup.committed_offsets(admin, inactive, failed)
-    if plans_of_file is not None:
+    notes = [render.active_group_error(name, state) for name, state in states.items() if request.execute]
+    # A dry run includes the groups that still have members, so that it can be judged before they are stopped.
+    committed = lookup.committed_offsets(admin, inactive if request.execute else (*inactive, *states), failed)
+    if plans_of_file is None:
+        partitions = _partitions(admin, request.topic, committed, failed, all_topics=request.all_topics)
+    else:
+        partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
-    new_offsets = choose_offsets(committed, failed)
+    if not request.all_topics:
+        reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
+    new_offsets = scenario.offsets(admin, partitions, committed, failed)
     without_record = scenario.without_record
     notes += [
         render.no_record_warnings(key for key in without_record if key in new_offsets[name]) for name in committed
@@ -65,8 +59,9 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         plans, failures = commit_resets(admin, plans, committed, "reset-offsets")
     elif any(plans.values()) and confirmation.is_interactive():
         confirmation.show_plan(preview)
-    if states and not request.execute:
-        confirmation.show_plan(_preview_when_stopped(admin, tuple(states), choose_offsets))
+    if not request.execute:
+        for name in states:
+            print_safely(f"Group '{name}' has members. They have to be stopped before --execute.", err=True)
     several = request.all_groups or len(names) > 1
     # Kafka prints the heading also if all groups were refused, and scripts may rely on it.
     refused_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())
@@ -83,19 +78,6 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     }
     has_errors = any("Error:" in note for note in notes)
     return Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
-
-
-def _preview_when_stopped(admin: Admin, names: Sequence[str], choose_offsets: ChooseOffsets) -> list[str]:
-    """What the reset would do to groups that still have members, so that it can be judged before they are stopped."""
-    failed: lookup.Failed = {}
-    try:
-        committed = lookup.committed_offsets(admin, names, failed)
-        new_offsets = choose_offsets(committed, failed)
-    except Failure as failure:
-        return [f"Without members, the reset would fail: {failure.message}"]
-    plans = {name: plan.offset_resets(new_offsets[name], committed[name]) for name in committed}
-    preview = render.reset_preview(plans).splitlines() if any(plans.values()) else []
-    return [*unknown.error_lines(failed), *(["If the members were stopped now:", *preview] if preview else [])]
 
 
 def _skipped_records(admin: Admin, without_record: Sequence[TopicPartition], plans: Resets) -> tuple[str, ...]:

@@ -65,7 +65,9 @@ CHECKS = {
     "transactions": Check(
         "Open transactions that hold up readers of committed records.", (TRANSACTIONS,), unfinished_work.transactions
     ),
-    "groups": Check("Groups that make no progress, or have no members.", (GROUPS,), consumer_groups.groups),
+    "groups": Check(
+        "Groups that are stuck at a record, make no progress, or have no members.", (GROUPS,), consumer_groups.groups
+    ),
     "retention": Check(
         "Records that are deleted before groups have read them.",
         (TOPICS, GROUPS, DIRECTORIES),

@@ -20,7 +20,9 @@ from kcli.doctor.model import (
     UnreadPartition,
 )
 from kcli.doctor.plan.naming import alter_topic, names, partition_names
+from kcli.groups.plan.stuck import StuckPartition
 from kcli.groups.plan.unread_records import is_plausible
+from kcli.groups.render import stuck as stuck_text
 
 CONSOLE_CONSUMER = re.compile(r"console-consumer-\d+")  # the group of a console consumer without --group
 REBALANCING = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling")
@@ -34,6 +36,9 @@ MAX_SOON_MS = 86_400_000
 def groups(snapshot: Snapshot) -> Iterator[Finding]:
     rebalancing = [group for group in snapshot.groups or () if _is_stuck_in_rebalance(group, snapshot)]
     yield from (_rebalancing_group(group, snapshot) for group in rebalancing[:MAX_GROUPS])
+    stuck = [group for group in snapshot.groups or () if group.stuck and group not in rebalancing]
+    stuck.sort(key=lambda group: not group.members)
+    yield from (_stuck_partition(row) for group in stuck[:MAX_GROUPS] for row in group.stuck[: stuck_text.MAX_SHOWN])
     lagging = [group for group in snapshot.groups or () if group not in rebalancing and any(map(_is_old, group.unread))]
     abandoned = [group.group for group in lagging if CONSOLE_CONSUMER.fullmatch(group.group) and not group.members]
     lagging = sorted((group for group in lagging if group.group not in abandoned), key=_by_age)
@@ -59,6 +64,22 @@ def _rebalancing_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
     message += "; its lag is {lag record}." if group.unread else "."
     advice = "It waits up to max.poll.interval.ms for a member that processes records and does not poll. Its members:"
     return Finding("groups", WARNING, message, facts, advice, (_describe_members(group),))
+
+
+def _stuck_partition(stuck: StuckPartition) -> Finding:
+    """A stopped group, a long transaction or a guess is no alarm, and is shown only if the check is named."""
+    place, (topic, index) = stuck.place, stuck.place.partition
+    facts: dict[str, Fact] = {
+        "group": Name(place.group),
+        "partition": Name(f"{topic}-{index}"),
+        "offset": place.offset,
+        "cause": stuck_text.cause_name(stuck),
+    }
+    is_odd = stuck.is_certain and stuck.difference is not None
+    is_alarm = is_odd or (place.members > 0 and place.is_proven and not stuck.is_blocked)
+    severity = CRITICAL if is_odd and place.members else WARNING if is_alarm or stuck.is_blocked else NOTE
+    message = stuck_text.message(stuck, "{group}", "{partition}")
+    return Finding("groups", severity, message, facts, *stuck_text.remedy(stuck), is_tentative=not is_alarm)
 
 
 def _lagging_group(group: GroupProgress, snapshot: Snapshot) -> Finding:

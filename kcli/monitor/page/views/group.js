@@ -8,7 +8,7 @@ import { choicesOf } from "../shared/form.js";
 import { countOf, formatCount, formatDuration, formatTime, perSecond } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
-import { heading, link, terminalLines, tile } from "../shared/widgets.js";
+import { commandLine, heading, link, note, terminalLines, tile } from "../shared/widgets.js";
 
 const CHARTS = [
   { title: "Lag in records", format: formatCount, series: [["lag", "lag"]] },
@@ -17,6 +17,25 @@ const CHARTS = [
 
 const unreadLink = ({ topic, partition, committedOffset: offset }) =>
   el("a", { href: addressOf("records", { name: topic, partition, offset }), "aria-label": `Unread records of ${topic}-${partition}` }, "Unread");
+
+const MAX_STUCK = 3; // partitions that are explained
+
+function stuckPartition({ topic, partition, recordOffset: offset, isCertain, message, advice, lines }) {
+  const recordLink = offset !== null && el("a", { href: addressOf("records", { name: topic, partition, offset }) }, "Show the record");
+  return el(
+    "section",
+    { class: `stuck ${isCertain ? "critical" : "warning"}` },
+    el("h2", {}, `${isCertain ? "Stands still" : "May be stuck"} in ${topic}-${partition}`),
+    el("p", {}, message, " ", recordLink),
+    el("p", { class: "advice" }, advice),
+    lines.map((line) => commandLine(line)),
+  );
+}
+
+const stuckPartitions = (rows) => [
+  rows.slice(0, MAX_STUCK).map(stuckPartition),
+  rows.length > MAX_STUCK && note(`and ${countOf(rows.length - MAX_STUCK, "more such partition")}`),
+];
 
 const PARTITION_COLUMNS = [
   { title: "Topic", field: "topic", cell: (row) => link("topic", row.topic) },
@@ -69,16 +88,17 @@ export function group(root) {
   const name = parameter("name");
   let details = {};
   let delays = [];
-  const [summary, commands] = [el("div", { class: "tiles" }), el("div")];
+  const [summary, stuck, commands] = [el("div", { class: "tiles" }), el("div"), el("div")];
   const charts = chartRow("group", name, CHARTS);
   const partitions = new Table("Partitions", PARTITION_COLUMNS, { id: "partitions", empty: "It has committed no offsets." });
   const members = new Table("Members", MEMBER_COLUMNS, { id: "members", empty: "It has no members." });
   const buttons = [changeButton("Reset offsets", () => reset(name, details)), changeButton("Delete group", () => deletion(name), { class: "danger" })];
-  root.append(heading(name, buttons), summary, charts.root, partitions.root, members.root, commands);
+  root.append(heading(name, buttons), summary, stuck, charts.root, partitions.root, members.root, commands);
 
   async function update() {
     details = await getJson("group", { name });
     showLag();
+    show(stuck, stuckPartitions(details.stuckAt));
     members.show(details.owners);
     show(commands, terminalLines(...Object.values(details.commands)));
     await charts.draw();

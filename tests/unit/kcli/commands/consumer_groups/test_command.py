@@ -184,13 +184,14 @@ def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_
     line = "--reset-offsets --group busy --topic t:0 --shift-by 1"
     out, err, code = run_command(f"{line} --dry-run", world, tmp_path)
     assert err == (
-        "If the members were stopped now:\n"
         "busy  t-0: 5 -> 6, skips 1 record(s)\n"
         "1 partition(s): 1 record(s) would be skipped, 0 read again.\n"
+        "Group 'busy' has members. They have to be stopped before --execute.\n"
     )
-    assert (
-        out.strip()
-        == "Error: Assignments can only be reset if the group 'busy' is inactive, but the current state is Stable."
+    assert (code, out.split()[-4:]) == (0, ["busy", "t", "0", "6"])
+    out, err, code = run_command(f"{line} --execute", world, tmp_path)
+    assert (out.strip(), err) == (
+        "Error: Assignments can only be reset if the group 'busy' is inactive, but the current state is Stable.",
+        "",
     )
-    assert run_command(f"{line} --execute", world, tmp_path) == (out, "", code)
     assert (code, world.committed["busy"]) == (1, {("t", 0): CommittedOffset(5)})

@@ -1,0 +1,218 @@
+"""Where a group stands still, and how the record there differs from its neighbours.
+
+Committed offsets alone prove little: consumers commit at intervals, and a busy partition lags without being stuck. So
+`standstills` only names the places that are worth a look, and `diagnose` judges each by its records.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from statistics import median_low
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.groups.plan.lag import COMMIT_INTERVAL_MS
+
+# A consumer that works has committed in this time.
+STILL_MS = 2 * COMMIT_INTERVAL_MS
+# A record is compared with so many on each side.
+NEIGHBOURS = 10
+# A consumer that commits after each poll stands some records before the one at which it fails.
+LOOKAHEAD = 100
+# What this share of the neighbours has is usual.
+USUAL_SHARE = 0.8
+LARGE_FACTOR, MIN_LARGE_BYTES = 10, 1024
+
+# The forms of keys and values that name no schema.
+NULL, JSON, OTHER = "null", "json", "other"
+# How a record differs.
+NO_SCHEMA, OTHER_SCHEMA, NOT_JSON, MISSING, SIZE = "no-schema", "other-schema", "not-json", "missing", "size"
+
+
+class SchemaId(NamedTuple):
+    """The form of a key or value that names a schema by its number or its GUID."""
+
+    id: int | str
+
+
+Form = SchemaId | str
+
+
+class RecordOutline(NamedTuple):
+    """What is compared of a record. `size` is that of its key and value."""
+
+    offset: int
+    timestamp_ms: int
+    size: int
+    key: Form
+    value: Form
+    is_transactional: bool = False
+
+
+class GroupOffsets(NamedTuple):
+    """The committed offsets of a group now, and `watched_ms` earlier if they are known."""
+
+    group: str
+    members: int
+    committed: Mapping[TopicPartition, int]
+    earlier: Mapping[TopicPartition, int] = {}
+    watched_ms: int = 0
+
+
+class Standstill(NamedTuple):
+    """A partition with unread records in which a group has not been seen to move.
+
+    watched_ms  for how long the offset has been seen to stay the same
+    ahead       the number of its other partitions in which the group has moved, or has read everything
+    standing    the number of its other partitions that are like this one
+    """
+
+    group: str
+    members: int
+    partition: TopicPartition
+    offset: int
+    end: int
+    watched_ms: int
+    ahead: int
+    standing: int
+
+    @property
+    def is_proven(self) -> bool:
+        """Whether a commit would have been seen if the group worked on this partition."""
+        return not self.members or self.watched_ms >= STILL_MS
+
+    @property
+    def stands_out(self) -> bool:
+        """Whether most of the group has moved on, or its members were watched and have no other partition."""
+        is_only_one = not self.ahead and not self.standing
+        return self.ahead > self.standing or (is_only_one and self.members > 0 and self.is_proven)
+
+
+class Surroundings(NamedTuple):
+    """What the log says about the place of a standstill.
+
+    records        those around it, by offset; None: they cannot be read, and `problem` says why
+    stable_offset  where the first open transaction begins, or else the end; None: unknown
+    """
+
+    records: Sequence[RecordOutline] | None
+    stable_offset: int | None = None
+    problem: str | None = None
+
+
+class Difference(NamedTuple):
+    """How a record differs from its neighbours.
+
+    part           "key" or "value"; None for the size
+    actual, usual  the schema ids, or the sizes in bytes; None where there is no such thing
+    is_lasting     whether the next record is like it, so that skipping it does not help
+    """
+
+    kind: str
+    offset: int
+    part: str | None
+    actual: int | str | None
+    usual: int | str | None
+    is_lasting: bool = False
+
+
+class StuckPartition(NamedTuple):
+    """A standstill with its likely cause.
+
+    record      the first record that differs, or else the first unread one; None: see `problem`
+    skipped     the number of records from the group's offset up to and including that one
+    is_blocked  whether an open transaction begins there
+    """
+
+    place: Standstill
+    record: RecordOutline | None
+    skipped: int = 1
+    difference: Difference | None = None
+    is_blocked: bool = False
+    problem: str | None = None
+
+    @property
+    def is_certain(self) -> bool:
+        """Whether the group stands still. Otherwise it may only be between two commits."""
+        is_odd = self.difference is not None and self.skipped == 1
+        return self.place.is_proven or is_odd or self.is_blocked
+
+
+def standstills(offsets: GroupOffsets, ends: Mapping[TopicPartition, int]) -> list[Standstill]:
+    """The places of a group that are worth a look, the one with most unread records first."""
+    committed = {key: offset for key, offset in offsets.committed.items() if ends.get(key)}
+    standing = [key for key, offset in committed.items() if ends[key] > offset == offsets.earlier.get(key, offset)]
+    places = [
+        Standstill(
+            offsets.group,
+            offsets.members,
+            key,
+            committed[key],
+            ends[key],
+            offsets.watched_ms if key in offsets.earlier else 0,
+            len(committed) - len(standing),
+            len(standing) - 1,
+        )
+        for key in standing
+    ]
+    # A group that is catching up everywhere looks the same between two commits.
+    worth_a_look = (place for place in places if place.is_proven or place.ahead or not place.standing)
+    return sorted(worth_a_look, key=lambda place: (place.offset - place.end, place.partition))
+
+
+def has_waited(place: Standstill, first_recent: int) -> bool:
+    """Whether the first unread record is older than STILL_MS, given the first offset that is not; -1: there is none."""
+    return first_recent < 0 or first_recent > place.offset
+
+
+def diagnose(place: Standstill, log: Surroundings, now_ms: int) -> StuckPartition | None:
+    """The cause of a standstill; None if nothing speaks for the group being stuck there."""
+    records = log.records or ()
+    unread = [record for record in records if place.offset <= record.offset < place.end]
+    # The marker at the end of a transaction has an offset, too, which consumers need not commit.
+    if not unread and (log.records is not None or place.end - place.offset == 1):
+        return None
+    if unread and place.members and now_ms - unread[0].timestamp_ms < STILL_MS:
+        return None
+    first_offset = unread[0].offset if unread else place.offset
+    ordinary = StuckPartition(place, unread[0] if unread else None, problem=log.problem)
+    if log.stable_offset is not None and place.offset <= log.stable_offset <= first_offset:
+        return ordinary._replace(is_blocked=True)
+    first = len(records) - sum(record.offset >= place.offset for record in records)
+    for skipped, record in enumerate(unread[: LOOKAHEAD if place.stands_out else 1], 1):
+        if difference := next(differences(records, first + skipped - 1), None):
+            return StuckPartition(place, record, skipped, difference)
+    return ordinary if place.stands_out else None
+
+
+def differences(records: Sequence[RecordOutline], index: int) -> Iterator[Difference]:
+    """How one of these records differs from those around it, the most telling difference first."""
+    record, before, after = records[index], records[max(0, index - NEIGHBOURS) : index], records[index + 1 :]
+    neighbours = [*before, *after[:NEIGHBOURS]]
+    if not neighbours:
+        return
+    for part in ("value", "key"):
+        form: Form = getattr(record, part)
+        # The group has coped with the records before it. At the start of a log, those after it have to do.
+        forms = Counter[Form](getattr(other, part) for other in before or neighbours)
+        ((usual, count),) = forms.most_common(1)
+        if form != usual and count >= USUAL_SHARE * forms.total() and (kind := _kind(form, usual, forms)):
+            is_lasting = bool(after) and all(getattr(other, part) == form for other in after[:NEIGHBOURS])
+            yield Difference(kind, record.offset, part, _schema_id(form), _schema_id(usual), is_lasting)
+    sizes = [other.size for other in neighbours]
+    if record.size >= max(MIN_LARGE_BYTES, LARGE_FACTOR * median_low(sizes), 2 * max(sizes)):
+        yield Difference(SIZE, record.offset, None, record.size, median_low(sizes))
+
+
+def _kind(form: Form, usual: Form, known: Mapping[Form, int]) -> str | None:
+    """What a consumer of the usual form may not cope with. None: such a consumer takes any bytes."""
+    if form == NULL:
+        return MISSING
+    if isinstance(form, SchemaId):
+        return None if form in known or usual == NULL else OTHER_SCHEMA
+    if isinstance(usual, SchemaId):
+        return NO_SCHEMA
+    return NOT_JSON if usual == JSON else None
+
+
+def _schema_id(form: Form) -> int | str | None:
+    return form.id if isinstance(form, SchemaId) else None

@@ -1,0 +1,121 @@
+"""Why a group is stuck, and the commands that help: the same words for kcli lag, kcli doctor and the monitor."""
+
+from collections.abc import Sequence
+
+from kcli.groups.plan.stuck import MISSING, NO_SCHEMA, NOT_JSON, SIZE, STILL_MS, Difference, StuckPartition
+from kcli.report import printable
+from kcli.text.shell_commands import line
+from kcli.text.units import count_of, format_size
+from kcli.text.wrapping import wrap_command, wrap_sentence
+
+Words = tuple[str, ...]
+MAX_SHOWN = 3  # partitions of a group
+ASIDE_SUFFIX, MAX_TOPIC_LENGTH = "-skipped", 249
+
+
+def message(stuck: StuckPartition, group: str, partition: str) -> str:
+    """Where the group stands and what is there, with these words for the group and the partition."""
+    place = stuck.place
+    verb = "stands still" if stuck.is_certain else "may be stuck"
+    text = f"Group {group} {verb} at offset {place.offset} of {partition}, with a lag of {place.end - place.offset}"
+    if place.ahead:
+        text += f", while it has moved on in {count_of(place.ahead, 'other partition')}"
+    return f"{text}. {_cause(stuck)}"
+
+
+def _cause(stuck: StuckPartition) -> str:
+    if stuck.is_blocked:
+        return "An open transaction begins there, and consumers with read_committed wait for its end."
+    if stuck.record is None:
+        return f"The record there cannot be compared with its neighbours: {stuck.problem}."
+    if stuck.difference is None:
+        return "The record there is like its neighbours in schema and size."
+    record = "the record there" if stuck.record.offset == stuck.place.offset else f"the record at {stuck.record.offset}"
+    lasting = " The records after it are the same, so skipping it does not help." * stuck.difference.is_lasting
+    return f"{_difference(stuck.difference, record)}.{lasting}"
+
+
+def _difference(difference: Difference, record: str) -> str:
+    kind, _, part, actual, usual, _ = difference
+    if kind == SIZE:
+        sizes = [format_size(int(size or 0)) for size in (actual, usual)]
+        return f"The size of {record} is {sizes[0]}; its neighbours have about {sizes[1]}"
+    if kind == MISSING:
+        return f"The {part} of {record} is null; its neighbours have one"
+    if kind == NOT_JSON:
+        return f"The {part} of {record} is not JSON; those of its neighbours are"
+    own = "no schema" if kind == NO_SCHEMA else f"another schema, id {actual}"
+    return f"The {part} of {record} has {own}; its neighbours have {'none' if usual is None else f'schema id {usual}'}"
+
+
+def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
+    """What to do, and the commands for it, without the options that name the cluster."""
+    place, (topic, index) = stuck.place, stuck.place.partition
+    partition = ("--topic", topic, "--partition", str(index))
+    if stuck.is_blocked:
+        return "To see its producer:", (("transactions", "describe-producers", *partition),)
+    if not stuck.is_certain:
+        return "To be sure, watch it for longer:", (
+            ("lag", "--group", place.group, "--interval", f"{STILL_MS // 1000}"),
+        )
+    offset = stuck.record.offset if stuck.record else place.offset
+    if stuck.difference and stuck.difference.is_lasting:
+        show = ("console-consumer", *partition, "--offset", str(offset), "--max-messages", "1")
+        return "Its consumers have to learn to read such records. To see this one:", (show,)
+    aside = topic[: MAX_TOPIC_LENGTH - len(ASIDE_SUFFIX)] + ASIDE_SUFFIX
+    offsets = ("--from-offset", str(place.offset), "--until-offset", str(offset + 1))
+    # The group may have read a record of an aborted transaction.
+    isolation = ("--isolation-level", "read_uncommitted") if stuck.record and stuck.record.is_transactional else ()
+    copy = ("copy", *partition, *offsets, *isolation, "--to-topic", aside, "--create")
+    scope = ("--group", place.group, "--topic", f"{topic}:{index}")
+    skip = ("consumer-groups", "--reset-offsets", *scope, "--to-offset", str(offset + 1), "--execute")
+    return _skipping_advice(stuck), (copy, skip)
+
+
+def _skipping_advice(stuck: StuckPartition) -> str:
+    records = "it" if stuck.skipped == 1 else f"the {stuck.skipped} records up to it"
+    steps = f"copy {records} aside, {'stop the consumers, ' if stuck.place.members else ''}and skip"
+    steps += " it" if stuck.skipped == 1 else " them"
+    who = ", as a user who may read the topic" if stuck.record is None else ""
+    return f"If the logs of its consumers show that they fail at this record, {steps}{who}:"
+
+
+def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], columns: int | None) -> str:
+    """The lines of kcli lag about one group, wrapped to the width of the terminal unless `columns` is None."""
+    lines: list[str] = []
+    for stuck in partitions[:MAX_SHOWN]:
+        advice, commands = remedy(stuck)
+        lines += ["", *wrap_sentence(_named_message(stuck), columns), *wrap_sentence(advice, columns)]
+        lines += (row for words in commands for row in wrap_command(line(words, cluster_options), columns, "  "))
+    if omitted := len(partitions[MAX_SHOWN:]):
+        lines += ["", f"--output json has {count_of(omitted, 'more such partition')}."]
+    return "\n".join(lines)
+
+
+def data(stuck: StuckPartition, cluster_options: Sequence[str]) -> dict[str, object]:
+    """For --output json, under schemas/output/lag.schema.json, and for the page."""
+    (topic, index), (advice, commands) = stuck.place.partition, remedy(stuck)
+    return {
+        "group": stuck.place.group,
+        "topic": topic,
+        "partition": index,
+        "committedOffset": stuck.place.offset,
+        "recordOffset": stuck.record.offset if stuck.record else None,
+        "isCertain": stuck.is_certain,
+        "cause": cause_name(stuck),
+        "message": _named_message(stuck),
+        "advice": advice,
+        "lines": [line(words, cluster_options) for words in commands],
+    }
+
+
+def cause_name(stuck: StuckPartition) -> str:
+    """The cause in one word, for programs."""
+    if stuck.is_blocked:
+        return "open-transaction"
+    return stuck.difference.kind if stuck.difference else "unreadable" if stuck.record is None else "none"
+
+
+def _named_message(stuck: StuckPartition) -> str:
+    topic, index = stuck.place.partition
+    return message(stuck, f"'{printable(stuck.place.group)}'", f"{topic}-{index}")

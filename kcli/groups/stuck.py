@@ -1,0 +1,134 @@
+"""Reading the records at which groups stand still, with their neighbours, to find out why."""
+
+from collections.abc import Collection, Iterable, Mapping
+
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import EARLIEST, LATEST, Place
+from kcli.client.pipeline.decoding import FetchedBatch, split_batches
+from kcli.client.transport import request_trace
+from kcli.errors import Failure, Refused
+from kcli.groups import lookup
+from kcli.groups.plan import stuck as plan
+from kcli.groups.plan.stuck import RecordOutline, Standstill, StuckPartition
+from kcli.records.serialization import KEY, VALUE, Headers, framing
+from kcli_protocol.errors import ErrorCode
+
+MAX_PLACES = 50  # that are examined; each request returns at least a batch for each
+# Large records come one in a response. So many rounds of requests read those before a place, and so many all.
+ROUNDS_BEFORE, ROUNDS = 3, 8
+
+
+def stuck_partitions(
+    admin: Admin, groups: Iterable[plan.GroupOffsets], ends: Mapping[TopicPartition, int], now_ms: int
+) -> dict[str, tuple[StuckPartition, ...]]:
+    """The partitions in which each group is stuck, those with a record that differs first. Most groups have none."""
+    places = [place for group in groups for place in plan.standstills(group, ends)]
+    if not places:
+        return {}
+    partitions = sorted({place.partition for place in places})
+    # This adds to the lag, and is left out where a user has no right to it.
+    with request_trace.optional_requests():
+        starts = lookup.list_offsets(admin, partitions, EARLIEST, {})
+        first_recent = lookup.list_offsets(admin, sorted(starts), now_ms - plan.STILL_MS, {})
+        places = [
+            place
+            for place in places
+            if place.partition in first_recent
+            and place.offset >= starts[place.partition]
+            and (not place.members or plan.has_waited(place, first_recent[place.partition]))
+        ]
+        places = sorted(places, key=lambda place: (not place.members, place.standing))[:MAX_PLACES]
+        logs = _surroundings(admin, places, starts) if places else {}
+    by_group: dict[str, list[StuckPartition]] = {}
+    for place in places:
+        if stuck := plan.diagnose(place, logs[place.partition, place.offset], now_ms):
+            by_group.setdefault(place.group, []).append(stuck)
+    return {name: tuple(sorted(rows, key=lambda row: row.difference is None)) for name, rows in by_group.items()}
+
+
+def _surroundings(
+    admin: Admin, places: Collection[Standstill], starts: Mapping[TopicPartition, int]
+) -> dict[Place, plan.Surroundings]:
+    stable = admin.list_offsets({place.partition: LATEST for place in places}, committed_only=True)
+    stable_offsets = {key: position.offset for key, position in stable.items() if not isinstance(position, Refused)}
+    windows = {
+        (place.partition, place.offset): range(
+            max(starts[place.partition], place.offset - plan.NEIGHBOURS),
+            min(place.end, place.offset + plan.LOOKAHEAD + plan.NEIGHBOURS),
+        )
+        for place in places
+    }
+    return {
+        place: plan.Surroundings(None, stable_offsets.get(place[0]), _reason(records))
+        if isinstance(records, Failure)
+        else plan.Surroundings(records, stable_offsets.get(place[0]))
+        for place, records in _read_windows(admin, windows).items()
+    }
+
+
+def _read_windows(admin: Admin, windows: Mapping[Place, range]) -> Mapping[Place, list[RecordOutline] | Failure]:
+    """The records with these offsets around each place, as far as a few requests return them."""
+    outlines: dict[Place, list[RecordOutline]] = {place: [] for place in windows}
+    failures: dict[Place, Failure] = {}
+    positions = {place: window.start for place, window in windows.items()}
+    for number in range(1, ROUNDS + 1):
+        answers = admin.read_records({(place[0], offset) for place, offset in positions.items()}, whole=True)
+        for place, offset in list(positions.items()):
+            try:
+                records, end = _outlines(place[0], answers[place[0], offset], range(offset, windows[place].stop))
+            except Failure as failure:
+                failures[place] = failure
+                del positions[place]
+                continue
+            outlines[place] += records
+            positions[place] = max(end, place[1]) if number >= ROUNDS_BEFORE else end
+            if end == offset or end >= windows[place].stop:
+                del positions[place]
+        if not positions:
+            break
+    return {**outlines, **failures}
+
+
+def _outlines(partition: TopicPartition, data: bytes | Refused, offsets: range) -> tuple[list[RecordOutline], int]:
+    """The records with these offsets in the batches of a response, and the offset after those. Raises Failure."""
+    if isinstance(data, Refused):
+        raise data
+    outlines, end = list[RecordOutline](), offsets.start
+    for head, batch_data in split_batches(memoryview(data)):
+        if head.base_offset >= offsets.stop:
+            return outlines, offsets.stop
+        batch, end = FetchedBatch(*partition, head, batch_data, offsets.start), head.next_offset
+        batch.end = min(end, offsets.stop)
+        batch.verify()
+        outlines += (
+            RecordOutline(
+                record.offset,
+                record.timestamp,
+                len(record.key or b"") + len(record.value or b""),
+                _form(record.key, record.headers, KEY),
+                _form(record.value, record.headers, VALUE),
+                head.is_transactional,
+            )
+            for record in (() if head.is_control else batch.records())
+        )
+    return outlines, end
+
+
+def _form(data: bytes | None, headers: Headers, part: str) -> plan.Form:
+    # This is slow to import, and few groups stand still.
+    import orjson
+
+    if data is None:
+        return plan.NULL
+    if (schema_id := framing.schema_id_of(data, headers, part)) is not None:
+        return plan.SchemaId(schema_id)
+    try:
+        return plan.JSON if isinstance(orjson.loads(data), dict | list) else plan.OTHER
+    except orjson.JSONDecodeError:
+        return plan.OTHER
+
+
+def _reason(failure: Failure) -> str:
+    is_forbidden = isinstance(failure, Refused) and failure.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    return "this user may not read the topic" if is_forbidden else failure.message.rstrip(".")

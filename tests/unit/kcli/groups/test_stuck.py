@@ -1,0 +1,144 @@
+"""Where and why a group is stuck."""
+
+import json
+import shlex
+
+import pytest
+
+from kcli.client import admin as admin_client
+from kcli.client.connection import Connection
+from kcli.client.model.groups import CommittedOffset
+from kcli.files import documents
+from kcli.groups.plan.stuck import (
+    JSON,
+    NULL,
+    OTHER,
+    STILL_MS,
+    GroupOffsets,
+    RecordOutline,
+    SchemaId,
+    Standstill,
+    Surroundings,
+    diagnose,
+    standstills,
+)
+from kcli.groups.render import stuck as render
+
+NOW_MS = 1_800_000_000_000
+AVRO = SchemaId(2)
+PLACE = Standstill("billing", 1, ("orders", 4), 20, 40, watched_ms=1000, ahead=5, standing=0)
+WATCHED = PLACE._replace(watched_ms=STILL_MS)
+STANDS = "Group G stands still at offset 20 of P, with a lag of 20, while it has moved on in 5 other partitions. "
+
+
+def log(changes=(), usual=AVRO, age_ms=60_000):
+    """Offsets 10 to 39; `changes` has the fields that differ, by offset."""
+    records = [RecordOutline(offset, NOW_MS - age_ms, 100, OTHER, usual) for offset in range(10, 40)]
+    return Surroundings([record._replace(**dict(changes).get(record.offset, {})) for record in records], 40)
+
+
+def explained(place, surroundings):
+    stuck = diagnose(place, surroundings, NOW_MS)
+    return stuck and render.message(stuck, "G", "P").removeprefix(STANDS)
+
+
+def commands(place, surroundings):
+    return [" ".join(words) for words in render.remedy(diagnose(place, surroundings, NOW_MS))[1]]
+
+
+@pytest.mark.parametrize(
+    ("change", "usual", "sentence"),
+    [
+        ({"value": JSON}, AVRO, "The value of the record there has no schema; its neighbours have schema id 2."),
+        (
+            {"value": SchemaId(7)},
+            AVRO,
+            "The value of the record there has another schema, id 7; its neighbours have schema id 2.",
+        ),
+        ({"value": AVRO}, JSON, "The value of the record there has another schema, id 2; its neighbours have none."),
+        ({"value": OTHER}, JSON, "The value of the record there is not JSON; those of its neighbours are."),
+        ({"key": NULL}, AVRO, "The key of the record there is null; its neighbours have one."),
+        ({"size": 900_000}, AVRO, "The size of the record there is 900.0 kB; its neighbours have about 100 bytes."),
+    ],
+)
+def test_a_record_that_differs_needs_no_watching(change, usual, sentence):
+    assert explained(PLACE, log({20: change}, usual)) == sentence
+
+
+def test_an_ordinary_record_is_skipped_only_after_watching():
+    assert explained(PLACE, log()).startswith("Group G may be stuck at offset 20")
+    assert commands(PLACE, log()) == ["lag --group billing --interval 10"]
+    assert explained(WATCHED, log()) == "The record there is like its neighbours in schema and size."
+    assert commands(WATCHED, log()) == [
+        "copy --topic orders --partition 4 --from-offset 20 --until-offset 21 --to-topic orders-skipped --create",
+        "consumer-groups --reset-offsets --group billing --topic orders:4 --to-offset 21 --execute",
+    ]
+
+
+def test_every_skipped_record_is_copied_if_the_odd_one_comes_later():
+    surroundings = log({23: {"value": JSON}})
+    assert explained(WATCHED, surroundings).startswith("The value of the record at 23 has no schema")
+    copy, skip = commands(WATCHED, surroundings)
+    assert ("--from-offset 20 --until-offset 24" in copy, "--to-offset 24" in skip) == (True, True)
+
+
+def test_skipping_is_no_advice_for_a_new_schema_or_an_open_transaction():
+    new_schema = log({offset: {"value": SchemaId(3)} for offset in range(20, 40)})
+    assert explained(PLACE, new_schema).endswith("The records after it are the same, so skipping it does not help.")
+    assert commands(PLACE, new_schema) == ["console-consumer --topic orders --partition 4 --offset 20 --max-messages 1"]
+    for blocked in (log()._replace(stable_offset=20), Surroundings(None, 20, "no right")):
+        assert commands(PLACE, blocked) == ["transactions describe-producers --topic orders --partition 4"]
+
+
+def test_without_the_right_to_read_the_place_is_named():
+    forbidden = Surroundings(None, 40, "this user may not read the topic")
+    expected = "The record there cannot be compared with its neighbours: this user may not read the topic."
+    assert explained(WATCHED, forbidden) == expected
+
+
+def test_what_is_normal_is_not_reported():
+    mixed = log({offset: {"value": SchemaId(3)} for offset in range(10, 40, 2)})
+    stopped = PLACE._replace(members=0, ahead=0, standing=5)
+    assert explained(stopped, mixed) is None
+    assert explained(PLACE, log({20: {"value": JSON}}, age_ms=STILL_MS - 1)) is None
+    # Only the marker of a transaction is left.
+    for surroundings in (Surroundings(log().records[:10]), Surroundings(None)):
+        assert explained(WATCHED._replace(end=21), surroundings) is None
+
+
+def test_only_partitions_that_have_not_moved_are_examined():
+    keys = [("orders", index) for index in range(4)]
+    ends, committed = dict(zip(keys, (9, 9, 9, 0), strict=True)), dict(zip(keys, (9, 5, 5, 0), strict=True))
+    offsets = GroupOffsets("billing", 1, committed, committed | {keys[1]: 4}, 1000)
+    assert standstills(offsets, ends) == [Standstill("billing", 1, keys[2], 5, 9, 1000, ahead=2, standing=0)]
+    assert standstills(GroupOffsets("billing", 1, dict.fromkeys(keys, 0)), ends) == []
+
+
+@pytest.mark.parametrize(
+    ("cause", "value"),
+    [("no-schema", b"plain"), ("other-schema", b"\0\0\0\3\xe7?"), ("size", b"\0\0\0\0\2" + b"x" * 300_000)],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_the_printed_lines_copy_the_record_and_skip_it(cause, value, broker, calls, tmp_path):
+    topic, group, cluster = f"stuck-{cause}", f"it's {cause}", ("--bootstrap-server", broker.bootstrap)
+
+    def kcli(*words, stdin=b"", code=0):
+        result = calls.kcli(words, stdin, tmp_path)
+        assert result.returncode == code, result
+        return result
+
+    usual = b"\0\0\0\0\2order\n"
+    kcli("produce", topic, *cluster, "--batch-size", "100", stdin=usual * 30 + value + b"\n" + usual * 30)
+    with admin_client.connect(Connection((("127.0.0.1", broker.port),), {})) as admin:
+        admin.alter_group_offsets(group, {(topic, 0): CommittedOffset(30)})
+        report = json.loads(kcli("lag", group, "--interval", "0", "--json", *cluster).stdout)
+        documents.check(report, "output/lag", "the output")
+        (stuck,) = report["stuck"]
+        assert (stuck["cause"], stuck["recordOffset"]) == (cause, 30)
+        printed = kcli("lag", group, "--interval", "0", *cluster).stderr.decode().splitlines()
+        assert printed == ["", stuck["message"], stuck["advice"], *(f"  {line}" for line in stuck["lines"])]
+        for line in stuck["lines"]:
+            kcli(*shlex.split(line)[1:])
+        assert admin.list_group_offsets([group])[group][topic, 0].offset == 31
+    copies = kcli("consume", f"{topic}-skipped", "--from-beginning", "--until", "latest", *cluster)
+    assert copies.stdout == value + b"\n"
