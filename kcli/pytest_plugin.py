@@ -5,41 +5,72 @@
         ...
         cluster.kill(0)
 
-Where kcli is installed, pytest loads this module in every run. So `kcli.testing` is imported only when a test starts a
-cluster.
+The report of a failed test gets a section for each of its clusters. Where kcli is installed, pytest loads this module
+in every run. So `kcli.testing` is imported only when a test starts a cluster.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 if TYPE_CHECKING:
+    from kcli.cluster.failure_report import FailureReport
     from kcli.testing import Cluster
 
+# The reports of the running clusters, by the name of the fixture that has started them.
+_reports: dict[str, list["FailureReport"]] = {"kcli_cluster": [], "kcli_session_cluster": []}
 
-def _cluster_factory(temporary_folders: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
-    with ExitStack() as stack:
 
-        def make(**options: object) -> "Cluster":
+def _cluster_factory(fixture: str, temporary_folders: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
+    # The clusters end first: a report would wait for nodes that a test has left in a bad state.
+    with ExitStack() as reports, ExitStack() as clusters:
+
+        def make(**options: Any) -> "Cluster":
+            __tracebackhide__ = True
+            from kcli.cluster.failure_report import FailureReport
+            from kcli.cluster.local_cluster import LocalCluster
             from kcli.testing import Cluster
 
-            return stack.enter_context(Cluster(temporary_folders.mktemp("kcli-cluster"), **options))  # type: ignore[arg-type]
+            cluster = clusters.enter_context(Cluster(temporary_folders.mktemp("kcli-cluster"), **options))
+            report = FailureReport(LocalCluster(str(cluster.dir)))
+            reports.callback(report.close)
+            _reports[fixture].append(report)
+            reports.callback(_reports[fixture].remove, report)
+            return cluster
 
         yield make
 
 
 @pytest.fixture
 def kcli_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
-    """Start a cluster for this test: `kcli_cluster(brokers=3, config={...})` returns a kcli.testing.Cluster.
+    """Start a cluster for this test: `kcli_cluster(brokers=3, manifest="kafka.yaml")` returns a kcli.testing.Cluster.
 
     All its processes end with the test, whether the test passes or fails.
     """
-    yield from _cluster_factory(tmp_path_factory)
+    yield from _cluster_factory("kcli_cluster", tmp_path_factory)
 
 
 @pytest.fixture(scope="session")
 def kcli_session_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
     """Like `kcli_cluster`, but the clusters run until the end of the session. Use it in your own session fixtures."""
-    yield from _cluster_factory(tmp_path_factory)
+    yield from _cluster_factory("kcli_session_cluster", tmp_path_factory)
+
+
+def _reports_of(item: pytest.Item) -> list["FailureReport"]:
+    return [report for fixture in getattr(item, "fixturenames", ()) for report in _reports.get(fixture, ())]
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    for report in _reports_of(item):
+        report.clear()
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    test_report = (yield).get_result()
+    if test_report.failed:
+        for report in _reports_of(item):
+            test_report.sections.append((f"kcli cluster in {report.cluster.path}", report.text()))

@@ -8,19 +8,49 @@ In pytest, the fixture `kcli_cluster` makes them (see `kcli.pytest_plugin`). Els
         producer = Producer({"bootstrap.servers": cluster.bootstrap})
         cluster.kill(0)
         cluster.restart(0)
+        cluster.wait_until_consumed("billing")
+        cluster.reset()
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+import functools
+import os
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
-from typing import Self
+from typing import TYPE_CHECKING, ParamSpec, Self, TypeVar
 
-from kcli.cluster import guard, membership, network_partition, node_settings
+from kcli.client.connection import properties
+from kcli.cluster import guard, log_cleanup, membership, network_partition, node_settings, resetting, security_settings
 from kcli.cluster import nodes as local
-from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.local_cluster import CERTIFICATE, LocalCluster
+from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.node_settings import NodeAddresses
 from kcli.errors import Failure
+from kcli.groups import waiting
+
+if TYPE_CHECKING:
+    from kcli.manifests.initial_manifest import InitialManifest
+
+P = ParamSpec("P")
+R = TypeVar("R")
+Paths = Path | str | Sequence[Path | str]
+
+
+def _fails_at_caller(method: Callable[P, R]) -> Callable[P, R]:
+    """Let the traceback of a Failure end at the line of the test, and show its advice."""
+
+    @functools.wraps(method)
+    def call(*arguments: P.args, **options: P.kwargs) -> R:
+        __tracebackhide__ = True
+        try:
+            return method(*arguments, **options)
+        except Failure as failure:
+            if failure.advice:
+                failure.add_note(failure.advice)
+            raise failure.with_traceback(None) from None
+
+    return call
 
 
 class Cluster:
@@ -31,32 +61,44 @@ class Cluster:
     Raises kcli.errors.Failure, whose text says why: a node does not start; there is no such node.
     """
 
+    @_fails_at_caller
     def __init__(
         self,
         folder: Path | str,
-        brokers: int = 1,
+        brokers: int | None = None,
         controllers: int | None = None,
         config: Mapping[str, str] | None = None,
         schema_registry: bool = False,
+        *,
+        manifest: Paths | None = None,
+        secure: bool = False,
     ) -> None:
         """Start the cluster, and wait until it answers.
 
         folder           for the nodes' files; it is created if necessary
+        brokers          None: one, or as many as the topics of the manifest need
         controllers      number of nodes that are only controllers; None: the first three brokers are controllers, too
         config           broker settings of all nodes, for example {"min.insync.replicas": "2"}
         schema_registry  whether the brokers serve one: see `schema_registry_url`
+        manifest         files of `kcli manifest` with the topics, ACLs and users that it has, also after each `reset`
+        secure           with TLS, passwords and an authorizer: see `client_config`
         """
+        self._manifest = None if manifest is None else _read_manifest(manifest)
+        if brokers is None:
+            brokers = self._manifest.brokers if self._manifest else 1
         self.dir = Path(folder)
         self._cluster = LocalCluster(str(folder))
         places = NodeAddresses(port=0, registry_port=0 if schema_registry else None)
         nodes = node_settings.plan_nodes(brokers, controllers, places, local.port_allocator(node_settings.HOST))
         settings = node_settings.parse_config([f"{name}={value}" for name, value in (config or {}).items()])
         with self._cluster.locked():
-            membership.create_cluster(self._cluster, nodes, settings)
+            membership.create_cluster(self._cluster, nodes, settings, secure=secure)
             self._nodes = {folder.node: folder for folder in self._cluster.folders()}
             guard.kill_nodes_at_exit(self._cluster.path)
             try:
                 membership.start_on_free_ports(self._cluster)
+                if self._manifest:
+                    self._manifest.fill(self._cluster)
             except BaseException:
                 local.kill_nodes(list(self._nodes.values()))
                 raise
@@ -65,6 +107,7 @@ class Cluster:
         self.bootstrap = node_settings.bootstrap_servers(nodes)
         self.addresses = {node.id: node_settings.bootstrap_servers([node]) for node in nodes if node.port is not None}
         self.schema_registry_urls = node_settings.registry_urls(nodes)
+        self._is_secure = secure
 
     @property
     def schema_registry_url(self) -> str:
@@ -72,6 +115,33 @@ class Cluster:
         if not self.schema_registry_urls:
             raise Failure("The cluster has no schema registry: start it with schema_registry=True.")
         return next(iter(self.schema_registry_urls.values()))
+
+    def client_config(self, user: str = security_settings.ADMIN, password: str | None = None) -> dict[str, str]:
+        """The settings with which librdkafka (confluent-kafka) connects: the address, and the login if one is needed.
+
+        user      of a secure cluster: "admin" has all rights, "user" and others only those that ACLs give them
+        password  for users that a manifest or the test has created
+        """
+        if not self._is_secure:
+            return {"bootstrap.servers": self.bootstrap}
+        if password is None:
+            password = security_settings.password_of(properties.load(str(self.client_properties(user))))
+        return {
+            "bootstrap.servers": self.bootstrap,
+            "security.protocol": security_settings.CLIENTS,
+            "ssl.ca.location": os.path.join(self._cluster.path, CERTIFICATE),
+            "sasl.mechanism": security_settings.MECHANISM,
+            "sasl.username": user,
+            "sasl.password": password,
+        }
+
+    def client_properties(self, user: str = security_settings.ADMIN) -> Path:
+        """The file with the login of a user of a secure cluster, for Java's clients and for kcli's --command-config."""
+        if not self._is_secure:
+            raise Failure("The cluster has no users: start it with secure=True.")
+        if user not in (users := self._cluster.users()):
+            raise Failure(f"The cluster knows no password of '{user}', only those of {' and '.join(users)}.")
+        return Path(self._cluster.client_properties(user))
 
     def __enter__(self) -> Self:
         return self
@@ -116,6 +186,44 @@ class Cluster:
         """Connect all nodes again, after `partition`."""
         local.set_partition(self._cluster, (), [])
 
+    @_fails_at_caller
+    def wait_for_group(self, group: str, members: int | None = None, *, timeout: float = TIMEOUT_S) -> None:
+        """Wait until a consumer, share or streams group is stable, and each member has been given its partitions.
+
+        members  exactly so many; None: at least one; 0: wait until all have left
+        timeout  in seconds; then a Failure says what the state of the group was
+        """
+        waiting.wait_for_group(self._cluster, group, members, timeout)
+
+    @_fails_at_caller
+    def wait_until_consumed(self, group: str, topics: str | Iterable[str] = (), *, timeout: float = TIMEOUT_S) -> None:
+        """Wait until a group has committed (a share group: acknowledged) all records that its topics have now.
+
+        topics   by default, those for which it has committed offsets, and those that are assigned to its members
+        timeout  in seconds; then a Failure names the partitions that are not consumed
+        """
+        waiting.wait_until_consumed(self._cluster, group, [topics] if isinstance(topics, str) else [*topics], timeout)
+
+    @_fails_at_caller
+    def compact(self, *topics: str, timeout: float = TIMEOUT_S) -> None:
+        """Let the log cleaner compact all records that the topics have now, on all running replicas."""
+        self._clean_up(topics, log_cleanup.COMPACT_POLICY, timeout)
+
+    @_fails_at_caller
+    def apply_retention(self, *topics: str, timeout: float = TIMEOUT_S) -> None:
+        """Delete the oldest records of topics as far as retention.ms and retention.bytes allow that now."""
+        self._clean_up(topics, log_cleanup.DELETE_POLICY, timeout)
+
+    @_fails_at_caller
+    def reset(self, *, timeout: float = TIMEOUT_S) -> None:
+        """Make the cluster what it was after its start, at the same addresses, in a fraction of the time.
+
+        It ends all faults, removes all that clients have created, and applies the manifest again.
+        """
+        resetting.reset_cluster(self._cluster, timeout)
+        if self._manifest:
+            self._manifest.fill(self._cluster)
+
     def state(self, node: int) -> str:
         """Return "running", "paused", "stopped" or "crashed" (it was killed, or ended because of an error)."""
         return self._folders([node])[0].state().status
@@ -128,8 +236,21 @@ class Cluster:
         """Kill all nodes. Their files remain."""
         local.kill_nodes(list(self._nodes.values()))
 
+    def _clean_up(self, topics: Sequence[str], policy: str, timeout_s: float) -> None:
+        if not topics:
+            raise Failure("Name at least one topic.")
+        for topic in topics:
+            log_cleanup.clean_up(self._cluster, topic, policy, timeout_s)
+
     def _folders(self, nodes: Sequence[int]) -> list[NodeFolder]:
         for node in nodes:
             if node not in self._nodes:
                 raise Failure(f"The cluster has no node {node}: it has {', '.join(map(str, self._nodes))}.")
         return [self._nodes[node] for node in nodes]
+
+
+def _read_manifest(paths: Paths) -> "InitialManifest":
+    # This import is slow, and most tests do not need it.
+    from kcli.manifests.initial_manifest import InitialManifest
+
+    return InitialManifest([os.fspath(path) for path in ([paths] if isinstance(paths, Path | str) else paths)])

@@ -63,6 +63,11 @@ def registry_properties(client_settings: Mapping[str, str], urls: Iterable[str])
     }
 
 
+def password_of(client_settings: Mapping[str, str]) -> str:
+    """The password in a user's client.properties; empty if it has none."""
+    return jaas.options(client_settings.get("sasl.jaas.config", "")).get("password", "")
+
+
 def authority_of(settings: Mapping[str, str]) -> str:
     """The certificate of the authority, in PEM, from a node's settings."""
     return settings["ssl.truststore.certificates"]

@@ -13,12 +13,12 @@ from kcli.client.admin import Admin
 from kcli.client.model.offsets import LATEST
 from kcli.command_line.progress import print_message
 from kcli.errors import FAILED, SUCCESS, Failure, few_lines
-from kcli.manifests import journal, render, replicas
+from kcli.manifests import files, journal, render, replicas
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.journal import Recorder
 from kcli.manifests.kinds import KINDS
 from kcli.manifests.kinds.kind import Batch, Credentials, Refusals
-from kcli.manifests.model import Change, Edits, Plan, State, Step
+from kcli.manifests.model import Change, Edits, Manifest, Plan, State, Step
 from kcli.manifests.plan import diff, undo
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.stop_requests import Stopped, StopRequests
@@ -121,6 +121,17 @@ class Execution:
             self._stop_requests.sleep(pause_s)
             pause_s = min(2 * pause_s, MAX_PAUSE_S)
         return state
+
+
+def fill_empty_cluster(admin: Admin, manifest: Manifest) -> None:
+    """Create what a manifest says in a cluster that has nothing to lose, without a journal. Raises Failure."""
+    plan = diff.make_plan(manifest, read_state(admin, manifest.resources), set_passwords=True)
+    credentials, errors = files.credentials(manifest, plan.changes)
+    if problems := [*plan.refusals, *errors]:
+        raise _failure("The manifest cannot be applied:", problems)
+    for batch in _batches(plan.changes):
+        if refusals := KINDS[batch[0].resource.section].send(admin, Batch(batch, credentials)):
+            raise _failure("The cluster has refused a part of the manifest:", render.refusals(refusals))
 
 
 def _failure(heading: str, lines: Sequence[str]) -> Failure:

@@ -1,4 +1,4 @@
-"""Apply a manifest to a cluster that `cluster up` or `hosts up` has just started. Nothing is pruned."""
+"""Apply a manifest to a cluster that has just been started or reset. Nothing is pruned."""
 
 from collections.abc import Sequence
 from enum import Enum, auto
@@ -6,6 +6,9 @@ from enum import Enum, auto
 from kcli.client.connection import Connection
 from kcli.client.model import LocalNode
 from kcli.cluster import node_settings
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.metadata_sync import sync_metadata
+from kcli.cluster.own_client import connect_to_running
 from kcli.command_line import options
 from kcli.command_line.printing import print_safely
 from kcli.command_line.suggestions import use_cluster
@@ -13,6 +16,7 @@ from kcli.errors import Failure
 from kcli.manifests import applying, files, render
 from kcli.manifests.applying import Mode
 from kcli.manifests.cluster_state import has_authorizer
+from kcli.manifests.execution import fill_empty_cluster
 from kcli.manifests.model import ACLS, ALL_BROKERS, BROKERS, FEATURES, REPLICAS, USERS, Manifest
 from kcli.report import Report
 
@@ -38,10 +42,24 @@ class InitialManifest:
         return max((int(fields.get(REPLICAS, 1)) for fields in self._manifest.resources.values()), default=1)
 
     def apply_to_local(self, report: Report, nodes: Sequence[LocalNode], settings_file: str | None) -> Report:
-        """Add the result to the report of `cluster up`, which asks no questions.
+        """Add the result to the report of `cluster up`, which asks no questions."""
+        manifest = self._for_local_cluster()
+        addresses = tuple(node_settings.address(node) for node in nodes if node.port is not None)
+        connection = Connection(addresses, nodes[0].login)
+        use_cluster(connection.named, settings_file)
+        return self._apply(report, connection, manifest, Consent.ONLY_HARMLESS)
 
-        The manifest may be that of production, so what belongs to that one cluster is left out: its id, its feature
-        levels, and the settings of single brokers.
+    def fill(self, cluster: LocalCluster) -> None:
+        """Apply it to a local cluster that is new or was reset, and wait until all nodes know that. Raises Failure."""
+        manifest = self._for_local_cluster()
+        with connect_to_running(cluster) as admin:
+            fill_empty_cluster(admin, manifest if has_authorizer(admin) else _without_security(manifest))
+        sync_metadata(cluster)
+
+    def _for_local_cluster(self) -> Manifest:
+        """The manifest may be that of production, so what belongs to that one cluster is left out.
+
+        That is its id, its feature levels, and the settings of single brokers.
         """
         resources = {
             resource: fields
@@ -50,11 +68,7 @@ class InitialManifest:
         }
         if len(resources) < len(self._manifest.resources):
             print_safely("Left out of the manifest: feature levels, and the settings of single brokers.", err=True)
-        addresses = tuple(node_settings.address(node) for node in nodes if node.port is not None)
-        connection = Connection(addresses, nodes[0].login)
-        use_cluster(connection.named, settings_file)
-        manifest = self._manifest._replace(resources=resources, cluster_id=None)
-        return self._apply(report, connection, manifest, Consent.ONLY_HARMLESS)
+        return self._manifest._replace(resources=resources, cluster_id=None)
 
     def apply_to_hosts(self, report: Report, connection: Connection, *, yes: bool) -> Report:
         """Add the result to the report of `hosts up`."""

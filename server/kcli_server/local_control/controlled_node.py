@@ -12,14 +12,25 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_server.local_control import log_cleanup, metadata_sync, resetting, share_progress
 from kcli_server.local_control.command_channel import CommandChannel
 from kcli_server.local_control.interceptor import Interceptor
+from kcli_server.model import cluster_folder
 from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS, RELOAD
 from kcli_server.net.partitioned_network import PartitionedNetwork
 from kcli_server.node import Node
 from kcli_server.ports import Network
 
-NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {}
+NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {
+    cluster_folder.METADATA_OFFSET: metadata_sync.metadata_offset,
+    cluster_folder.CATCH_UP: metadata_sync.catch_up,
+    cluster_folder.RESET_METADATA: resetting.reset_metadata,
+    cluster_folder.FINISH_RESET: resetting.finish_reset,
+    cluster_folder.LED_PARTITIONS: log_cleanup.led_partitions,
+    cluster_folder.COMPACT: log_cleanup.compact,
+    cluster_folder.APPLY_RETENTION: log_cleanup.apply_retention,
+    cluster_folder.FINISHED_OFFSETS: share_progress.finished_offsets,
+}
 
 
 class ControlledNode:

@@ -30,17 +30,27 @@ class RoundLimits(NamedTuple):
 
 
 class CompactionRound:
-    def __init__(self, log: PartitionLog, cleaned_to: int, timestamp_ms: int, limits: RoundLimits, unique: str) -> None:
-        """`unique` goes into the names of files.
+    def __init__(
+        self,
+        log: PartitionLog,
+        cleaned_to: int,
+        timestamp_ms: int,
+        limits: RoundLimits,
+        unique: str,
+        *,
+        ignores_lag: bool = False,
+    ) -> None:
+        """Plan a round.
 
-        No other round may use it, not even one of a process that should be dead.
+        unique       goes into the names of files. No other round may use it, not even one of a dead process
+        ignores_lag  whether it also compacts records that are younger than min.compaction.lag.ms
         """
         self.log, self.cleaned_to = log, cleaned_to
         self._truncation_count = log.truncation_count
         self._mark = f".{unique}{file_names.CLEANED}"
         self._limits = limits
         start = dirty_ratio.dirty_from(log, cleaned_to)
-        end = dirty_ratio.clean_up_to(log, start, timestamp_ms)
+        end = dirty_ratio.stable_end(log) if ignores_lag else dirty_ratio.clean_up_to(log, start, timestamp_ms)
         self._segments = {segment.base: segment for segment in log.segments if segment.base < end}
         self._work = self._describe_work(start, end, timestamp_ms)
         self._results: deque[RewrittenSegment | CleanedUpTo] = deque()

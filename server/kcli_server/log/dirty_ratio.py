@@ -14,12 +14,17 @@ def dirty_from(log: PartitionLog, cleaned_to: int) -> int:
     return cleaned_to if start <= cleaned_to <= log.segments.active.base else start
 
 
+def stable_end(log: PartitionLog) -> int:
+    """The end of the records in closed segments that are durable, and that no open transaction precedes."""
+    return min(log.segments.active.base, log.lso(log.hw), log.recovery_point)
+
+
 def clean_up_to(log: PartitionLog, start: int, timestamp_ms: int) -> int:
     """The end of the part that may be compacted: closed segments that are durable, stable and old enough.
 
     start  where the dirty part begins: min.compaction.lag.ms does not apply to the clean part
     """
-    end = min(log.segments.active.base, log.lso(log.hw), log.recovery_point)
+    end = stable_end(log)
     lag_ms = log.settings.min_compaction_lag_ms
     if lag_ms > 0:
         for at, segment in enumerate(log.segments):
@@ -29,13 +34,14 @@ def clean_up_to(log: PartitionLog, start: int, timestamp_ms: int) -> int:
     return end
 
 
-def _is_changing(log: PartitionLog) -> bool:
+def is_changing(log: PartitionLog) -> bool:
+    """Whether the log has failed, or segments of it are being replaced, deleted or truncated."""
     return bool(log.failed or log.swap or log.deletion or log.truncation)
 
 
 def dirty_share(log: PartitionLog, cleaned_to: int, timestamp_ms: int) -> tuple[float, bool]:
     """The share of dirty bytes, and whether a round is due: that share is large enough, or a record waits too long."""
-    if "compact" not in log.settings.cleanup_policy or _is_changing(log):
+    if "compact" not in log.settings.cleanup_policy or is_changing(log):
         return 0.0, False
     start = dirty_from(log, cleaned_to)
     end = clean_up_to(log, start, timestamp_ms)

@@ -54,6 +54,8 @@ class LogCleaner:
         # The dirty logs of the last check of all logs, the dirtiest last; then the logs whose settings changed.
         self._waiting: list[PartitionLog] = []
         self._reconfigured: list[PartitionLog] = []
+        # The logs of `request_round`, in the order of the requests.
+        self._requested: dict[PartitionLog, None] = {}
         self._next_check_ms = self._stop_workers_at_ms = 0
         self._is_starting = False
         self._retry_at_ms: dict[PartitionLog, float] = {}  # logs whose last round failed or was given up
@@ -74,11 +76,21 @@ class LogCleaner:
         if self._limits.threads and "compact" in log.settings.cleanup_policy:
             self._reconfigured.append(log)
 
+    def request_round(self, log: PartitionLog) -> None:
+        """Compact the closed segments of a log before other logs, however young and however clean they are."""
+        self._requested[log] = None
+        self._begin_rounds()
+
+    def has_round(self, log: PartitionLog) -> bool:
+        """Whether a round of this log is in progress, or has been requested."""
+        return log in self._rounds or log in self._requested
+
     def tick(self, limits: CleanerLimits) -> None:
         """Start rounds if there are logs that are dirty enough. When a round ends, it starts the next one."""
         self._limits = limits
         for log in [log for log in self._rounds if log.failed]:
             self._rounds.pop(log).stop()
+        self._requested = {log: None for log in self._requested if not log.failed}
         reconfigured, self._reconfigured = self._reconfigured, []
         for log in reconfigured:
             is_synced = log.failed or log.recovery_point >= log.segments.active.base
@@ -97,14 +109,17 @@ class LogCleaner:
     def _start_until_full(self) -> None:
         while len(self._rounds) < self._limits.threads:
             now_ms, timestamp_ms = self._times()
-            log = self._next_log(now_ms, timestamp_ms)
+            requested_log = self._next_requested_log()
+            log = self._next_log(now_ms, timestamp_ms) if requested_log is None else requested_log
             if log is None:
                 if not self._rounds and now_ms >= self._stop_workers_at_ms:
                     self._workers.stop_idle_processes()
                 return
             self._stop_workers_at_ms = now_ms + IDLE_MS
-            unique = self._rng.uuid().hex
-            round_ = CompactionRound(log, self._dir_of(log).cleaned_to(log), timestamp_ms, self._limits.share, unique)
+            unique, cleaned_to = self._rng.uuid().hex, self._dir_of(log).cleaned_to(log)
+            round_ = CompactionRound(
+                log, cleaned_to, timestamp_ms, self._limits.share, unique, ignores_lag=log is requested_log
+            )
             self._rounds[log] = round_
             round_.begin(self._workers, partial(self._on_round_ended, round_))
 
@@ -130,6 +145,13 @@ class LogCleaner:
                 exc_info=None if isinstance(error, Rejected) else error,
             )
         self._begin_rounds()
+
+    def _next_requested_log(self) -> PartitionLog | None:
+        for log in self._requested:
+            if log not in self._rounds and not dirty_ratio.is_changing(log):
+                del self._requested[log]
+                return log
+        return None
 
     def _next_log(self, now_ms: int, timestamp_ms: int) -> PartitionLog | None:
         """The dirtiest log of the last check: a node may have thousands, and a check goes through all of them."""
@@ -162,3 +184,4 @@ class LogCleaner:
         self._rounds.clear()
         self._waiting.clear()
         self._reconfigured.clear()
+        self._requested.clear()

@@ -53,6 +53,12 @@ class QuotaMeters:
         """Apply other quotas from now on; the usage is kept. Meters from `client_meter` must not be used any more."""
         self._limits = limits
 
+    def forget_usage(self) -> None:
+        """Begin anew, as if no client had used anything. Meters from `client_meter` must not be used any more."""
+        self._rates.clear()
+        self._throttle_times.clear()
+        self._buckets.clear()
+
     def client_meter(self, user: str, client_id: str) -> "ClientQuotaMeter | None":
         """None: the client has no quota."""
         limits = {key: self._limits.client_limit(key, user, client_id) for key in OF_CLIENTS}

@@ -57,6 +57,10 @@ class GivenIds:
             )
         self._topic_id = topic_id
 
+    def forget(self) -> None:
+        """Let the ids of the next topic begin at 1."""
+        self._topic_id, self.highest, self.lost = None, {}, {}
+
     async def save(self) -> None:
         """Write the file, if something has changed."""
         content = self._content()

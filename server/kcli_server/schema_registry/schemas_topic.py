@@ -84,6 +84,14 @@ class SchemasTopic:
         if self._awaited is not None:
             self._awaited.replayed.clear()
 
+    async def forget(self) -> None:
+        """Become like the registry of a new cluster, after the topic was deleted with all records that name its ids."""
+        async with self._reading:
+            self._topic_id = self._awaited = None
+            self._given_ids.forget()
+            self._start_anew()
+            await self._given_ids.save()
+
     @property
     def max_batch_bytes(self) -> int:
         return self._broker.log_settings(TOPIC).max_message_bytes

@@ -53,6 +53,10 @@ class SchemaRegistry:
         self._writing = asyncio.Lock()  # the writes of one node do not compete
         self._following = asyncio.get_running_loop().create_task(self._topic.follow(is_ready))
 
+    async def forget(self) -> None:
+        """Forget the schemas and the ids of a topic that a reset of the cluster has deleted."""
+        await self._topic.forget()
+
     def close(self) -> None:
         self._following.cancel()
         self.server.close()

@@ -55,6 +55,12 @@ class ClientQuotas:
         """The connected clients."""
         return [session.client for session in list(self._sessions) if session.client.connected]
 
+    def forget_usage(self) -> None:
+        """Let no client be throttled for what it has done so far."""
+        self._meters.forget_usage()
+        for session in list(self._sessions):
+            session.forget()
+
     def used(self) -> Iterator[QuotaUsage]:
         """The recent usage of clients with quotas."""
         return self._meters.usage(self._clock.now_ms())

@@ -1,0 +1,27 @@
+"""Wait until all running nodes of a local cluster know each change of the metadata that any client has seen."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.node_commands import TIMEOUT_S, send_command
+from kcli.cluster.own_client import not_running
+from kcli_server.model.cluster_folder import CATCH_UP, METADATA_OFFSET
+
+# A node knows why it could not finish a command in time. The sender waits this much longer, to get that reason.
+REPLY_S = 10.0
+
+
+def sync_metadata(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> None:
+    """Return when the nodes have applied the metadata. Raises Failure: none runs, or one does not catch up."""
+    offsets = send_command(cluster.folders(), METADATA_OFFSET)
+    if not offsets:
+        raise not_running(cluster)
+    send_waiting_command(cluster, CATCH_UP, {"offset": max(offsets.values())}, timeout_s)
+
+
+def send_waiting_command(
+    cluster: LocalCluster, name: str, arguments: Mapping[str, object], timeout_s: float
+) -> dict[int, Any]:
+    """Send a command that waits for something, at most `timeout_s`; otherwise like `send_command`."""
+    return send_command(cluster.folders(), name, {**arguments, "timeout_s": timeout_s}, timeout_s=timeout_s + REPLY_S)

@@ -1,0 +1,76 @@
+"""Make a local cluster what it was when it was new, without restarting the nodes that run."""
+
+import os
+import time
+from collections.abc import Iterator
+
+from kcli.access.scram_credentials import new_credential
+from kcli.client.connection import properties
+from kcli.cluster import faults, security_settings
+from kcli.cluster import nodes as local
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.metadata_sync import send_waiting_command, sync_metadata
+from kcli.cluster.node_commands import TIMEOUT_S, check_channels, send_command
+from kcli.cluster.node_folder import PAUSED
+from kcli.cluster.security_settings import MECHANISM, NODE
+from kcli.errors import Failure
+from kcli_security import scram
+from kcli_server.model.cluster_folder import FINISH_RESET, RESET_METADATA
+
+POLL_S = 0.02
+
+
+def reset_cluster(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> list[int]:
+    """End all faults, and remove all that clients have created. Returns the nodes that it has started or resumed.
+
+    Raises Failure: a node does not start, or the cluster does not recover in time.
+    """
+    check_channels(cluster.folders())
+    revived = _end_faults(cluster)
+    _reset_metadata(cluster, timeout_s)
+    sync_metadata(cluster, timeout_s)
+    brokers = [folder.node for folder in cluster.folders() if local.read_node(folder).port is not None]
+    send_waiting_command(cluster, FINISH_RESET, {"brokers": brokers}, timeout_s)
+    return revived
+
+
+def _end_faults(cluster: LocalCluster) -> list[int]:
+    faults.remove_rules(cluster)
+    if cluster.partition_text():
+        local.set_partition(cluster, (), ())
+    folders = cluster.folders()
+    resumed = {folder.node for folder in folders if folder.state().status == PAUSED and folder.resume()}
+    started = local.start_nodes(folders)
+    cluster.set_nodes_to_restart(())
+    return sorted(resumed | started)
+
+
+def _reset_metadata(cluster: LocalCluster, timeout_s: float) -> None:
+    """Only the active controller does it, and after a fault there may be none for a moment."""
+    folders, deadline = cluster.folders(), time.monotonic() + timeout_s
+    kept_users = [NODE] if local.read_node(folders[0]).login else []
+    arguments = {"kept_users": kept_users, "credentials": [*_first_credentials(cluster)]}
+    while not any(send_command(folders, RESET_METADATA, arguments, timeout_s=timeout_s).values()):
+        if time.monotonic() >= deadline:
+            raise Failure(
+                f"The cluster has no active controller after {timeout_s:g} s, so it has not been reset.",
+                f"See: kcli cluster status{local.dir_option(cluster)}",
+            )
+        time.sleep(POLL_S)
+
+
+def _first_credentials(cluster: LocalCluster) -> Iterator[dict[str, str]]:
+    """The credentials with which the users' client.properties work again, also if a test has changed a password."""
+    for user in cluster.users():
+        if os.path.exists(path := cluster.client_properties(user)):
+            password = security_settings.password_of(properties.load(path))
+            salted = new_credential(MECHANISM, scram.MIN_ITERATIONS, password)
+            keys = scram.credential(scram.MECHANISMS[MECHANISM], salted.salt, salted.salted_password, salted.iterations)
+            yield {
+                "name": user,
+                "mechanism": str(scram.NUMBERS[MECHANISM]),
+                "iterations": str(keys.iterations),
+                "salt": keys.salt.hex(),
+                "stored_key": keys.stored_key.hex(),
+                "server_key": keys.server_key.hex(),
+            }

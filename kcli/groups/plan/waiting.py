@@ -1,0 +1,93 @@
+"""What a group still lacks before it is stable, or has consumed its records.
+
+Each function returns an obstacle, which is a part of a sentence for the message of a time-out, or None.
+"""
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from kcli.client.model.groups import EMPTY, SHARE_TYPE, STABLE, Group
+from kcli.client.model.streams import StreamsGroup
+from kcli.errors import few_of
+from kcli.text.units import count_of
+
+
+class GroupState(NamedTuple):
+    """A group of any type.
+
+    client_ids          one for each member
+    topics              those that members are known to read
+    repartition_topics  those of them that the members write themselves
+    is_assigned         whether each member has got its part of the latest assignment
+    """
+
+    state: str
+    client_ids: tuple[str, ...]
+    topics: frozenset[str]
+    is_assigned: bool
+    is_share_group: bool = False
+    repartition_topics: frozenset[str] = frozenset()
+
+
+def state_of(group: Group | StreamsGroup) -> GroupState:
+    client_ids = tuple(sorted(member.client_id for member in group.members))
+    is_assigned = group.epoch == group.target_epoch and all(member.epoch == group.epoch for member in group.members)
+    if isinstance(group, StreamsGroup):
+        return GroupState(group.state, client_ids, group.read, is_assigned, False, group.read - group.sources)
+    topics = frozenset(topic for member in group.members for topic, _ in member.assignment)
+    if group.type != SHARE_TYPE:
+        return GroupState(group.state, client_ids, topics, is_assigned)
+    # A share group is stable from its first member on, while the state of its partitions is still being created.
+    is_assigned = is_assigned and all(member.assignment for member in group.members)
+    return GroupState(group.state, client_ids, topics, is_assigned, is_share_group=True)
+
+
+def obstacle_to_stability(group: GroupState, members: int | None) -> str | None:
+    """Why a group is not stable with this number of members. None stands for at least one member, 0 for none."""
+    has_members = bool(group.client_ids) if members is None else len(group.client_ids) == members
+    if has_members and (group.state == EMPTY or (group.state == STABLE and group.is_assigned)):
+        return None
+    obstacle = f"it is {group.state} with {count_of(len(group.client_ids), 'member')}"
+    if group.client_ids:
+        obstacle += f" ({few_of(group.client_ids)})"
+    return obstacle if group.state != STABLE or group.is_assigned else f"{obstacle}, but not assigned yet"
+
+
+def first_unfinished(offset: int, finished: Iterable[tuple[int, int]]) -> int:
+    """The first offset from `offset` on that is in none of these ranges, each with its first and last offset."""
+    for first, last in sorted(finished):
+        if first <= offset <= last:
+            offset = last + 1
+    return offset
+
+
+class LogEntry(NamedTuple):
+    """A batch that a group has not passed yet.
+
+    record_count  of its records that the group has to read; 0 for a marker
+    producer_id   None: it is not part of a transaction
+    commits       for a marker, whether it commits; None: it is no marker
+    """
+
+    record_count: int
+    producer_id: int | None = None
+    commits: bool | None = None
+
+
+def obstacle_in_log(entries: Iterable[LogEntry], entries_after_end: Iterable[LogEntry]) -> str | None:
+    """Why the rest of a log is not consumed. Markers, aborted records and gaps need no commit, and often get none.
+
+    entries_after_end  were written after the wait began; they are read only to learn how transactions have ended
+    """
+    undecided: set[int] = set()
+    for is_awaited, part in (True, entries), (False, entries_after_end):
+        for entry in part if is_awaited or undecided else ():
+            if entry.commits is not None and entry.producer_id in undecided:
+                if entry.commits:
+                    return "has unread records"
+                undecided.remove(entry.producer_id)
+            elif is_awaited and entry.record_count:
+                if entry.producer_id is None:
+                    return "has unread records"
+                undecided.add(entry.producer_id)
+    return "has an open transaction" if undecided else None

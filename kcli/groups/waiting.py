@@ -1,0 +1,190 @@
+"""Wait until a group of a local cluster, of any type, is stable, or has consumed the records of its topics."""
+
+import time
+from collections.abc import Callable, Collection, Iterator, Mapping
+from typing import TypeVar
+
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import EARLIEST, LATEST
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.cluster.cluster_health import SHORT_TIMEOUTS
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.own_client import connect_to_running
+from kcli.cluster.share_progress import finished_offsets
+from kcli.command_line.progress import ProgressLine
+from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.groups.plan import waiting as plan
+from kcli.groups.plan.waiting import GroupState, LogEntry
+from kcli.text.units import count_of
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records import batch, body, control
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+FIRST_POLL_S, LONGEST_POLL_S = 0.005, 0.05
+POLLING_ADVICE = "Consumers join, rebalance and commit only while they poll: does the application run meanwhile?"
+
+
+class Obstacle(Exception):
+    """The wait is not over; the text says what the state is."""
+
+
+def wait_for_group(cluster: LocalCluster, group: str, members: int | None, timeout_s: float) -> GroupState:
+    """Wait until a group is stable, and each member has its partitions. Raises Failure, which describes the group.
+
+    members  how many it has to have; None: at least one; 0: it has to be empty
+    """
+
+    if members is not None and members < 0:
+        raise Failure(f"A group cannot have {members} members.")
+
+    def check() -> GroupState:
+        state = _describe(admin, group)
+        if obstacle := plan.obstacle_to_stability(state, members):
+            raise Obstacle(obstacle)
+        return state
+
+    goal = "stable" if members is None else f"stable with {count_of(members, 'member')}" if members else "empty"
+    with connect_to_running(cluster, SHORT_TIMEOUTS) as admin:
+        return _poll(check, f"Group '{group}' is not {goal}", timeout_s)
+
+
+def wait_until_consumed(
+    cluster: LocalCluster, group: str, topics: Collection[str], timeout_s: float
+) -> dict[TopicPartition, int]:
+    """Wait until a group has committed all records that its topics have now. Returns the end offsets.
+
+    topics  empty: those for which the group has committed offsets, and those that are assigned to its members
+    raises  Failure, which names the partitions that are not consumed
+    """
+    with connect_to_running(cluster, SHORT_TIMEOUTS) as admin:
+        consumption = _Consumption(cluster, admin, group, topics)
+        return _poll(consumption.check, f"Group '{group}' has not consumed all records", timeout_s)
+
+
+def _poll(check: Callable[[], V], problem: str, timeout_s: float) -> V:
+    """Repeat a check until it returns. Errors of the cluster are obstacles, too: a node may just have been killed."""
+    deadline, pause_s = time.monotonic() + timeout_s, FIRST_POLL_S
+    with ProgressLine() as progress:
+        while True:
+            try:
+                return check()
+            except (Obstacle, Refused, Unreachable) as error:
+                if time.monotonic() >= deadline:
+                    advice = POLLING_ADVICE if isinstance(error, Obstacle) else error.advice
+                    raise Failure(f"{problem} after {timeout_s:g} s: {str(error).rstrip('.')}.", advice) from None
+                if progress.is_due():
+                    progress.show(f"{problem}: {error}")
+            time.sleep(pause_s)
+            pause_s = min(2 * pause_s, LONGEST_POLL_S)
+
+
+def _describe(admin: Admin, group: str) -> GroupState:
+    """Raises Obstacle if the group does not exist."""
+    for describe in admin.describe_groups, admin.describe_share_groups, admin.describe_streams_groups:
+        try:
+            description = describe([group])[group]
+        except Refused as refusal:
+            description = refusal
+        if not isinstance(description, Refused):
+            return plan.state_of(description)
+        if description.code not in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
+            raise description
+    others = [listing.id for listing in admin.list_groups({})]
+    raise Obstacle(f"there is no such group, only {few_of(others)}" if others else "there is no such group")
+
+
+class _Consumption:
+    """Compares a group's offsets with the ends that its partitions had when they were first seen."""
+
+    def __init__(self, cluster: LocalCluster, admin: Admin, group: str, topics: Collection[str]) -> None:
+        self._cluster, self._admin, self._group, self._topics = cluster, admin, group, frozenset(topics)
+        self._ends: dict[TopicPartition, int] = {}
+        # Members of a share group finish records in any order. These are the ranges after the group's start offsets.
+        self._finished: dict[TopicPartition, list[tuple[int, int]]] = {}
+
+    def check(self) -> dict[TopicPartition, int]:
+        """Raises Obstacle, Refused or Unreachable until all is consumed."""
+        state = _describe(self._admin, self._group)
+        positions = self._positions(state)
+        partitions = self._partitions(self._topics or state.topics | {topic for topic, _ in positions})
+        # What the group writes for itself meanwhile has to be consumed, too. So these ends are read after the offsets.
+        unknown = [key for key in partitions if key not in self._ends or key[0] in state.repartition_topics]
+        self._ends |= self._offsets(unknown, LATEST)
+        behind = [key for key in partitions if positions.get(key, 0) < self._ends[key]]
+        obstacles = []
+        for key, start in self._offsets(behind, EARLIEST).items():
+            if obstacle := self._obstacle_from(key, max(start, positions.get(key, 0))):
+                position = f"committed offset {positions[key]}" if key in positions else "no committed offset"
+                obstacles.append(f"{key[0]}-{key[1]} {obstacle} ({position}, end offset {self._ends[key]})")
+        if obstacles:
+            members = count_of(len(state.client_ids), "member")
+            raise Obstacle(f"{few_of(obstacles, '; ')}; the group is {state.state} with {members}")
+        # During a rebalance, the members may read topics that are not known yet.
+        if state.client_ids and not self._topics and (obstacle := plan.obstacle_to_stability(state, None)):
+            raise Obstacle(obstacle)
+        if not partitions:
+            raise Obstacle("it has neither committed offsets nor members with partitions")
+        return {key: self._ends[key] for key in partitions}
+
+    def _positions(self, state: GroupState) -> dict[TopicPartition, int]:
+        """For each partition, the first offset that the group has not finished."""
+        if state.is_share_group:
+            starts = _answers(_answers(self._admin.list_share_group_offsets([self._group]))[self._group])
+            offsets = {key: start.offset for key, start in starts.items() if start is not None}
+            self._finished = finished_offsets(self._cluster, self._group, offsets)
+            return {key: plan.first_unfinished(offset, self._finished.get(key, ())) for key, offset in offsets.items()}
+        committed = _answers(self._admin.list_group_offsets([self._group]))[self._group]
+        return {key: offset.offset for key, offset in committed.items()}
+
+    def _partitions(self, names: frozenset[str]) -> list[TopicPartition]:
+        topics = self._admin.describe_topics(sorted(names)) if names else ()
+        if missing := names - {topic.name for topic in topics}:
+            raise Obstacle(f"there is no topic {few_of(sorted(missing))}")
+        return [(topic.name, index) for topic in topics for index in range(len(topic.partitions))]
+
+    def _offsets(self, partitions: Collection[TopicPartition], place: int) -> dict[TopicPartition, int]:
+        positions = _answers(self._admin.list_offsets(dict.fromkeys(partitions, place))) if partitions else {}
+        return {key: positions[key].offset for key in partitions}
+
+    def _obstacle_from(self, key: TopicPartition, offset: int) -> str | None:
+        end = self._ends[key]
+        return plan.obstacle_in_log(self._entries(key, offset, end), self._entries(key, max(offset, end), None))
+
+    def _entries(self, key: TopicPartition, offset: int, end: int | None) -> Iterator[LogEntry]:
+        """The batches from an offset up to `end`, or up to the high watermark. They are read as they are needed."""
+        while end is None or offset < end:
+            data = memoryview(_answers(self._admin.read_records([(key, offset)]))[key, offset])
+            if len(data) < batch.HEADER_SIZE:
+                return
+            # Of a large batch only the beginning is read.
+            for position, header in [*batch.headers(data)] or [(0, batch.header(data))]:
+                if end is not None and header.base_offset >= end:
+                    return
+                offset = plan.first_unfinished(max(offset, header.base_offset), self._finished.get(key, ()))
+                yield _entry(FetchedBatch(*key, header, data[position : position + header.size], offset))
+                offset = header.next_offset
+
+
+def _entry(fetched: FetchedBatch) -> LogEntry:
+    header = fetched.head
+    producer_id = header.producer_id if header.is_transactional else None
+    if header.is_control:
+        markers = [control.decode(record.key, record.value) for record in body.of_batch(fetched.data)]
+        commits = next((marker.commit for marker in markers if isinstance(marker, control.EndTxn)), None)
+        return LogEntry(0, producer_id, commits)
+    if fetched.start >= fetched.end:
+        return LogEntry(0, producer_id)
+    return LogEntry(fetched.count if len(fetched.data) == header.size else header.count, producer_id)
+
+
+def _answers(results: Mapping[K, V | Refused]) -> dict[K, V]:
+    """The results of a call. Raises the first of them that is an error."""
+    answers = {}
+    for key, result in results.items():
+        if isinstance(result, Refused):
+            raise result
+        answers[key] = result
+    return answers

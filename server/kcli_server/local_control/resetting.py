@@ -1,0 +1,51 @@
+"""The commands with which `kcli/cluster/resetting.py` empties a cluster.
+
+Groups, transactions, the state of share groups and schemas are records of topics, so they go with these topics.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.ids import NodeId
+from kcli_server.local_control.deadline import Deadline
+from kcli_server.metadata.controller.cluster_reset import reset_cluster
+from kcli_server.metadata.controller.configs import MIN_INSYNC
+from kcli_server.metadata.metadata_records import UserScramCredentialRecord
+from kcli_server.node import Node
+
+
+async def reset_metadata(node: Node, kept_users: Sequence[str], credentials: Sequence[Mapping[str, str]]) -> bool:
+    """Remove all that clients have created. Returns False if this node is not the active controller.
+
+    credentials  the fields of UserScramCredentialRecord as text; bytes are hexadecimal
+    """
+    records = [*map(_credential_record, credentials)]
+    min_insync_replicas = str(node.config.number(MIN_INSYNC))
+    try:
+        is_done = False
+        while not is_done:
+            is_done = await node.controller.decide(
+                lambda image: reset_cluster(image, min_insync_replicas, kept_users, records)
+            )
+    except Rejected as refusal:
+        if refusal.code != ErrorCode.NOT_CONTROLLER:
+            raise
+        return False
+    return True
+
+
+def _credential_record(fields: Mapping[str, str]) -> UserScramCredentialRecord:
+    salt, stored_key, server_key = (bytes.fromhex(fields[name]) for name in ("salt", "stored_key", "server_key"))
+    return UserScramCredentialRecord(
+        fields["name"], int(fields["mechanism"]), salt, stored_key, server_key, int(fields["iterations"])
+    )
+
+
+async def finish_reset(node: Node, brokers: Sequence[NodeId], timeout_s: float) -> None:
+    """Forget what is not in the metadata, and wait until this node knows that all brokers can lead partitions."""
+    node.broker.quotas.forget_usage()
+    if node.schema_registry is not None:
+        await node.schema_registry.forget()
+    await Deadline(timeout_s).wait_until(
+        lambda: all(map(node.broker.image.is_active, brokers)), "a broker is still fenced"
+    )

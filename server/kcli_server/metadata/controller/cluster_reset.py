@@ -1,0 +1,66 @@
+"""The records that make the metadata of a cluster what it was when the cluster was new.
+
+The nodes, the feature levels and the next producer id stay: none of them may go back.
+"""
+
+from collections.abc import Collection, Iterator, Sequence
+from itertools import islice
+
+from kcli_server.metadata import metadata_records as records
+from kcli_server.metadata.controller.configs import MIN_INSYNC
+from kcli_server.metadata.controller.controller_result import ControllerResult
+from kcli_server.metadata.image import Image, Resource
+from kcli_server.model.features import ELR_VERSION
+from kcli_server.model.settings.definition import ResourceType
+
+RECORDS_PER_DECISION = 1_000
+ALL_BROKERS = Resource(ResourceType.BROKER, "")
+
+
+def reset_cluster(
+    image: Image,
+    min_insync_replicas: str,
+    kept_users: Collection[str],
+    credentials: Sequence[records.UserScramCredentialRecord],
+) -> ControllerResult[bool]:
+    """Remove a portion of what clients have created. The response says whether it was the last one.
+
+    min_insync_replicas  the controller's static setting, with which the cluster began
+    kept_users           users whose credentials stay as they are
+    credentials          the only credentials of other users afterwards
+    """
+    kept_credentials = {key for key in image.scram if key[1] in kept_users}
+    kept_credentials |= {(credential.mechanism, credential.name) for credential in credentials}
+    changes = (*islice(_changes(image, min_insync_replicas, kept_credentials), RECORDS_PER_DECISION),)
+    if len(changes) == RECORDS_PER_DECISION:
+        return ControllerResult(changes, False)
+    return ControllerResult((*changes, *credentials), True)
+
+
+def _changes(
+    image: Image, min_insync_replicas: str, kept_credentials: Collection[tuple[int, str]]
+) -> Iterator[records.Record]:
+    for topic in image.topics.values():
+        yield records.RemoveTopicRecord(topic.topic_id)
+    yield from _config_changes(image, min_insync_replicas)
+    for entity, quotas in image.quotas.items():
+        parts = tuple(sorted(entity, key=lambda part: part.entity_type))
+        for key in quotas:
+            yield records.ClientQuotaRecord(parts, key, remove=True)
+    for acl_id in image.acls:
+        yield records.RemoveAccessControlEntryRecord(acl_id)
+    for token_id in image.tokens:
+        yield records.RemoveDelegationTokenRecord(token_id)
+    for mechanism, user in image.scram:
+        if (mechanism, user) not in kept_credentials:
+            yield records.RemoveUserScramCredentialRecord(user, mechanism)
+
+
+def _config_changes(image: Image, min_insync_replicas: str) -> Iterator[records.ConfigRecord]:
+    """The settings of a topic go with the topic. Eligible leader replicas need min.insync.replicas (KIP-966)."""
+    first_values = {(ALL_BROKERS, MIN_INSYNC): min_insync_replicas} if image.feature(ELR_VERSION) else {}
+    for resource, values in image.configs.items():
+        for name, value in values.items():
+            first_value = first_values.get((resource, name))
+            if resource.type != ResourceType.TOPIC and value != first_value:
+                yield records.ConfigRecord(resource.type, resource.name, name, first_value)
