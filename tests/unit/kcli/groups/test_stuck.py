@@ -8,6 +8,8 @@ import pytest
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.model.groups import CommittedOffset
+from kcli.doctor.model import GroupProgress, Snapshot
+from kcli.doctor.plan import run_checks
 from kcli.files import documents
 from kcli.groups.plan.stuck import (
     JSON,
@@ -104,6 +106,18 @@ def test_what_is_normal_is_not_reported():
     # Only the marker of a transaction is left.
     for surroundings in (Surroundings(log().records[:10]), Surroundings(None)):
         assert explained(WATCHED._replace(end=21), surroundings) is None
+
+
+def test_the_doctor_raises_an_alarm_only_for_what_it_has_seen():
+    def severities(place, surroundings, named=()):
+        group = GroupProgress("billing", "Stable", place.members, stuck=(diagnose(place, surroundings, NOW_MS),))
+        snapshot = Snapshot(NOW_MS, groups=(group,))
+        return [finding.severity for finding in run_checks(snapshot, ["groups"], named) if finding.check == "groups"]
+
+    assert severities(PLACE, log({20: {"value": JSON}})) == ["critical"]
+    assert severities(WATCHED, log()) == ["warning"]
+    for guess in (PLACE, PLACE._replace(members=0)):
+        assert (severities(guess, log()), severities(guess, log(), ["groups"])) == ([], ["note"])
 
 
 def test_only_partitions_that_have_not_moved_are_examined():

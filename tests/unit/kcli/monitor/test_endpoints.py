@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from kcli.client.connection import Connection
+from kcli.client.connection import Connection, contexts
 from kcli.client.model import Setting, Synonym
 from kcli.errors import Unreachable
 from kcli.monitor.application import Access, create_application
@@ -322,3 +322,31 @@ def test_a_reset_is_neither_consumption_nor_progress(poll_loop: PollLoop, script
         messages = [finding["message"] for finding in fetch("/api/findings").data["findings"]]
         assert "Group 'ledger' has no members" in " ".join(messages)
         poll_loop.announce_reset("ledger")
+
+
+@pytest.mark.parametrize(
+    ("level", "typed", "status"), [("read-only", "prod", 403), ("protected", "y", 403), ("protected", "prod", 200)]
+)
+def test_a_mark_is_shown_and_guards_the_forms(level, typed, status, endpoints, poll_loop, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    contexts.save(contexts.Contexts(None, {"prod": {"bootstrap-server": "host1:9092", "protection": level}}))
+    poll_loop.run_once()
+    fetch = partial(get, create_application({"x": endpoints}, Access(True, "key")), x_kcli_key="key")
+    session = fetch("/api/session").data
+    assert (session["mark"], bool(session["readOnly"])) == ({"level": level, "context": "prod"}, level == "read-only")
+    # The command of this form waits for an answer before it starts.
+    response = fetch("/api/run", {"form": "delete-group", "group": "g", "contextName": typed})
+    endpoints.commands.runner.stop()
+    assert (response.status, level in response.data.get("message", level)) == (status, True)
+
+
+def test_a_group_is_shown_as_stuck_until_it_moves(script: Script, poll_loop: PollLoop, fetch) -> None:
+    script("group app Classic consumer Empty\ncommit app orders 0 13\ncommit app orders 1 5")
+    poll_loop.run_once()
+    poll_loop.doctor_loop.run_once()
+    (stuck,) = fetch("/api/group?name=app").data["stuckAt"]
+    assert (stuck["partition"], stuck["recordOffset"]) == (0, 13)
+    assert stuck["lines"][1].endswith("--topic orders:0 --to-offset 14 --execute --context x")
+    script("commit app orders 0 14")
+    poll_loop.run_once()
+    assert fetch("/api/group?name=app").data["stuckAt"] == []
