@@ -17,15 +17,17 @@ import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
-from typing import TYPE_CHECKING, ParamSpec, Self, TypeVar
+from typing import TYPE_CHECKING, ParamSpec, Self, TypeVar, Unpack
 
 from kcli.client.connection import properties
 from kcli.cluster import guard, log_cleanup, membership, network_partition, node_settings, resetting, security_settings
 from kcli.cluster import nodes as local
+from kcli.cluster.faults import Fault, FaultOptions, Selection
 from kcli.cluster.local_cluster import CERTIFICATE, LocalCluster
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.node_settings import NodeAddresses
+from kcli.cluster.recording import Recording
 from kcli.errors import Failure
 from kcli.groups import waiting
 
@@ -185,6 +187,27 @@ class Cluster:
     def heal(self) -> None:
         """Connect all nodes again, after `partition`."""
         local.set_partition(self._cluster, (), [])
+
+    @_fails_at_caller
+    def fault(self, request: str | Sequence[str] = (), **options: Unpack[FaultOptions]) -> Fault:
+        """Let chosen requests of clients fail, until the end of a `with` block, in which the fault must fire.
+
+            with cluster.fault("Produce", topic="orders", error="NOT_ENOUGH_REPLICAS", times=2): ...
+
+        request  the name of an API, or several; by default all. `FaultOptions` describes the other arguments
+        """
+        return Fault(self._cluster, request, **options)
+
+    @_fails_at_caller
+    def requests(
+        self, request: str | Sequence[str] = (), *, errors_only: bool = False, **selection: Unpack[Selection]
+    ) -> Recording:
+        """Record the requests of clients until the end of a `with` block. They are selected as for `fault`.
+
+        with cluster.requests("Produce") as requests: ...
+        assert [request.fields["acks"] for request in requests] == [1]
+        """
+        return Recording(self._cluster, request, errors_only=errors_only, **selection)
 
     @_fails_at_caller
     def wait_for_group(self, group: str, members: int | None = None, *, timeout: float = TIMEOUT_S) -> None:

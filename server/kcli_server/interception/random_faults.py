@@ -17,6 +17,7 @@ T = TypeVar("T")
 
 _DELAY, _LOST = Effect(delay_ms=MAX_DELAY_MS), Effect(lose_response=True)
 _NOT_LEADER, _NO_COORDINATOR = Effect("NOT_LEADER_OR_FOLLOWER"), Effect("COORDINATOR_NOT_AVAILABLE")
+_LOADING = Effect("COORDINATOR_LOAD_IN_PROGRESS")
 _AT_COORDINATOR = _DELAY, _LOST, Effect("NOT_COORDINATOR"), _NO_COORDINATOR
 EFFECTS: Mapping[str, Sequence[Effect]] = {
     "Produce": (
@@ -32,8 +33,10 @@ EFFECTS: Mapping[str, Sequence[Effect]] = {
     "Metadata": (_DELAY,),
     "FindCoordinator": (_DELAY, _LOST, _NO_COORDINATOR),
     # An idempotent producer sends it to any broker, so it has no coordinator to look for.
-    "InitProducerId": (_DELAY, _LOST, Effect("COORDINATOR_LOAD_IN_PROGRESS")),
-    **dict.fromkeys(("JoinGroup", "SyncGroup", "Heartbeat", "OffsetCommit", "OffsetFetch"), _AT_COORDINATOR),
+    "InitProducerId": (_DELAY, _LOST, _LOADING),
+    # After the other errors of coordinators, librdkafka does not ask again, and never reads the partitions.
+    "OffsetFetch": (_DELAY, _LOST, _LOADING),
+    **dict.fromkeys(("JoinGroup", "SyncGroup", "Heartbeat", "OffsetCommit"), _AT_COORDINATOR),
     **dict.fromkeys(("ConsumerGroupHeartbeat", "ShareGroupHeartbeat", "StreamsGroupHeartbeat"), _AT_COORDINATOR),
     **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"), _AT_COORDINATOR),
 }

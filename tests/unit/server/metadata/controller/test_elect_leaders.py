@@ -7,7 +7,7 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import LOST_DIR, NO_LEADER, UNASSIGNED_DIR, DirectoryId, NodeId
 from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, PartitionResult, TopicPartitions
-from kcli_server.metadata.controller.elect_leaders import elect_leaders, elect_unclean_leaders
+from kcli_server.metadata.controller.elect_leaders import elect_leaders, elect_next_leaders, elect_unclean_leaders
 from kcli_server.metadata.image import RECOVERING, Image
 from kcli_server.metadata.metadata_records import PartitionChangeRecord
 from tests.unit.server.metadata.controller.partition_images import (
@@ -43,6 +43,15 @@ def elect_single(before: Image, type_: int) -> tuple[list[PartitionChangeRecord]
     records, rows = elect(before, type_, (NAME, [0]))
     ((_, (row,)),) = rows
     return records, (row.error_code, row.error_message)
+
+
+def test_the_next_replica_in_the_isr_takes_over_if_there_is_one() -> None:
+    def changes(isr: tuple[NodeId, ...], leader: NodeId) -> list[object]:
+        return list(elect_next_leaders(image(partition((ZERO, ONE, TWO), isr=isr, leader=leader)), {}, NAME).records)
+
+    assert changes((ZERO, TWO), ZERO) == [changed(leader=TWO)]
+    assert changes((ZERO, ONE, TWO), TWO) == [changed(leader=ZERO)]
+    assert changes((ONE,), ONE) == []
 
 
 def test_the_preferred_replica_leads_again() -> None:

@@ -1,0 +1,185 @@
+"""Real clients meet each kind of fault on a cluster of three nodes, and react as their manuals say."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import kafka
+import kafka.errors
+import pytest
+from confluent_kafka import KafkaError, KafkaException, TopicPartition
+
+from kcli.testing import Cluster
+from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from kcli_protocol.messages.list_groups import ListGroupsRequest
+from tests.support.asking import Asking
+from tests.support.clients import WAIT_S, consume, create_topic, librdkafka_consumer, produce
+from tests.support.waiting import until
+
+pytestmark = pytest.mark.timeout(300)
+BACKOFF_MS = 10
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("faults"), brokers=3, config={"offsets.topic.num.partitions": "1"}) as running:
+        yield running
+
+
+@pytest.fixture
+def topic(cluster):
+    """A topic whose leader has taken a first record, so that no client meets an error that is no fault."""
+    name = create_topic(cluster.bootstrap, replicas=3)
+    produce(cluster.bootstrap, name, [b"first"], config={"retry.backoff.ms": BACKOFF_MS})
+    return name
+
+
+def send_with_librdkafka(cluster, topic, *, idempotent=False):
+    """Send a record, and return the name of its error; None if it was delivered."""
+    config = {"enable.idempotence": idempotent, "retry.backoff.ms": BACKOFF_MS, "reconnect.backoff.ms": BACKOFF_MS}
+    return produce(cluster.bootstrap, topic, [b"x"], config=config | {"log_level": 0}).errors.get(b"x")
+
+
+def send_with_kafka_python(cluster, topic, *, idempotent=False):
+    producer = kafka.KafkaProducer(
+        bootstrap_servers=cluster.bootstrap, acks="all", enable_idempotence=idempotent, retry_backoff_ms=BACKOFF_MS
+    )
+    try:
+        producer.send(topic, b"x", partition=0).get(WAIT_S)
+    except kafka.errors.BrokerResponseError as error:
+        return error.message
+    finally:
+        producer.close()
+    return None
+
+
+each_producer = pytest.mark.parametrize("send", [send_with_librdkafka, send_with_kafka_python])
+
+
+def copies(cluster, topic):
+    """How often the record of a test is in the log."""
+    return [record.value for record in consume(cluster.bootstrap, topic)].count(b"x")
+
+
+@each_producer
+@pytest.mark.parametrize("effect", [{"error": "NOT_ENOUGH_REPLICAS"}, {"close_connection": True}], ids=str)
+def test_a_producer_repeats_a_refused_batch_which_is_then_in_the_log_once(cluster, topic, send, effect) -> None:
+    with cluster.fault("Produce", topic=topic, times=2, **effect) as fault:
+        assert send(cluster, topic) is None
+    assert (fault.fired, copies(cluster, topic)) == (2, 1)
+
+
+@each_producer
+def test_a_producer_reports_an_error_that_is_not_retriable_and_its_batch_is_not_in_the_log(
+    cluster, topic, send
+) -> None:
+    with cluster.fault("Produce", error="TOPIC_AUTHORIZATION_FAILED") as fault:
+        assert send(cluster, topic) == "TOPIC_AUTHORIZATION_FAILED"
+    assert (fault.fired, copies(cluster, topic)) == (1, 0)
+
+
+@each_producer
+@pytest.mark.parametrize(
+    "effect", [{"lose_response": True}, {"error": "REQUEST_TIMED_OUT", "after_work": True}], ids=str
+)
+def test_a_lost_acknowledgement_makes_a_duplicate_unless_the_producer_is_idempotent(
+    cluster, topic, send, effect
+) -> None:
+    with cluster.fault("Produce", times=1, **effect):
+        assert send(cluster, topic, idempotent=True) is None
+    assert copies(cluster, topic) == 1
+    with cluster.fault("Produce", times=1, **effect):
+        assert send(cluster, topic, idempotent=False) is None
+    assert copies(cluster, topic) == 1 + 2
+
+
+@each_producer
+def test_a_producer_waits_for_a_delayed_response(cluster, topic, send) -> None:
+    with cluster.fault("Produce", delay=0.2), cluster.requests("Produce") as requests:
+        assert send(cluster, topic) is None
+    assert [request.duration_ms >= 199 for request in requests] == [True]
+
+
+def test_librdkafka_reports_a_throttle_time(cluster, topic) -> None:
+    events = []
+    with cluster.fault("Produce", throttle=0.25, times=1):
+        produce(cluster.bootstrap, topic, [b"x"], config={"throttle_cb": events.append})
+    assert [event.throttle_time for event in events] == [0.25]
+
+
+def test_kafka_python_waits_for_a_throttle_time(cluster, topic) -> None:
+    producer = kafka.KafkaProducer(bootstrap_servers=cluster.bootstrap)
+    with cluster.fault("Produce", throttle=0.25, times=1), cluster.requests("Produce") as requests:
+        for _ in range(2):
+            producer.send(topic, b"x").get(WAIT_S)
+    producer.close()
+    assert requests[1].time_ns - requests[0].time_ns >= 249_000_000
+
+
+def test_a_consumer_of_librdkafka_reports_the_errors_of_fetches_and_commits(cluster, topic) -> None:
+    with librdkafka_consumer(cluster.bootstrap, {"group.id": "billing", "log_level": 0}) as consumer:
+        offsets = [TopicPartition(topic, 0, 1)]
+        with cluster.fault("Fetch", topic=topic, error="OFFSET_OUT_OF_RANGE"):
+            consumer.assign([TopicPartition(topic, 0, 0)])
+            assert consumer.poll(WAIT_S).error().code() == KafkaError._AUTO_OFFSET_RESET
+        with (
+            cluster.fault("OffsetCommit", group="billing", error="GROUP_AUTHORIZATION_FAILED"),
+            pytest.raises(KafkaException, match="GROUP_AUTHORIZATION_FAILED"),
+        ):
+            consumer.commit(offsets=offsets, asynchronous=False)
+        assert consumer.committed([TopicPartition(topic, 0)], WAIT_S)[0].offset < 0
+        with cluster.fault("OffsetCommit", group="billing", lose_response=True, times=1):
+            consumer.commit(offsets=offsets, asynchronous=False)
+        assert consumer.committed([TopicPartition(topic, 0)], WAIT_S)[0].offset == 1
+
+
+def test_a_consumer_of_kafka_python_reads_on_after_a_retriable_error_in_its_session(cluster, topic) -> None:
+    consumer = kafka.KafkaConsumer(
+        topic, bootstrap_servers=cluster.bootstrap, auto_offset_reset="earliest", fetch_max_wait_ms=50
+    )
+    values = []
+
+    def poll():
+        values.extend(record.value for records in consumer.poll(50).values() for record in records)
+        return values
+
+    until(poll, WAIT_S, "the first record")
+    with cluster.fault("Fetch", topic=topic, error="NOT_LEADER_OR_FOLLOWER", times=2) as fault:
+        until(lambda: poll() and fault.fired == 2, WAIT_S, "two failed fetches")
+    send_with_librdkafka(cluster, topic)
+    until(lambda: len(poll()) == 2, WAIT_S, "the second record")
+    consumer.close()
+    assert values == [b"first", b"x"]
+
+
+def test_requests_between_nodes_are_neither_failed_nor_recorded(cluster, topic) -> None:
+    fault = cluster.fault(["Fetch", "AddPartitionsToTxn", "WriteTxnMarkers"], close_connection=True)
+    with cluster.requests() as requests:
+        assert send_with_librdkafka(cluster, topic) is None
+    fault.clear()
+    assert (fault.fired, {request.client_id for request in requests}) == (0, {"rdkafka"})
+
+
+def test_a_forwarded_request_fails_once_at_the_broker_that_receives_it(cluster) -> None:
+    for node, address in cluster.addresses.items():
+        request = CreateTopicsRequest([CreatableTopic(name, 1, 1) for name in ("refused", f"made-{node}")], 10_000)
+        with (
+            cluster.fault("CreateTopics", topic="refused", error="POLICY_VIOLATION") as fault,
+            Asking(address) as client,
+        ):
+            errors = {row.name: row.error_code for row in client.ask(request).topics}
+        assert (errors, fault.fired) == ({"refused": 44, f"made-{node}": 0}, 1)
+
+
+def test_the_nodes_count_together_and_a_paused_or_killed_one_follows_when_it_is_back(cluster) -> None:
+    def failures(address, count=40):
+        with Asking(address) as client:
+            return sum(client.ask(ListGroupsRequest()).error_code == 44 for _ in range(count))
+
+    with cluster.fault("ListGroups", error="POLICY_VIOLATION", skip=25, times=50), ThreadPoolExecutor(3) as threads:
+        assert sum(threads.map(failures, cluster.addresses.values())) == 50
+    cluster.pause(2)
+    with cluster.fault("ListGroups", node=2, error="POLICY_VIOLATION", times=3) as fault:
+        cluster.resume(2)
+        assert (failures(cluster.addresses[1], 2), failures(cluster.addresses[2], 2)) == (0, 2)
+        cluster.kill(2)
+        cluster.start(2)
+        assert (failures(cluster.addresses[2], 2), fault.fired) == (1, 3)
