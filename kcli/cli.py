@@ -39,6 +39,8 @@ SECTIONS = {
     },
     "Cluster": {
         "brokers": "List the brokers of a cluster.",
+        "history": "List the changes of all tools, newest first.",
+        "undo": "Take back the last change, of whichever tool.",
         "doctor": "Find what is wrong, and how to fix it.",
         "monitor": "Watch a cluster on a page in the browser.",
         "configs": "Describe and change settings and users.",

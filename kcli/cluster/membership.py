@@ -6,6 +6,7 @@ Call these functions inside `LocalCluster.locked()`.
 import os
 import time
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 import click
 
@@ -143,6 +144,40 @@ def remove_brokers(cluster: LocalCluster, folders: Sequence[NodeFolder], *, forc
 
     Raises Failure, unless `force`: they hold replicas, or no other broker can report what they hold.
     """
+    others, bootstrap, with_replicas, only_there = _check_removal(cluster, folders, force=force)
+    local.stop_nodes([folder for folder in folders if folder.is_alive])
+    still_registered = [node for node in sorted(folder.node for folder in folders) if not _unregister(others, node)]
+    cluster.remove_nodes(folders)
+    remarks = f"Replicas of {count_of(with_replicas, 'partition')} were removed, too.\n" if with_replicas else ""
+    if only_there:
+        remarks += f"{count_of(only_there, 'partition')} had no other replica: the records are lost.\n"
+    return remarks + "".join(
+        f"Node {node} is still registered. When the cluster runs: kcli cluster unregister --id {node}{bootstrap}\n"
+        for node in still_registered
+    )
+
+
+def planned_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, force: bool) -> list[str]:
+    """What `remove_brokers` would do, for a dry run. Raises Failure as it does."""
+    removal = _check_removal(cluster, folders, force=force)
+    changes = [f"remove node {folder.node} and its files" for folder in folders]
+    if removal.with_replicas:
+        changes.append(f"remove replicas of {count_of(removal.with_replicas, 'partition')}")
+    if removal.only_there:
+        changes.append(f"lose the records of {count_of(removal.only_there, 'partition')} without another replica")
+    return changes
+
+
+class _Removal(NamedTuple):
+    """The nodes that stay and respond, the option that names the remaining cluster, and numbers of partitions."""
+
+    others: Sequence[LocalNode]
+    bootstrap: str
+    with_replicas: int
+    only_there: int
+
+
+def _check_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, force: bool) -> _Removal:
     ids = {folder.node for folder in folders}
     nodes = [read_node(folder) for folder in cluster.folders()]
     node_settings.check_removable(nodes, ids)
@@ -162,16 +197,7 @@ def remove_brokers(cluster: LocalCluster, folders: Sequence[NodeFolder], *, forc
             f"{label}: replicas of {count_of(with_replicas, 'partition')} are there.",
             f"First: {drain}; or remove them, too: --force",
         )
-    local.stop_nodes([folder for folder in folders if folder.is_alive])
-    still_registered = [node for node in sorted(ids) if not _unregister(others, node)]
-    cluster.remove_nodes(folders)
-    remarks = f"Replicas of {count_of(with_replicas, 'partition')} were removed, too.\n" if with_replicas else ""
-    if only_there:
-        remarks += f"{count_of(only_there, 'partition')} had no other replica: the records are lost.\n"
-    return remarks + "".join(
-        f"Node {node} is still registered. When the cluster runs: kcli cluster unregister --id {node}{bootstrap}\n"
-        for node in still_registered
-    )
+    return _Removal(others, bootstrap, with_replicas, only_there)
 
 
 def _unregister(nodes: Sequence[LocalNode], broker: int) -> bool:

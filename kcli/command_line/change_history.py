@@ -5,18 +5,26 @@ restore a reverted one, the user names its entry.
 """
 
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 import click
 
-from kcli.command_line import options, suggestions
+from kcli.command_line import conventions, options, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
 from kcli.files.journal import UNDO, Entry, EntryType, Journal, entry_data
 from kcli.report import Report
 
-NOTHING_CHANGED = "Nothing was changed.\n"
-DRY_RUN_HELP = "Show what would change, and change nothing."
+NOTHING_CHANGED = f"{conventions.NOTHING_CHANGED}\n"
+NO_CHANGES = "Nothing was changed from here.\n"
+
+
+class Identified(Protocol):
+    @property
+    def id(self) -> str: ...
+
+
+Change = TypeVar("Change", bound=Identified)
 
 
 def unreadable_entries(damaged: Sequence[Failure]) -> tuple[str, ...]:
@@ -24,20 +32,34 @@ def unreadable_entries(damaged: Sequence[Failure]) -> tuple[str, ...]:
     return tuple(line for failure in damaged for line in failure.lines)
 
 
-def undo_command(
-    journal: Journal[EntryType], *, dry_run_help: str | None = DRY_RUN_HELP, cls: type[options.Tool] = options.Tool
-) -> Callable[[options.Body], click.Command]:
-    """Make a function the command `undo` of the journal's tool. It gets `entry`, `dry_run` and `yes`.
+# A body with these gets `entry`, `dry_run` and `yes`.
+undo_parameters = options.together(
+    click.argument("entry", metavar="[ID]", required=False), options.dry_run, options.yes
+)
 
-    dry_run_help  the help of --dry-run; None if the command does not have this option
+
+def undo_command(
+    journal: Journal[EntryType], *, more_examples: str = "", cls: type[options.Tool] = options.Tool
+) -> Callable[[options.Body], click.Command]:
+    """Make a function the command that undoes a change of the journal's tool, with `undo_parameters`."""
+
+    def declare(undo: options.Body) -> click.Command:
+        line = f"kcli {journal.command} {undo.__name__}"
+        examples = f"{line}\n{line} 20261222-101500 --dry-run\n{more_examples}"
+        return click.command(cls=cls, examples=examples)(undo_parameters(undo))
+
+    return declare
+
+
+class HistoryCommand(options.Tool):
+    """A tool's command `history`. `kcli history` reads the journal through it.
+
+    summary_of  what an entry has changed, without its id and its cluster
     """
-    declared: list[options.Decorator] = [click.argument("entry", metavar="[ID]", required=False)]
-    examples = f"kcli {journal.command} undo\nkcli {journal.command} undo 20261222-101500"
-    if dry_run_help is not None:
-        declared.append(click.option("--dry-run", is_flag=True, help=dry_run_help))
-        examples += " --dry-run"
-    declared.append(click.option("--yes", is_flag=True, help="Do not ask; a script is never asked."))
-    return lambda undo: click.command(cls=cls, examples=examples)(options.together(*declared)(undo))
+
+    def __init__(self, *args: Any, journal: Journal[Any], summary_of: Callable[[Any], str], **rest: Any) -> None:
+        super().__init__(*args, **rest)
+        self.journal, self.summary_of = journal, summary_of
 
 
 def history_command(
@@ -46,22 +68,34 @@ def history_command(
     line_of: Callable[[EntryType], str],
     data_of: Callable[[EntryType], dict[str, object]] = entry_data,
     *,
+    summary_of: Callable[[EntryType], str] | None = None,
     names_action: bool = False,
-    cls: type[options.Tool] = options.Tool,
+    field: str = "changes",
+    empty_text: str = NO_CHANGES,
+    abbreviations: bool = False,
 ) -> click.Command:
     """The command `history` of the journal's tool, which prints a line for each change.
 
+    summary_of    see HistoryCommand. Default: the line after its id
     names_action  whether the data begin with the field `action`, like the other data of the tool
+    field         the field of the data that has the entries
     """
 
-    @click.command(cls=cls, help=help_text, examples=f"kcli {journal.command} history")
+    @click.command(
+        cls=HistoryCommand,
+        journal=journal,
+        summary_of=summary_of or (lambda change: line_of(change).removeprefix(change.id).lstrip()),
+        abbreviations=abbreviations,
+        help=help_text,
+        examples=f"kcli {journal.command} history",
+    )
     @options.output
     def history() -> Report:
         changes, damaged = journal.entries()
         text = "".join(f"{line_of(change)}\n" for change in changes)
         action = {"action": "history"} if names_action else {}
-        data = {**action, "changes": [data_of(change) for change in changes]}
-        return Report(text or "Nothing was changed from here.\n", data, unreadable_entries(damaged))
+        data = {**action, field: [data_of(change) for change in changes]}
+        return Report(text or empty_text, data, unreadable_entries(damaged))
 
     return history
 
@@ -71,10 +105,12 @@ class HistoryState(NamedTuple):
 
     last_is_undone  whether the last change has already been undone
     in_effect       the newest change that is in effect, if any
+    undone          the changes that have been undone
     """
 
     last_is_undone: bool
     in_effect: str | None
+    undone: frozenset[str]
 
 
 def change_to_undo(
@@ -96,7 +132,7 @@ def change_to_undo(
 
 
 def explain_undone(
-    command: Sequence[str], undo: EntryType, earlier: EntryType | None, line_of: Callable[[EntryType], str]
+    command: Sequence[str], undo: Change, earlier: Change | None, line_of: Callable[[Change], str]
 ) -> None:
     """Say that the last change has already been undone, and how to restore it or undo the one before.
 
@@ -123,4 +159,6 @@ def history_state(entries: Sequence[Entry]) -> HistoryState:
                 undos.add(entry.id)
                 undone.add(str(target))
     in_effect = [entry.id for entry in entries if entry.id not in undos and entry.id not in undone]
-    return HistoryState(bool(entries) and entries[-1].id in undos, in_effect[-1] if in_effect else None)
+    return HistoryState(
+        bool(entries) and entries[-1].id in undos, in_effect[-1] if in_effect else None, frozenset(undone)
+    )

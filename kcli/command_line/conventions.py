@@ -71,14 +71,41 @@ RECORD_RATE = "--throughput"
 # These options mean the same in every command that has them, and show it by their metavar.
 SAME_MEANING = {"--last": "N", "--max": "N", "--since": "TIME", "--until": "TIME"}
 
-# The commands that change a cluster or its files. Each has --dry-run and --yes, whose help the parser writes.
-CHANGES: tuple[str, ...] = ()
+# The commands that change a cluster, other than by writing or reading records. Each has --dry-run and --yes.
+CHANGES = {
+    "topics", "configs", "configs copy", "acls", "delete-records", "copy", "dead-letters replay", "undo",
+    "consumer-groups", "consumer-groups copy", "share-groups", "streams-groups", "streams-application-reset",
+    "schemas register", "schemas compatibility", "schemas delete", "manifest apply", "doctor", "leader-election",
+    "reassign-partitions", "reassign-partitions apply", "reassign-partitions balance", "reassign-partitions demote",
+    "reassign-partitions drain", "reassign-partitions place", "reassign-partitions set-rf", "reassign-partitions stop",
+    "reassign-partitions throttle", "reassign-partitions unthrottle", "reassign-partitions rollback",
+    "topics undo", "configs undo", "acls undo", "consumer-groups undo", "share-groups undo", "manifest undo",
+    "features upgrade", "features downgrade", "features disable", "features undo",
+    "transactions abort", "transactions forceTerminateTransaction", "delegation-tokens", "client-metrics",
+    "metadata-quorum add-controller", "metadata-quorum remove-controller", "connect-internal-topics create",
+    "cluster add", "cluster remove", "cluster wipe", "cluster user", "cluster unregister",
+    "cluster unregister-controller", "hosts up", "hosts start", "hosts stop", "hosts restart", "hosts add",
+    "hosts drain", "hosts remove", "hosts upgrade",
+}  # fmt: skip
+# The parser gives these flags their help, wherever they are declared. All other commands accept --yes, too.
 FLAG_HELP = {
     "--dry-run": "Show what would change, and change nothing.",
-    "--yes": "Do not ask for confirmation.",
+    "--yes": "Go ahead without asking for confirmation.",
 }
 # The last sentence of a dry run.
 NOTHING_CHANGED = "Nothing was changed."
+
+# The tools with a journal. Each has `history` and `undo`; `kcli history` and `kcli undo` work across all of them.
+JOURNALED = (
+    "topics",
+    "configs",
+    "acls",
+    "consumer-groups",
+    "share-groups",
+    "reassign-partitions",
+    "features",
+    "manifest",
+)
 
 # Spellings of Kafka's earlier releases, which tutorials still show, with today's option; None if it has no effect.
 _BROKER_LIST = {"--broker-list": "--bootstrap-server"}
@@ -98,4 +125,12 @@ OLD_SPELLINGS: dict[str, dict[str, str | None]] = {
 # An abbreviation that also fits an older option of the command means the older one. "*" stands for all commands.
 NEWER_OPTIONS: dict[str, tuple[str, ...]] = {
     "*": ("--help-all",),
-}
+    **dict.fromkeys(
+        (
+            "transactions abort", "transactions forceTerminateTransaction", "connect-internal-topics create",
+            "cluster add", "cluster remove", "cluster wipe", "cluster user", "cluster unregister",
+            "cluster unregister-controller", "hosts start", "hosts stop", "hosts restart",
+        ),
+        ("--dry-run",),
+    ),
+}  # fmt: skip

@@ -29,6 +29,8 @@ FILE, FOLDER = "FILE", "DIR"
 PAIR = "KEY=VALUE"
 # The key in click's context for the value of --context.
 CONTEXT = "kcli.context"
+# The keys for whether --dry-run and --yes were given.
+DRY_RUN, YES = "kcli.dry_run", "kcli.yes"
 EXPLAIN_HELP = "If brokers refuse, print the commands that add the missing ACLs."
 
 
@@ -169,7 +171,12 @@ class KafkaCommand(click.Command):
         if connects and position is not None:
             self.params.insert(position + 1, _context_option())
             self.params.append(_explain_option())
+        names = [param.opts[0] for param in self.params]
+        if "--dry-run" in names and "--yes" not in names:
+            self.params.insert(names.index("--dry-run") + 1, click.Option(["--yes"], is_flag=True, expose_value=False))
         for param in self.params:
+            if isinstance(param, click.Option) and param.opts[0] in conventions.FLAG_HELP:
+                param.help = conventions.FLAG_HELP[param.opts[0]]
             if param.type is click.STRING and param.metavar in _PATH_TYPES:
                 param.type = _PATH_TYPES[param.metavar]
         # In `kcli schemas`, --version names the version of a subject.
@@ -190,6 +197,7 @@ class KafkaCommand(click.Command):
                 normalized = ["--help-all" if given.has("help-all") else "--help"]
             elif not given.has("version"):
                 self._check_options(given)
+            ctx.meta.update({DRY_RUN: given.has("dry-run"), YES: given.has("yes")})
             try:
                 rest = super().parse_args(ctx, normalized)
             except click.BadParameter as error:
@@ -258,6 +266,10 @@ class KafkaCommand(click.Command):
                 try:
                     option = self._find_option(by_spelling, token)
                 except Usage:
+                    # A protected context needs --yes of any command that writes.
+                    if token == "--yes" and not isinstance(self, click.Group):
+                        given.add("yes", "")
+                        continue
                     # A line in Kafka's own spelling does not need the short forms.
                     from kcli.command_line import short_forms
 

@@ -36,6 +36,7 @@ from kcli.command_line.connecting import (
 )
 from kcli.command_line.gathering import gathered
 from kcli.command_line.jopt_simple import (
+    DRY_RUN,
     INT,
     LONG,
     Given,
@@ -70,6 +71,7 @@ __all__ = [
     "connect_to",
     "connection",
     "deprecation_notice",
+    "dry_run",
     "gathered",
     "group_names",
     "long_name",
@@ -78,13 +80,22 @@ __all__ = [
     "output",
     "output_format",
     "print_notice",
+    "run_for_report",
     "setting_names",
     "together",
     "topic_names",
     "warn_of_ignored_settings",
+    "yes",
 ]
 
 COMPLETION_TIMEOUT_MS = 1000
+# The key in click's context for the reports that are returned instead of printed.
+REPORTS = "kcli.reports"
+
+
+# The parser writes the help of these two, and adds --yes to a command that has only --dry-run.
+dry_run = click.option("--dry-run", is_flag=True)
+yes = click.option("--yes", is_flag=True)
 
 
 def output(body: Callable[..., Report]) -> Body:
@@ -93,7 +104,16 @@ def output(body: Callable[..., Report]) -> Body:
     @functools.wraps(body)
     def print_report(output: str, **arguments: Any) -> int:
         report = body(**arguments)
-        if output == "text":
+        context = click.get_current_context()
+        if (reports := context.meta.get(REPORTS)) is not None:
+            reports.append(report)
+            return SUCCESS
+        if output == "text" and context.meta.get(DRY_RUN) and sys.stdout.isatty():
+            # Only dry runs need this.
+            from kcli.command_line import dry_runs
+
+            print_safely(dry_runs.with_closing(report.text), nl=False)
+        elif output == "text":
             print_safely(report.text, nl=False)
         else:
             text = _serialize(report.data, output)
@@ -107,6 +127,16 @@ def output(body: Callable[..., Report]) -> Body:
     choice = click.Choice(["text", "json", "yaml"])
     option = click.option("--output", type=choice, default="text", help="text is what Kafka prints. Default: text.")
     return option(print_report)
+
+
+def run_for_report(command: click.Command, context: click.Context) -> Report:
+    """Run another command that has `output`, and return its Report instead of printing it."""
+    reports = context.meta[REPORTS] = list[Report]()
+    try:
+        command.invoke(context)
+    finally:
+        del context.meta[REPORTS]
+    return reports[0]
 
 
 def output_format() -> str:

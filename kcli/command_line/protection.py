@@ -12,6 +12,7 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Address, Connection
+from kcli.command_line.jopt_simple import YES
 from kcli.errors import Unreachable
 from kcli.guard import ChangeRefused
 from kcli.text import shell_commands
@@ -65,7 +66,7 @@ class CommandGuard:
 
     def _is_approved(self, context: str | None) -> bool:
         call = click.get_current_context(silent=True) or self._call
-        return bool(call.params.get("yes")) or os.environ.get(APPROVED) == context
+        return bool(call.meta.get(YES)) or os.environ.get(APPROVED) == context
 
     def _cluster_id(self, connection: Connection, *, may_be_down: bool) -> str | None:
         # Only users with a marked context need this.

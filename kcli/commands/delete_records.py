@@ -72,8 +72,8 @@ def check_options(given: Given) -> None:
 @click.option("--before", metavar="TIME", help=f"With --topic: latest for all records, or {timestamps.EXAMPLES}.")
 @click.option("--before-offset", type=options.LONG, metavar="N", help="With --topic: the records before this offset.")
 @click.option("--partition", type=options.INT, metavar="N", help="With --topic: only this partition. Default: all.")
-@click.option("--dry-run", is_flag=True, help="Show how many records would be deleted, and delete none.")
-@click.option("--yes", is_flag=True, help="Do not ask. A script needs this only for internal topics.")
+@options.dry_run
+@options.yes
 @options.connection
 @options.output
 @options.gathered(typed=OffsetOptions)

@@ -7,7 +7,7 @@
     JOURNAL.find(None, cluster_id).former # the state for `undo`; change_history.py chooses the change
 
 The folders are in $XDG_STATE_HOME/kcli-kafka/journal/. An entry is named after its time in UTC, with a number if there
-are several in the same second. It is written completely before a request is sent to the cluster.
+are several in the same second, of whichever tools. It is written completely before a request is sent to the cluster.
 
 A program that runs kcli learns of new entries from the file that $KCLI_JOURNAL_RECEIPTS names: each adds `TOOL ID`.
 """
@@ -52,6 +52,9 @@ class Entry(Protocol):
 
     @property
     def undoes(self) -> str | None: ...
+
+    @property
+    def when(self) -> str: ...
 
     def _asdict(self) -> dict[str, Any]: ...
 
@@ -162,42 +165,32 @@ class Journal(Generic[EntryType]):
             raise
 
     def ids(self) -> tuple[str, ...]:
-        """The ids of all entries, the newest last. Raises Failure.
-
-        Empty files are ignored: an older version left them when the disk was full.
-        """
-        try:
-            with os.scandir(self.folder) as files:
-                names = [file.name for file in files if file.name.endswith(SUFFIX) and file.stat().st_size]
-        except FileNotFoundError:
-            return ()
-        except OSError as error:
-            raise Failure(f"Cannot read {self.folder}: {error.strerror}") from error
-        return tuple(sorted((name.removesuffix(SUFFIX) for name in names), key=_order))
+        """The ids of all entries, the newest last. Raises Failure."""
+        return entry_ids(self.tool)
 
     def entries(self) -> tuple[tuple[EntryType, ...], tuple[Failure, ...]]:
         """All readable entries, the newest last, and the errors of the others."""
         readable, errors = [], []
         for entry in self.ids():
             try:
-                readable.append(self._entry(entry))
+                readable.append(self.read(entry))
             except Failure as failure:
                 errors.append(failure)
         return tuple(readable), tuple(errors)
 
     def get(self, entry: str) -> EntryType | None:
         """The entry with this id; None if there is none. Raises Failure: it cannot be read."""
-        return self._entry(entry) if entry in self.ids() else None
+        return self.read(entry) if entry in self.ids() else None
 
     def newest(self, cluster_id: str | None) -> EntryType | None:
         """The last entry of a cluster; None if there is none. Raises Failure: it, or a newer one, cannot be read."""
-        return next((each for each in map(self._entry, reversed(self.ids())) if each.cluster_id == cluster_id), None)
+        return next((each for each in map(self.read, reversed(self.ids())) if each.cluster_id == cluster_id), None)
 
     def newest_readable(self, cluster_id: str | None) -> EntryType | None:
         """The last readable entry of a cluster."""
         for entry in reversed(self.ids()):
             with suppress(Failure):
-                candidate = self._entry(entry)
+                candidate = self.read(entry)
                 if candidate.cluster_id == cluster_id:
                     return candidate
         return None
@@ -218,7 +211,8 @@ class Journal(Generic[EntryType]):
             raise Failure(message, self._elsewhere)
         return result
 
-    def _entry(self, entry: str) -> EntryType:
+    def read(self, entry: str) -> EntryType:
+        """The entry with one of the `ids`. Raises Failure: it cannot be read."""
         return self._read(entry, self._document(entry))
 
     def _document(self, entry: str) -> Document:
@@ -235,9 +229,10 @@ class Journal(Generic[EntryType]):
     def _new_file(self, text: str) -> str:
         stamp = time.strftime("%Y%m%d-%H%M%S", time.gmtime())
         with atomic_writes.lock_folder(self.folder):
+            tools = os.listdir(os.path.dirname(self.folder))
             for number in range(1, MAX_SAME_SECOND):
                 entry = stamp if number == 1 else f"{stamp}-{number}"
-                if not os.path.lexists(self._path(entry)):
+                if not any(os.path.lexists(entry_path(tool, entry)) for tool in tools):
                     atomic_writes.replace_file(self._path(entry), text)
                     return entry
         raise OSError(0, "there are too many entries of this second")
@@ -253,6 +248,22 @@ def _folder(tool: str) -> str:
 def entry_path(tool: str, entry: str) -> str:
     """The file of an entry."""
     return os.path.join(_folder(tool), entry + SUFFIX)
+
+
+def entry_ids(tool: str) -> tuple[str, ...]:
+    """The ids of a tool's entries, the newest last. Raises Failure.
+
+    Empty files are ignored: an older version left them when the disk was full.
+    """
+    folder = _folder(tool)
+    try:
+        with os.scandir(folder) as files:
+            names = [file.name for file in files if file.name.endswith(SUFFIX) and file.stat().st_size]
+    except FileNotFoundError:
+        return ()
+    except OSError as error:
+        raise Failure(f"Cannot read {folder}: {error.strerror}") from error
+    return tuple(sorted((name.removesuffix(SUFFIX) for name in names), key=entry_order))
 
 
 def entry_data(change: Entry) -> Document:
@@ -277,7 +288,8 @@ def timestamp() -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
 
-def _order(entry: str) -> tuple[list[str], int]:
+def entry_order(entry: str) -> tuple[list[str], int]:
+    """The key that sorts ids by the time of their changes."""
     words = entry.split("-")
     number = words[2] if len(words) > 2 else "1"
     return words[:2], int(number) if number.isdigit() else 0

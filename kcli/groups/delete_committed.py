@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
+from kcli.command_line import dry_runs
 from kcli.errors import Refused
 from kcli.groups import lookup
 from kcli.groups.journal import JOURNAL, record_change
@@ -27,10 +28,19 @@ def partitions_of_topics(admin: Admin, topics: Iterable[str]) -> tuple[tuple[Top
 
 
 def delete_offsets(
-    admin: Admin, name: str, partitions: Sequence[TopicPartition], missing: Mapping[str, Refused]
+    admin: Admin, name: str, partitions: Sequence[TopicPartition], missing: Mapping[str, Refused], *, dry_run: bool
 ) -> Report:
     """Delete the committed offsets of a group. `missing` has the topics that do not exist."""
     committed = lookup.committed_offsets(admin, [name], {})[name]
+    if dry_run:
+        return dry_runs.report(
+            (
+                f"delete the offset {committed[key].offset} of {name} in {key[0]}-{key[1]}"
+                for key in sorted(partitions)
+                if key in committed
+            ),
+            [f"Topic {topic} does not exist." for topic in missing],
+        )
     answers: dict[TopicPartition, Refused | None] = dict.fromkeys(partitions)
     group_error = None
     if partitions:

@@ -40,6 +40,7 @@ class GroupsRequest(NamedTuple):
     execute: bool
     export: bool
     scenario: ScenarioOptions
+    dry_run: bool
     yes: bool
 
 
@@ -49,7 +50,6 @@ group = click.option(
 )
 verbose = click.option("--verbose", is_flag=True, help="Describe with more columns.")
 export = click.option("--export", is_flag=True, help="Reset: print CSV, which --from-file reads.")
-yes = click.option("--yes", is_flag=True, help="Do not ask.")
 
 _to_offset = click.option("--to-offset", type=options.LONG, metavar="N", help="Reset to this offset.")
 _to_current = click.option(

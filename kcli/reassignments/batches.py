@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, TargetReplicas
-from kcli.command_line import suggestions
+from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.progress import print_message, write_stderr
 from kcli.errors import Failure, Refused, Setup, Unreachable
@@ -73,6 +73,7 @@ class Task(NamedTuple):
     title    the heading of the moves, which are shown before the user is asked; None if that has been done
     yes      whether to go on without asking
     advises  whether to print the commands of `kcli reassign` that resume it and roll it back
+    dry_run  whether the moves are only shown
     """
 
     resume: tuple[str, ...] = ()
@@ -84,6 +85,7 @@ class Task(NamedTuple):
     advises: bool = True
     # A rollback first gives brokers these cordons again, since no replica can move to a cordoned place.
     former_cordons: Cordons = NO_CORDONS
+    dry_run: bool = False
 
 
 class Observation(NamedTuple):
@@ -106,6 +108,8 @@ def carry_out(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task:
     queries.current_replicas(admin, plan)
     checks.check_log_dirs(plan, queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories}))
     run = _Run(admin, plan, options, cluster, task)
+    if task.dry_run:
+        return dry_runs.report(run.planned_changes())
     run.ask_user()
     with StopRequests() as stop_requests:
         outcome, exit_code = run.run(stop_requests)
@@ -195,6 +199,16 @@ class _Run:
         if keys and self._options.pace.abort:
             print_message(f"Under-replicated already, and not in the plan: {render_batches.names(sorted(keys))}.")
         return keys
+
+    def planned_changes(self) -> list[str]:
+        """What is left to do of the plan, for a dry run."""
+        restored = cordons.restorations(self._admin, self._task.former_cordons)
+        replicas, done = self._first.cluster.replicas, {*self._decision.done}
+        return [
+            *(f"restore the former cordons of {change.name}" for change in restored),
+            *(f"cordon {change.name}" for change in cordons.additions(self._admin, self._plan.cordons)),
+            *render.planned_moves([target for target in self._plan.targets if target.key not in done], replicas),
+        ]
 
     def ask_user(self) -> None:
         """Show what will move, and ask the user. Raises Setup: the user does not agree."""

@@ -1,10 +1,11 @@
 """The texts of kafka-reassign-partitions.sh, its JSON to the byte, more texts of kcli, and data for --output json."""
 
 import json
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import (
+    ANY,
     CopyProgress,
     DirectoryMoveStatus,
     LeftoverThrottles,
@@ -250,20 +251,31 @@ def _places(leftover: LeftoverThrottles) -> str:
     return " and ".join(filter(None, (brokers, topics)))
 
 
-def history(entries: Iterable[RecordedReassignment]) -> str:
-    """The journal, the newest entry last."""
-    return "".join(f"{entry(recorded)}\n" for recorded in entries) or "The journal is empty.\n"
+def planned_moves(targets: Iterable[TargetReplicas], replicas: Mapping[TopicPartition, Replicas]) -> list[str]:
+    """The moves of a dry run, from these replicas."""
+    return [change for target in targets for change in _planned_changes(target, replicas[target.key])]
+
+
+def _planned_changes(target: TargetReplicas, replicas: Replicas) -> Iterator[str]:
+    if target.replicas != replicas:
+        yield f"move {name(target.key)} from {_ids(replicas)} to {_ids(target.replicas)}"
+    for broker, path in zip(target.replicas, target.log_dirs, strict=False):
+        if path != ANY:
+            yield f"put {name(target.key)} into {path} on broker {broker}"
 
 
 def entry(recorded: RecordedReassignment) -> str:
     """An entry of the journal in a line."""
+    return f"{recorded.id}  cluster {recorded.cluster_id or 'unknown'}  {entry_summary(recorded)}"
+
+
+def entry_summary(recorded: RecordedReassignment) -> str:
     former = {target.key: target.replicas for target in recorded.former}
     moves = [
         f"{name(target.key)} {_ids(former.get(target.key, ()))} -> {_ids(target.replicas)}" for target in recorded.plan
     ]
-    cluster = recorded.cluster_id or "unknown"
     shown = few_of(moves, "; ", MAX_SHOWN)
-    return f"{recorded.id}  cluster {cluster}  {len(moves)} partition(s): {shown}{_outcome(recorded)}"
+    return f"{len(moves)} partition(s): {shown}{_outcome(recorded)}"
 
 
 def _outcome(recorded: RecordedReassignment) -> str:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
 from kcli.client.model.moves import LeftoverThrottles, ReassignmentPlan
-from kcli.command_line import suggestions
+from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
 from kcli.reassignments import render
@@ -180,7 +180,7 @@ def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> Non
         print_safely(line, err=True)
 
 
-def unthrottle_cluster(admin: Admin, *, force: bool) -> Report:
+def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> Report:
     """Clear all throttles of the cluster. Raises Failure: reassignments are in progress, unless `force`."""
     count = len(admin.list_partition_reassignments())
     if count and not force:
@@ -189,6 +189,9 @@ def unthrottle_cluster(admin: Admin, *, force: bool) -> Report:
             "Wait for --verify, which clears the throttles; --force clears them now.",
         )
     leftover = find_throttles(admin)
+    if dry_run:
+        places = [*(f"broker {broker}" for broker in leftover.brokers), *(f"topic {name}" for name in leftover.topics)]
+        return dry_runs.report(f"clear the throttle of {place}" for place in places)
     cleared = _clear(admin, leftover.brokers, leftover.topics)
     for broker in admin.describe_cluster(fenced=True).brokers:
         if broker.fenced:

@@ -106,8 +106,9 @@ def _in_kafkas_words(settings: dict[str, str]) -> dict[str, str]:
     if not settings:
         return settings
     from kcli.client.connection import librdkafka  # most calls have no settings
+    from kcli.text.quantities import plain_setting
 
-    return librdkafka.to_kafka_settings(settings)
+    return {name: plain_setting(name, value) for name, value in librdkafka.to_kafka_settings(settings).items()}
 
 
 def _logs_in(settings: Mapping[str, str]) -> bool:

@@ -203,6 +203,10 @@ class RecordedReassignment(NamedTuple):
     former_cordons: Cordons = NO_CORDONS
 
     @property
+    def when(self) -> str:
+        return self.began
+
+    @property
     def what(self) -> str | None:
         """The action, as other kinds of history name it: a rollback is an undo."""
         return "undo" if self.action == "rollback" else self.action

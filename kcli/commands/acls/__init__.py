@@ -39,6 +39,7 @@ class AclsRequest(NamedTuple):
     access: plan.EntryOptions
     principal: tuple[str, ...]
     force: bool
+    yes: bool
     dry_run: bool
 
 
@@ -116,7 +117,8 @@ def check_options(given: Given) -> None:
 @click.option("--idempotent", is_flag=True, help="With --producer: for clusters before Kafka 2.8.")
 @click.option("--consumer", is_flag=True, help="All rights that a consumer needs for its topics and groups.")
 @click.option("--force", is_flag=True, help="Do not ask before ACLs are removed.")
-@click.option("--dry-run", is_flag=True, help="Show which ACLs would be added or removed, and change nothing.")
+@options.yes
+@options.dry_run
 @options.connection(controllers=True)
 @options.output
 @options.gathered(resources=plan.ResourceOptions, access=plan.EntryOptions, request=AclsRequest)
@@ -129,7 +131,7 @@ def command(admin: Admin, controllers: bool, request: AclsRequest) -> Report:
         entries = plan.requested(request.resources, request.access)
         return change.add(admin, plan.additions(entries), dry_run=request.dry_run)
     entries = plan.requested(request.resources, request.access)
-    return change.remove(admin, entries, force=request.force, dry_run=request.dry_run)
+    return change.remove(admin, entries, force=request.force or request.yes, dry_run=request.dry_run)
 
 
 def _list(admin: Admin, request: AclsRequest) -> Report:

@@ -98,7 +98,7 @@ def _line(change: Change) -> str:
 history = change_history.history_command(JOURNAL, "List the ACLs that were added and removed from here.", _line)
 
 
-@change_history.undo_command(JOURNAL, dry_run_help="Show which ACLs would be added and removed, and change nothing.")
+@change_history.undo_command(JOURNAL)
 @options.connection
 @options.output
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:

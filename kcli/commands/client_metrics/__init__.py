@@ -59,7 +59,7 @@ def check_options(given: Given) -> None:
 @click.option("--interval", metavar="MS", help="How often clients send metrics; empty: every 5 minutes.")
 @click.option("--match", metavar="KEY=REGEX,...", help="Which clients, e.g. client_id=shop-.*; empty: all.")
 @click.option("--metrics", metavar="PREFIX,...", help="Prefixes of the metrics' names; empty: none.")
-@click.option("--dry-run", is_flag=True, help="Let the brokers check the change, and change nothing.")
+@options.dry_run
 @options.connection
 @options.output
 def command(

@@ -7,7 +7,7 @@ import click
 from kcli.brokers.api_versions import report_api_versions
 from kcli.client import admin as admin_client
 from kcli.cluster import status_text
-from kcli.command_line import argparse4j, options
+from kcli.command_line import argparse4j, dry_runs, options
 from kcli.errors import Failure, Refused
 from kcli.report import Report
 
@@ -58,23 +58,29 @@ def api_versions(admin: admin_client.Admin, controllers: bool) -> Report:
 
 @click.command(cls=_Tool, examples="kcli cluster unregister --id 2")
 @click.option("--id", "-i", "broker", type=options.INT, metavar="ID", required=True, help="The broker's node id.")
+@options.dry_run
 @argparse4j.connection(old_config="config")
 @options.output
-def unregister(admin: admin_client.Admin, controllers: bool, broker: int) -> Report:
+def unregister(admin: admin_client.Admin, controllers: bool, broker: int, dry_run: bool) -> Report:
     """Unregister a broker that will not come back."""
+    if dry_run:
+        return dry_runs.report([f"unregister broker {broker}"])
     admin.unregister_broker(broker)
     return Report(f"Broker {broker} is no longer registered.\n", {"unregistered": broker})
 
 
 @click.command("unregister-controller", cls=_Tool, examples="kcli cluster unregister-controller --id 2")
 @click.option("--id", "-i", "node", type=options.INT, metavar="ID", required=True, help="The controller's node id.")
+@options.dry_run
 @argparse4j.connection(old_config="config")
 @options.output
-def unregister_controller(admin: admin_client.Admin, controllers: bool, node: int) -> Report:
+def unregister_controller(admin: admin_client.Admin, controllers: bool, node: int, dry_run: bool) -> Report:
     """Unregister a controller that will not come back, so that it no longer holds back upgrades of features.
 
     A controller that is still running registers again. To remove a voter: kcli metadata-quorum remove-controller.
     """
+    if dry_run:
+        return dry_runs.report([f"unregister controller {node}"])
     try:
         admin.unregister_controller(node)
     except Refused as refused:

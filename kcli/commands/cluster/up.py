@@ -13,7 +13,7 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import PAUSED
 from kcli.cluster.node_settings import CONTROLLER_OFFSET, HOST, NodeAddresses
 from kcli.cluster.security_settings import ADMIN
-from kcli.command_line import argparse4j, options
+from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import ask
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
@@ -228,12 +228,13 @@ def down(path: str | None) -> Report:
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster wipe --yes")
-@click.option("--yes", is_flag=True, help="Without asking.")
+@options.dry_run
+@options.yes
 @dir_option
 @options.output
-def wipe(yes: bool, path: str | None) -> Report:
+def wipe(dry_run: bool, yes: bool, path: str | None) -> Report:
     """Delete a stopped cluster with all records of its topics."""
-    cluster = cluster_folder.cluster_to_change(path)
+    cluster = cluster_folder.existing_cluster(path) if dry_run else cluster_folder.cluster_to_change(path)
     with cluster.locked():
         running = next((folder for folder in cluster.folders() if folder.is_alive), None)
         if running:
@@ -241,6 +242,8 @@ def wipe(yes: bool, path: str | None) -> Report:
                 f"Node {running.node} is {running.state().status}.",
                 f"First: kcli cluster down{local.dir_option(cluster)}",
             )
+        if dry_run:
+            return dry_runs.report([f"remove {cluster.path} with all its data"])
         if not yes and sys.stdin.isatty() and not ask("Remove the cluster and all its data?", where=cluster.path):
             raise click.Abort
         external_directories = cluster.external_directories()

@@ -6,18 +6,22 @@ import click
 
 from kcli.cluster import users
 from kcli.cluster.security_settings import ADMIN
-from kcli.command_line import argparse4j, options
-from kcli.commands.cluster.cluster_folder import cluster_to_change, dir_option
+from kcli.command_line import argparse4j, dry_runs, options
+from kcli.commands.cluster.cluster_folder import cluster_to_change, dir_option, existing_cluster
 from kcli.report import Report
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster user ann")
 @click.argument("name", metavar="NAME")
 @click.option("--renew", is_flag=True, help="Give an existing user a new password.")
+@options.dry_run
 @dir_option
 @options.output
-def user(name: str, renew: bool, path: str | None) -> Report:
+def user(name: str, renew: bool, dry_run: bool, path: str | None) -> Report:
     """Add a user to a secured cluster, and write its client settings to DIR/NAME.properties."""
+    if dry_run:
+        change = f"give the user {name} a new password" if renew else f"add the user {name}"
+        return dry_runs.report([f"{change} in {existing_cluster(path).path}"])
     cluster = cluster_to_change(path)
     with cluster.locked():
         properties = users.add_user(cluster, name, renew=renew)

@@ -106,10 +106,8 @@ def diff(
 @click.command(cls=options.Tool, examples="kcli configs copy orders orders-2 --dry-run")
 @click.argument("source", metavar="FROM", shell_complete=options.topic_names)
 @click.argument("destination", metavar="TO", shell_complete=options.topic_names)
-@click.option("--dry-run", is_flag=True, help="Show what would change, and change nothing.")
-@click.option(
-    "--yes", is_flag=True, help="Do not ask before records are deleted; for internal topics, scripts need it."
-)
+@options.dry_run
+@options.yes
 @options.connection
 @options.output
 def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) -> Report:

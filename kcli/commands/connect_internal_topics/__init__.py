@@ -11,7 +11,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection, properties, target
 from kcli.client.model import NewTopic
-from kcli.command_line import argparse4j, options
+from kcli.command_line import argparse4j, dry_runs, options
 from kcli.commands.connect_internal_topics import plan
 from kcli.errors import Failure, Refused, Unreachable, Usage
 from kcli.report import Report
@@ -34,8 +34,9 @@ def command() -> None:
 
 @command.command(examples=EXAMPLES)
 @click.option("--worker-config", metavar="FILE", help="A worker's properties: the brokers, the login, the topics.")
+@options.dry_run
 @options.output
-def create(worker_config: str | None) -> Report:
+def create(worker_config: str | None, dry_run: bool) -> Report:
     """Create the three topics of a worker's settings. Topics that exist are not changed.
 
     The exit code is 2 if the file or a setting of a topic is missing or wrong, and 3 if the topics cannot be created.
@@ -49,6 +50,11 @@ def create(worker_config: str | None) -> Report:
     options.print_notice("Running create command for internal topics\nAdmin properties loaded for topic admin")
     rows = []
     with _exit_code(NOT_CREATED), options.open_admin(_connection(worker_config, settings)) as admin:
+        if dry_run:
+            existing = {listed.name for listed in admin.list_topics()}
+            return dry_runs.report(
+                f"create the topic {topic.name}" for topic, _ in topics if topic.name not in existing
+            )
         for topic, notes in topics:
             for note in notes:
                 options.print_notice(note)

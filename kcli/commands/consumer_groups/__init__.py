@@ -7,7 +7,7 @@ offsets can be copied to another group; errors in CSV files are reported with li
 import click
 
 from kcli.client.admin import Admin
-from kcli.command_line import options
+from kcli.command_line import dry_runs, options
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
 from kcli.commands.consumer_groups import delete, list_and_describe
@@ -74,9 +74,9 @@ def check_options(given: Given) -> None:
         _check_reset(given)
     given.forbid("group", "all-groups", "list")
     given.forbid("topic", "list", "describe")
-    # Kafka's tool accepts these with every action, and deletes even with --dry-run.
+    # Kafka's tool accepts these with every action.
     if given.has("delete") or given.has("delete-offsets"):
-        shared.refuse_options([name for name in ("dry-run", "export", *SCENARIOS) if given.has(name)])
+        shared.refuse_options([name for name in ("export", *SCENARIOS) if given.has(name)])
     groups_plan.parse_scopes(given.values("topic"))
 
 
@@ -113,13 +113,13 @@ def _check_reset(given: Given) -> None:
     help="With --list: show types, or only groups of these: classic, consumer.",
 )
 @shared.verbose
-@click.option("--dry-run", is_flag=True, expose_value=False, help="Reset: show only. This is the default.")
+@options.dry_run
 @click.option(
     "--execute", is_flag=True, help="Reset: commit the new offsets; the former ones are kept (see history, undo)."
 )
 @shared.export
 @shared.scenarios
-@shared.yes
+@options.yes
 @options.output
 @group_connection
 @shared.gathered
@@ -138,6 +138,8 @@ def command(
         case "delete":
             return delete.delete(admin, request)
         case "reset-offsets":
+            if not request.execute:
+                dry_runs.mark_as_dry_run()
             return reset_offsets(admin, request)
         case _:
             return delete.delete_offsets(admin, request)

@@ -1,18 +1,24 @@
 """kcli consumer-groups --delete, --delete-offsets."""
 
+from collections.abc import Sequence
+
 from kcli.client.admin import Admin
-from kcli.command_line import confirmation, unknown
+from kcli.client.model.groups import DEAD, EMPTY
+from kcli.command_line import confirmation, dry_runs, unknown
 from kcli.errors import Refused
 from kcli.groups import delete_committed, lookup
 from kcli.groups.journal import JOURNAL, record_change
 from kcli.groups.options import GroupsRequest
 from kcli.groups.render import consumer_groups as render
 from kcli.report import Report
+from kcli_protocol.errors import ErrorCode
 
 
 def delete(admin: Admin, request: GroupsRequest) -> Report:
     missing: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, missing, all_groups=request.all_groups)
+    if request.dry_run:
+        return _planned_deletion(admin, names, missing)
     if names and request.all_groups:
         subject = confirmation.Subject(admin, groups=names)
         confirmation.confirm_plan(
@@ -36,6 +42,19 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
     return Report(render.deleted(answers), data, unknown.error_lines(missing), failed=bool(failed))
 
 
+def _planned_deletion(admin: Admin, names: Sequence[str], missing: lookup.Failed) -> Report:
+    """Brokers delete only groups that exist and have no members."""
+    for name, group in (admin.describe_groups(names) if names else {}).items():
+        if isinstance(group, Refused):
+            missing[name] = group
+        elif group.state != EMPTY:
+            missing[name] = Refused(ErrorCode.GROUP_ID_NOT_FOUND if group.state == DEAD else ErrorCode.NON_EMPTY_GROUP)
+    return dry_runs.report(
+        (f"delete the group {name}" for name in names if name not in missing), unknown.error_lines(missing)
+    )
+
+
 def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
     (name,) = request.group
-    return delete_committed.delete_offsets(admin, name, *delete_committed.partitions_of_topics(admin, request.topic))
+    partitions, missing = delete_committed.partitions_of_topics(admin, request.topic)
+    return delete_committed.delete_offsets(admin, name, partitions, missing, dry_run=request.dry_run)

@@ -7,7 +7,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
-from kcli.command_line import change_history, confirmation, options, unknown
+from kcli.command_line import change_history, confirmation, dry_runs, options, unknown
 from kcli.errors import Failure, Refused, Usage
 from kcli.files.journal import UNDO
 from kcli.groups import lookup
@@ -24,14 +24,15 @@ history = change_history.history_command(
     "List the changes of offsets that were made from here.",
     render.journal_entry,
     render.change_data,
+    summary_of=render.entry_summary,
     names_action=True,
 )
 
 
-@change_history.undo_command(JOURNAL, dry_run_help=None)
+@change_history.undo_command(JOURNAL)
 @options.output
 @own_connection
-def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
+def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Restore the offsets that groups had before a change: by default before the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), render.journal_entry)
     if change is None:
@@ -48,6 +49,8 @@ def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
     committed = lookup.committed_offsets(admin, tuple(former), {})
     current = {name: {key: committed[name].get(key) for key in offsets} for name, offsets in former.items()}
     failures = unknown.error_lines({key: refused for key, refused in deleted.items() if key in lost})
+    if dry_run:
+        return dry_runs.report(render.planned_offsets(current, former), failures)
     subject = confirmation.Subject(admin, {topic for topic, _ in existing}, former.keys())
     confirmation.confirm_plan(
         [*failures, *render.undo_preview(current, former)], "Restore these offsets?", yes=yes, subject=subject
@@ -79,8 +82,8 @@ def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
     shell_complete=options.topic_names,
     help="Only offsets of this topic; repeatable.",
 )
-@click.option("--dry-run", is_flag=True, help="Show what would be committed, and change nothing.")
-@click.option("--yes", is_flag=True, help="Do not ask.")
+@options.dry_run
+@options.yes
 @options.output
 @own_connection
 def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run: bool, yes: bool) -> Report:

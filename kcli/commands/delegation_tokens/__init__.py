@@ -95,7 +95,7 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
     "--renew-time-period", type=options.LONG, metavar="MS", help="With --renew: from now on; -1: the brokers' period."
 )
 @click.option("--expiry-time-period", type=options.LONG, metavar="MS", help="With --expire: from now on; -1: at once.")
-@click.option("--dry-run", is_flag=True, help="Show what would be done, and change nothing.")
+@options.dry_run
 @options.connection
 @options.output
 @options.gathered(request=TokensRequest)

@@ -41,12 +41,14 @@ class DoctorRequest(NamedTuple):
     listing: bool
     interval: int | None
     fix: bool
+    dry_run: bool
     yes: bool
 
 
 def check_options(given: Given) -> None:
-    if given.has("yes") and not given.has("fix"):
-        raise Usage("--yes goes with --fix")
+    for flag in ("yes", "dry-run"):
+        if given.has(flag) and not given.has("fix"):
+            raise Usage(f"--{flag} goes with --fix")
     if given.has("fix") and (given.values("output") or ["text"])[-1] != "text":
         raise Usage("--fix prints text only: leave out --output")
 
@@ -73,7 +75,8 @@ def complete_check(ctx: click.Context, param: click.Parameter, incomplete: str) 
     help="Check twice, this long apart: finds groups that make no progress; after an hour also disks that fill.",
 )
 @click.option("--fix", is_flag=True, help="Run the commands that fix problems; shows each one, and asks.")
-@click.option("--yes", is_flag=True, help="With --fix: do not ask.")
+@options.dry_run
+@options.yes
 @options.connection(opened=False)
 @options.output
 @options.gathered(request=DoctorRequest)
@@ -90,12 +93,14 @@ def command(connection: Connection, request: DoctorRequest) -> Report:
         return Report(
             render.listing(about, terminal_columns()), [{"check": name, "about": text} for name, text in about.items()]
         )
-    if request.fix and not request.yes:
+    # The findings show the commands that --fix would run.
+    runs_fixes = request.fix and not request.dry_run
+    if runs_fixes and not request.yes:
         fixes.require_terminal()
     snapshot = _take_snapshot(connection, chosen, request.interval)
     cluster_options = render.working_options(suggestions.cluster_options(), snapshot)
     findings = plan.run_checks(snapshot, chosen, request.checks)
-    if request.fix and fixes.run_fixes(findings, cluster_options, yes=request.yes):
+    if runs_fixes and fixes.run_fixes(findings, cluster_options, yes=request.yes):
         snapshot = _take_snapshot(connection, chosen, None)
         findings = plan.run_checks(snapshot, chosen, request.checks)
     affected_checks = plan.checks_affected(snapshot, chosen)

@@ -27,7 +27,6 @@ EXAMPLES = """
     kcli features disable --feature share.version
     kcli features undo
 """
-DRY_RUN_HELP = "Let the brokers check the change, and change nothing."
 JOURNAL = journal.journal_of_changes("features")
 
 
@@ -95,7 +94,7 @@ _levels = options.together(
     click.option(
         "--release-version", metavar="X.Y[-IVn]", help="All features, with the levels of a new cluster of this release."
     ),
-    click.option("--dry-run", is_flag=True, help=DRY_RUN_HELP),
+    options.dry_run,
 )
 
 
@@ -124,7 +123,7 @@ def downgrade(admin: Admin, controllers: bool, levels: LevelOptions, dry_run: bo
 @command.command(examples="kcli features disable --feature share.version")
 @click.option("--feature", metavar="NAME", multiple=True, help="The feature; repeatable.")
 @click.option("--unsafe", is_flag=True, help="Allow this even if metadata may be lost.")
-@click.option("--dry-run", is_flag=True, help=DRY_RUN_HELP)
+@options.dry_run
 @argparse4j.connection
 @options.output
 def disable(admin: Admin, controllers: bool, feature: Sequence[str], unsafe: bool, dry_run: bool) -> Report:
@@ -190,11 +189,11 @@ def _line(change: Change) -> str:
 
 
 history = change_history.history_command(
-    JOURNAL, "List the changes of features that were made from here.", _line, cls=argparse4j.Tool
+    JOURNAL, "List the changes of features that were made from here.", _line, abbreviations=True
 )
 
 
-@change_history.undo_command(JOURNAL, dry_run_help=DRY_RUN_HELP, cls=argparse4j.Tool)
+@change_history.undo_command(JOURNAL, cls=argparse4j.Tool)
 @argparse4j.connection
 @options.output
 def undo(admin: Admin, controllers: bool, entry: str | None, dry_run: bool, yes: bool) -> Report:

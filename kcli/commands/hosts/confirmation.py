@@ -4,8 +4,6 @@ import contextlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import click
-
 from kcli.cluster.rolling_restarts import timeout_option
 from kcli.command_line import options
 from kcli.command_line.confirmation import require_confirmation
@@ -13,8 +11,8 @@ from kcli.commands.hosts.description_file import file_option
 from kcli.errors import INTERRUPTED, Failure
 
 OPTIONS = (
-    click.option("--dry-run", is_flag=True, help="Show what would change, and change nothing."),
-    click.option("--yes", is_flag=True, help="Without asking."),
+    options.dry_run,
+    options.yes,
     timeout_option,
     file_option,
 )

@@ -26,8 +26,8 @@ EXAMPLES = """
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
 @click.argument("name", metavar="HOST")
 @click.option("--throttle", metavar="BYTES/S", help="Limit for copying: 5000000, 50MB, 1GiB/s.")
-@click.option("--dry-run", is_flag=True, help="Show what would move, and move nothing.")
-@click.option("--yes", is_flag=True, help="Without asking.")
+@options.dry_run
+@options.yes
 @file_option
 def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) -> int:
     """Move all replicas of a host to the other hosts, as kcli reassign drain does.

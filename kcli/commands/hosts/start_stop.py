@@ -1,12 +1,12 @@
 """kcli hosts start, stop, restart."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 import click
 
 from kcli.cluster import cluster_health
 from kcli.cluster.rolling_restarts import timeout_option
-from kcli.command_line import argparse4j, options
+from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import require_confirmation
 from kcli.commands.hosts import render
 from kcli.commands.hosts.confirmation import resumable
@@ -25,18 +25,27 @@ from kcli.report import Report
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts start")
 @hosts_argument
-@click.option("--yes", is_flag=True, help="Accepted like in stop and restart; start never asks.")
+@options.dry_run
+@options.yes
 @file_option
 @options.output
-def start(names: Sequence[str], yes: bool, path: str) -> Report:
+def start(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
     """Start the nodes that do not run."""
     with connect(read_cluster(path)) as sessions:
         hosts = choose_hosts(sessions.cluster, names)
-        approve_change(sessions.cluster)
+        if not dry_run:
+            approve_change(sessions.cluster)
         states, silent = sessions.states(hosts)
         set_up, not_set_up = _split_by_setup(sessions, states)
+        if dry_run:
+            stopped = [name for name, state in set_up.items() if not state.servers]
+            return _planned("start", stopped, {**silent, **not_set_up})
         started = serve(sessions, [host for host in hosts if host.name in set_up], ["start"], states)
         return report_results({host.name: {**silent, **not_set_up, **started}[host.name] for host in hosts}, "runs")
+
+
+def _planned(action: str, names: Iterable[str], failures: Mapping[str, Failure]) -> Report:
+    return dry_runs.report((f"{action} the nodes of {name}" for name in names), failure_lines(failures))
 
 
 def _split_by_setup(
@@ -54,10 +63,11 @@ def _split_by_setup(
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts stop h2\nkcli hosts stop --yes")
 @hosts_argument
-@click.option("--yes", is_flag=True, help="Stop all nodes without asking.")
+@options.dry_run
+@options.yes
 @file_option
 @options.output
-def stop(names: Sequence[str], yes: bool, path: str) -> Report:
+def stop(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
     """Stop the nodes of one host, if the cluster can do without them; or all nodes.
 
     One host is not stopped while another one is offline or has to catch up, or if no majority of controllers would be
@@ -66,14 +76,19 @@ def stop(names: Sequence[str], yes: bool, path: str) -> Report:
     with connect(read_cluster(path)) as sessions:
         cluster = sessions.cluster
         hosts = choose_hosts(cluster, names)
-        sessions.lock_cluster()
+        if not dry_run:
+            sessions.lock_cluster()
         states, silent = sessions.states(cluster.hosts)
         running = {name for name, state in states.items() if state.servers}
         if len(hosts) < len(cluster.hosts):
             _check_stop(cluster, hosts, running)
-        elif running:
+        elif running and not dry_run:
             consequence = f"The nodes of all {len(running)} hosts stop: the cluster is offline then."
             require_confirmation([consequence], "Stop them?", yes=yes)
+        if dry_run:
+            names_of_hosts = [host.name for host in hosts]
+            unanswered = {name: failure for name, failure in silent.items() if name in names_of_hosts}
+            return _planned("stop", filter(running.__contains__, names_of_hosts), unanswered)
         stopped = _stop(sessions, [host for host in hosts if host.name in states], states)
         return report_results({host.name: {**silent, **stopped}[host.name] for host in hosts}, "stopped")
 
@@ -100,11 +115,12 @@ def _stop(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostSt
 @click.command(cls=argparse4j.Tool, examples="kcli hosts restart --rolling\nkcli hosts restart h2")
 @hosts_argument
 @click.option("--rolling", is_flag=True, help="One host after the other, while clients continue to work.")
-@click.option("--yes", is_flag=True, help="Restart all nodes at once without asking.")
+@options.dry_run
+@options.yes
 @timeout_option
 @file_option
 @options.output
-def restart(names: Sequence[str], rolling: bool, yes: bool, timeout_s: int, path: str) -> Report:
+def restart(names: Sequence[str], rolling: bool, dry_run: bool, yes: bool, timeout_s: int, path: str) -> Report:
     """Restart the nodes of one host, all at once, or (--rolling) one host after the other, the active controller last.
 
     Before each restart, and at the end, a rolling restart waits until every broker is alive, no partition is
@@ -114,7 +130,8 @@ def restart(names: Sequence[str], rolling: bool, yes: bool, timeout_s: int, path
     with connect(read_cluster(path)) as sessions:
         cluster = sessions.cluster
         hosts = choose_hosts(cluster, names)
-        sessions.lock_cluster()
+        if not dry_run:
+            sessions.lock_cluster()
         states, silent = sessions.states(cluster.hosts)
         if silent:
             raise Failure("\n".join(failure_lines(silent)), "No node is restarted while a host does not answer.")
@@ -124,8 +141,12 @@ def restart(names: Sequence[str], rolling: bool, yes: bool, timeout_s: int, path
                 raise Failure(f"{stopped[0]} does not run.", "First:", command=("hosts", "start", stopped[0]))
             # Where a host cannot connect to another one now, a restarted node would not find the cluster again.
             checks.require_no_problems(connection_problems(sessions, cluster.hosts, states))
+            if dry_run:
+                return _planned("restart", [host.name for host in hosts], {})
             results = restart_hosts(sessions, hosts, states, timeout_s)
             return Report(render.results(results), {"hosts": [{"name": name, "error": None} for name in results]})
+        if dry_run:
+            return dry_runs.report(["stop all nodes at once, and start them again"])
         consequence = "All nodes stop, and start again: meanwhile the cluster is offline."
         require_confirmation([consequence], "Restart them?", yes=yes)
         with resumable("kcli hosts start"):

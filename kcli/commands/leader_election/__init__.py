@@ -87,7 +87,7 @@ def check_options(given: Given) -> None:
     metavar="FILE",
     help='The partitions as JSON: {"partitions": [{"topic": "orders", "partition": 0}]}',
 )
-@click.option("--dry-run", is_flag=True, help="Show which leaders would change, and change nothing.")
+@options.dry_run
 @click.option(
     "--batch-size",
     type=click.IntRange(1),
@@ -101,7 +101,7 @@ def check_options(given: Given) -> None:
     metavar="MS",
     help=f"The pause between two batches. Default: {PAUSE_MS}.",
 )
-@click.option("--yes", is_flag=True, help="Do not ask before an unclean election; a script is never asked.")
+@options.yes
 @options.connection(defaults=TIMEOUTS, old_config="admin.config")
 @options.output
 @options.gathered(partitions=PartitionOptions)

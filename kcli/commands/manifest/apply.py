@@ -22,8 +22,6 @@ APPLY_EXAMPLES = """
     kcli manifest apply kafka.yaml --prune
 """
 paths_argument = click.argument("paths", metavar="FILE...", nargs=-1, required=True, type=click.Path(readable=False))
-dry_run_option = click.option("--dry-run", is_flag=True, help="Show the plan, have it validated, and change nothing.")
-yes_option = click.option("--yes", is_flag=True, help="Do not ask; needed without a terminal.")
 
 
 @click.command(cls=options.Tool, connects=False, examples="kcli manifest check kafka.yaml\nkcli manifest check kafka/")
@@ -61,8 +59,8 @@ def diff(connection: Connection, paths: tuple[str, ...]) -> Report:
 
 @click.command(cls=options.Tool, examples=APPLY_EXAMPLES)
 @paths_argument
-@dry_run_option
-@yes_option
+@options.dry_run
+@options.yes
 @click.option("--prune", is_flag=True, help="Also delete what lies inside `manages` and is not in the files.")
 @click.option("--set-passwords", is_flag=True, help="Also set the passwords of users that have one already.")
 @with_pace_options

@@ -7,7 +7,6 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.command_line import change_history, options
-from kcli.commands.manifest.apply import dry_run_option, yes_option
 from kcli.commands.manifest.render import contents
 from kcli.errors import few_of
 from kcli.files.journal import UNDO
@@ -22,17 +21,15 @@ from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.options import with_pace_options
 from kcli.report import Report
 
-EXAMPLES = """
-    kcli manifest undo --dry-run
-    kcli manifest undo
-    kcli manifest undo 20261222-101500 --prune
-"""
-
 
 def _line(run: Run) -> str:
+    return f"{run.id}  {run.cluster_id}  {_summary(run)}"
+
+
+def _summary(run: Run) -> str:
     what = f"undo {run.undoes}" if run.what == UNDO else " ".join((run.what, *map(os.path.basename, run.files)))
     unfinished = "" if run.outcome == DONE else " (not finished)"
-    return f"{run.id}  {run.cluster_id}  {what}: {contents(run.record)}{unfinished}"
+    return f"{what}: {contents(run.record)}{unfinished}"
 
 
 def _data(run: Run) -> dict[str, object]:
@@ -49,14 +46,16 @@ def _data(run: Run) -> dict[str, object]:
 
 
 history = change_history.history_command(
-    JOURNAL, "List the runs of apply and undo that were made from here.", _line, _data, names_action=True
+    JOURNAL,
+    "List the runs of apply and undo that were made from here.",
+    _line,
+    _data,
+    summary_of=_summary,
+    names_action=True,
 )
 
 
-@click.command(cls=options.Tool, examples=EXAMPLES)
-@click.argument("entry", metavar="[ID]", required=False)
-@dry_run_option
-@yes_option
+@change_history.undo_command(JOURNAL, more_examples="kcli manifest undo --prune")
 @click.option("--prune", is_flag=True, help="Also delete topics that the run created and that have records now.")
 @with_pace_options
 @options.connection(opened=False)

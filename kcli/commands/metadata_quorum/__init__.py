@@ -62,7 +62,7 @@ def describe(admin: Admin, controllers: bool, status: bool, replication: bool, h
 @command.command(
     "add-controller", examples="kcli metadata-quorum --command-config controller.properties add-controller --dry-run"
 )
-@click.option("--dry-run", is_flag=True, help="Show what would be done, and change nothing.")
+@options.dry_run
 @argparse4j.connection
 @options.output
 def add_controller(admin: Admin, controllers: bool, dry_run: bool) -> Report:
@@ -87,7 +87,7 @@ def add_controller(admin: Admin, controllers: bool, dry_run: bool) -> Report:
 )
 @click.option("--controller-id", "-i", type=options.INT, metavar="N", required=True, help="The controller's node id.")
 @click.option("--controller-directory-id", "-d", metavar="UUID", required=True, help="The id of its directory.")
-@click.option("--dry-run", is_flag=True, help="Show what would be done, and change nothing.")
+@options.dry_run
 @click.option("--unregister", is_flag=True, help="Then unregister it: for a controller that will not come back.")
 @argparse4j.connection
 @options.output

@@ -12,7 +12,7 @@ from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.reassign_partitions import verify
-from kcli.commands.reassign_partitions.cancel import cancel
+from kcli.commands.reassign_partitions.cancel import cancel, planned_cancellation
 from kcli.commands.reassign_partitions.execute import ExecuteOptions, execute
 from kcli.commands.reassign_partitions.generate import generate
 from kcli.commands.reassign_partitions.plan_files import read_plan
@@ -41,16 +41,17 @@ ACTIONS = {
 REQUIRED = {"execute": "reassignment-json-file", "verify": "reassignment-json-file", "cancel": "reassignment-json-file"}
 BROKERS, CONTROLLERS = "bootstrap-server", "bootstrap-controller"
 ALWAYS = {"command-config", "command-property", "output", "debug", "explain"}
+CHANGE = {"dry-run", "yes"}
 PERMITTED = {
     "generate": {
         BROKERS, "topics-to-move-json-file", "broker-list", "disable-rack-aware", "seed", "plan-file",
     },
     "execute": {
         BROKERS, "reassignment-json-file", "additional", "throttle", "replica-alter-log-dirs-throttle", "timeout",
-        "disallow-replication-factor-change", "force",
+        "disallow-replication-factor-change", "force", *CHANGE,
     },
-    "verify": {BROKERS, "reassignment-json-file", "preserve-throttles", "strict", "wait", "timeout"},
-    "cancel": {BROKERS, CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout"},
+    "verify": {BROKERS, "reassignment-json-file", "preserve-throttles", "strict", "wait", "timeout", *CHANGE},
+    "cancel": {BROKERS, CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout", *CHANGE},
     "list": {BROKERS, CONTROLLERS},
 }  # fmt: skip
 TIMEOUT_MS = 10_000
@@ -74,6 +75,7 @@ class ReassignRequest(NamedTuple):
     strict: bool
     wait: bool
     timeout: str | None
+    dry_run: bool
 
 
 def check_options(given: Given) -> None:
@@ -127,6 +129,7 @@ def check_options(given: Given) -> None:
     metavar="MS",
     help=f"How long log directory moves may take to start (default {TIMEOUT_MS}), or --wait waits (no limit).",
 )
+@options.dry_run
 @options.connection(controllers=True)
 @options.output
 @with_kafka_errors
@@ -146,9 +149,12 @@ def command(admin: Admin, action: str, controllers: bool, request: ReassignReque
         return verify.list_reassignments(admin, controllers=controllers)
     plan, timeout_ms = read_plan(request.reassignment_json_file), _parse_timeout(request.timeout)
     if action == "verify":
-        verify_options = verify.VerifyOptions(request.preserve_throttles, request.strict, request.wait, timeout_ms)
+        keeps_throttles = request.preserve_throttles or request.dry_run
+        verify_options = verify.VerifyOptions(keeps_throttles, request.strict, request.wait, timeout_ms)
         return verify.verify(admin, plan, verify_options)
     start_timeout_ms = TIMEOUT_MS if timeout_ms is None else timeout_ms
+    if action == "cancel" and request.dry_run:
+        return planned_cancellation(admin, plan, preserve_throttles=request.preserve_throttles)
     if action == "cancel":
         return cancel(
             admin, plan, start_timeout_ms, preserve_throttles=request.preserve_throttles, controllers=controllers
@@ -160,6 +166,7 @@ def command(admin: Admin, action: str, controllers: bool, request: ReassignReque
         request.additional,
         not request.disallow_replication_factor_change,
         request.force,
+        request.dry_run,
     )
     return execute(admin, plan, execute_options)
 

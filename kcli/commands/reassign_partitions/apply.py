@@ -25,18 +25,20 @@ EXAMPLES = """
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
 @click.argument("file", metavar="PLAN")
-@click.option("--yes", is_flag=True, help="Do not ask if the plan does not name its cluster.")
+@options.dry_run
+@options.yes
 @with_apply_options
 @options.connection
 @options.output
-def apply(admin: Admin, file: str, apply_options: ApplyOptions, yes: bool) -> Report:
+def apply(admin: Admin, file: str, apply_options: ApplyOptions, dry_run: bool, yes: bool) -> Report:
     """Carry out a plan and wait until it is done. To resume it after an interruption, repeat the command.
 
     PLAN is a file of --plan-file, or any file that --reassignment-json-file accepts, or the id of an entry of 'kcli
     reassign history'. Throttles are cleared at the end, however it ends.
     """
     plan = _read_plan(file)
-    task = Task(("apply", file), before=plan.former, title=None if plan.cluster_id else f"Apply {file}", yes=yes)
+    title = None if plan.cluster_id else f"Apply {file}"
+    task = Task(("apply", file), before=plan.former, title=title, yes=yes, dry_run=dry_run)
     return batches.carry_out(admin, plan, apply_options, task)
 
 

@@ -7,7 +7,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment
 from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
-from kcli.command_line import confirmation, options
+from kcli.command_line import confirmation, dry_runs, options
 from kcli.reassignments import queries, render
 from kcli.reassignments.journal import record_cancellation
 from kcli.reassignments.log_dir_moves import move_log_dirs
@@ -49,6 +49,25 @@ def cancel(
     return Report("", {**data, "clearedThrottles": cleared.data}, cleared.remaining)
 
 
+def planned_cancellation(admin: Admin, plan: ReassignmentPlan, *, preserve_throttles: bool) -> Report:
+    """The dry run of `cancel`."""
+    keys = {target.key for target in plan.targets}
+    changes = _cancellations(
+        move for move in admin.list_partition_reassignments() if (move.topic, move.partition) in keys
+    )
+    log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
+    changes += [
+        f"cancel the move of {status.topic}-{status.partition} between the log directories of broker {status.broker}"
+        for status in log_dir_statuses(plan.directories, log_dirs)
+        if status.moving
+    ]
+    return dry_runs.report(changes if preserve_throttles else [*changes, "clear the throttles of the plan"])
+
+
+def _cancellations(moves: Iterable[Reassignment]) -> list[str]:
+    return [f"cancel the move of {move.topic}-{move.partition}" for move in moves if move.adding or move.removing]
+
+
 def _cancel_reassignments(
     admin: Admin, plan: ReassignmentPlan, moves: Iterable[Reassignment], *, controllers: bool
 ) -> tuple[dict[str, object], str]:
@@ -77,13 +96,16 @@ def _cancel_reassignments(
 
 
 @click.command(cls=options.Tool, examples="kcli reassign stop")
-@click.option("--yes", is_flag=True, help="Do not ask. Scripts are never asked.")
+@options.dry_run
+@options.yes
 @options.connection
 @options.output
 @with_kafka_errors
-def stop(admin: Admin, yes: bool) -> Report:
+def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     """Cancel all reassignments in progress, whoever has started them: the partitions keep their former replicas."""
     moves = [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
+    if dry_run:
+        return dry_runs.report([*_cancellations(moves), "clear their throttles"] if moves else [])
     if not moves:
         lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
         return Report("No partition is moving.\n", {"action": "cancel", **lists, "clearedThrottles": None})

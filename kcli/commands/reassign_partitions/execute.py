@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
-from kcli.command_line import suggestions
+from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused
 from kcli.reassignments import queries, render
@@ -28,6 +28,7 @@ class ExecuteOptions(NamedTuple):
     additional                  also while other reassignments are in progress
     allow_factor_change         also if the replication factor changes
     force                       also if the plan is for another cluster, or the cluster has changed since
+    dry_run                     only check the plan, and show its moves
     """
 
     throttle: int = -1
@@ -36,6 +37,7 @@ class ExecuteOptions(NamedTuple):
     additional: bool = False
     allow_factor_change: bool = True
     force: bool = False
+    dry_run: bool = False
 
 
 def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Report:
@@ -53,6 +55,8 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     log_dirs = queries.log_dirs_of_replicas(admin, cluster, (replicas[target.key] for target in plan.targets))
     other_brokers = {broker for _, _, broker in plan.directories} - {*log_dirs}
     checks.check_log_dirs(plan, {**log_dirs, **queries.describe_log_dirs(admin, other_brokers)})
+    if options.dry_run:
+        return dry_runs.report(render.planned_moves(plan.targets, replicas))
     current = current_targets(plan.targets, replicas, log_dirs)
     print_text(render.before(current))
     if options.throttle >= 0:

@@ -11,7 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, TargetReplicas
-from kcli.command_line import options, suggestions
+from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions.plan import snapshots
@@ -60,10 +60,14 @@ window_option = click.option(
     help="The time over which write rates are measured: 10m, 1d. Default: 1h.",
 )
 OPTIONS = (
-    click.option("--dry-run", is_flag=True, help="Only show the effects of the plan. That is the default."),
+    options.dry_run,
     click.option("--plan-file", metavar="FILE", help="Write the plan, for 'kcli reassign apply FILE'."),
-    click.option("--execute", is_flag=True, help="Ask, and then carry out the plan like 'apply'."),
-    click.option("--yes", is_flag=True, help="Carry out the plan without asking."),
+    click.option(
+        "--execute",
+        is_flag=True,
+        help="Ask, then carry out the plan like 'apply'; so does --yes. Default: a dry run.",
+    ),
+    options.yes,
     click.option("--snapshot", metavar="FILE", help="Plan from a file of 'kcli reassign snapshot', not a cluster."),
     click.option(
         "--add-brokers",
@@ -242,6 +246,8 @@ def write_and_execute(
     if admin is None or not (has_changes and _is_confirmed(admin, plan, plan_options)):
         if admin is not None:
             warn_of_throttles(admin)
+        if plan_options.plan_file is None:
+            dry_runs.mark_as_dry_run()
         return Report(_next_step(plan_options) if has_changes else "", data, failures)
     resume = () if plan_options.plan_file is None else ("apply", plan_options.plan_file)
     report = batches.carry_out(admin, plan, plan_options.apply_options, Task(resume))

@@ -13,29 +13,33 @@ from kcli.reassignments.output import with_kafka_errors
 from kcli.reassignments.throttles import unthrottle_cluster
 from kcli.report import Report
 
+history = change_history.history_command(
+    JOURNAL,
+    "List the reassignments that were started from this machine.",
+    render.entry,
+    render.entry_data,
+    summary_of=render.entry_summary,
+    names_action=True,
+    field="entries",
+    empty_text="The journal is empty.\n",
+)
 
-@click.command(cls=options.Tool, examples="kcli reassign history")
-@options.output
-def history() -> Report:
-    """List the reassignments that were started from this machine."""
-    entries, damaged = JOURNAL.entries()
-    data = {"action": "history", "entries": list(map(render.entry_data, entries))}
-    return Report(render.history(entries), data, change_history.unreadable_entries(damaged))
 
-
-@click.command(cls=options.Tool, examples="kcli reassign rollback\nkcli reassign rollback 20261120-171901 --watch")
-@click.argument("entry_id", metavar="[ID]", required=False)
-@click.option("--yes", is_flag=True, help="Do not ask. Scripts are never asked.")
+@change_history.undo_command(JOURNAL, more_examples="kcli reassign undo --watch")
 @with_apply_options
 @options.connection
 @options.output
 @with_kafka_errors
-def rollback(admin: Admin, entry_id: str | None, apply_options: ApplyOptions, yes: bool) -> Report:
+def rollback(admin: Admin, entry: str | None, apply_options: ApplyOptions, dry_run: bool, yes: bool) -> Report:
     """Move partitions back to where they were before a reassignment, by default the last one, as 'apply' does.
 
     The moves are shown first. It also ends a demotion, and lifts the cordon of a drain. To resume it after an
     interruption, repeat the command; it never undoes a rollback.
     """
+    return _roll_back(admin, entry, apply_options, Task(("rollback",), "rollback", yes=yes, dry_run=dry_run))
+
+
+def _roll_back(admin: Admin, entry_id: str | None, apply_options: ApplyOptions, task: Task) -> Report:
     cluster_id = admin.cluster_id()
     entry = JOURNAL.find(entry_id, cluster_id)
     former = {target.key: target.replicas for target in entry.former}
@@ -45,7 +49,7 @@ def rollback(admin: Admin, entry_id: str | None, apply_options: ApplyOptions, ye
             earlier = entries.get(change_history.history_state([*entries.values()]).in_effect or "")
             change_history.explain_undone(("reassign", "rollback"), entry, earlier, render.entry)
         plan = ReassignmentPlan(entry.plan, entry.cluster_id, former)
-        task = Task(("rollback",), "rollback", entry.undoes, former, "Resume the rollback", yes)
+        task = task._replace(undoes=entry.undoes, before=former, title="Resume the rollback")
         return batches.carry_out(admin, plan, apply_options, task)
     targets = entry.former
     if all(path == ANY for target in entry.plan for path in target.log_dirs):
@@ -53,15 +57,16 @@ def rollback(admin: Admin, entry_id: str | None, apply_options: ApplyOptions, ye
         targets = tuple(target._replace(log_dirs=(ANY,) * len(target.replicas)) for target in targets)
     plan = ReassignmentPlan(targets, entry.cluster_id, {target.key: target.replicas for target in entry.plan})
     title = "Go back to before the last reassignment" if entry_id is None else f"Go back to before {entry_id}"
-    task = Task(("rollback",), "rollback", entry.id, title=title, yes=yes, former_cordons=entry.former_cordons)
+    task = task._replace(undoes=entry.id, title=title, former_cordons=entry.former_cordons)
     return batches.carry_out(admin, plan, apply_options, task)
 
 
 @click.command(cls=options.Tool, examples="kcli reassign unthrottle")
 @click.option("--force", is_flag=True, help="Also while reassignments are in progress.")
+@options.dry_run
 @options.connection
 @options.output
 @with_kafka_errors
-def unthrottle(admin: Admin, force: bool) -> Report:
+def unthrottle(admin: Admin, force: bool, dry_run: bool) -> Report:
     """Clear throttles that an earlier reassignment left on brokers and topics."""
-    return unthrottle_cluster(admin, force=force)
+    return unthrottle_cluster(admin, force=force, dry_run=dry_run)

@@ -6,7 +6,7 @@ from collections.abc import Collection
 import click
 
 from kcli.client.admin import Admin
-from kcli.command_line import options
+from kcli.command_line import dry_runs, options
 from kcli.errors import Failure
 from kcli.reassignments import queries, throttles
 from kcli.reassignments.plan.throttles import replication_routes, topic_throttles
@@ -22,9 +22,10 @@ ATTEMPTS = 10
 
 @click.command(cls=options.Tool, examples="kcli reassign throttle 80MB")
 @click.argument("rate", metavar="BYTES/S")
+@options.dry_run
 @options.connection
 @options.output
-def throttle(admin: Admin, rate: str) -> Report:
+def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     """Change the limit for copying of the reassignments in progress: 5000000, 50MB, 1GiB/s.
 
     A running 'apply' keeps the new rate, also with --throttle auto, and clears it at its end.
@@ -34,6 +35,9 @@ def throttle(admin: Admin, rate: str) -> Report:
     # A run has moments in which its last moves have ended, and the next have not begun.
     if not moves and not throttles.find_throttles(admin).topics:
         raise Failure("No reassignment is in progress", "To throttle a new one, start it with --throttle.")
+    if dry_run:
+        moving = count_of(len(moves), "moving partition")
+        return dry_runs.report([f"set the throttle to {format_size(bytes_per_s)}/s, for {moving}"])
     routes = replication_routes(moves, (), {})
     queries.change_settings(admin, topic_throttles(routes))
     # All brokers get the rate, since the later moves of a run may use any of them.

@@ -2,7 +2,7 @@
 
 import click
 
-from kcli.command_line import cluster_names, options
+from kcli.command_line import cluster_names, dry_runs, options
 from kcli.command_line.confirmation import changed_meanwhile, require_confirmation
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
@@ -23,12 +23,19 @@ CONFLICT, INVALID_SCHEMA = 409, 42201
 @arguments.subject()
 @arguments.schema_file()
 @click.option("--normalize", is_flag=True, help="Let the registry sort what has no order, such as properties.")
+@options.dry_run
 @arguments.registry
 @options.output
-def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize: bool) -> Report:
+def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize: bool, dry_run: bool) -> Report:
     """Add FILE as the next version of SUBJECT, unless it has this schema already."""
     latest = arguments.latest_version(registry, subject)
     schema = arguments.load(registry, subject, file, latest)
+    if dry_run:
+        if latest is not None and registry.lookup(subject, schema, normalize=normalize):
+            return dry_runs.report([])._replace(advice=f"{file.path} is registered already.")
+        if latest is not None and (messages := registry.incompatibilities(subject, schema)):
+            raise _incompatible(registry, subject, file, messages)
+        return dry_runs.report([f"register {file.path} as a new version of {subject}"])
     try:
         schema_id = registry.register(subject, schema, normalize=normalize)
     except RegistryRefused as refusal:
@@ -37,10 +44,7 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
         if refusal.status != CONFLICT:
             raise
         messages = registry.incompatibilities(subject, schema) or [refusal.message]
-        message = render.refusal(file.path, subject, registry.compatibility(subject), messages)
-        raise Setup(
-            message, "Nothing was registered. See:", command=("schemas", "diff", subject, file.path)
-        ) from refusal
+        raise _incompatible(registry, subject, file, messages) from refusal
     full_name = qualified(DEFAULT_CONTEXT, subject)
     version = max(
         (number for name, number in registry.subjects_of_id(schema_id, subject) if name == full_name), default=None
@@ -51,6 +55,11 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
     return Report(text, {"subject": subject, "version": version, "id": schema_id, "type": schema.type, "new": is_new})
 
 
+def _incompatible(registry: RegistryClient, subject: str, file: SchemaFile, messages: list[str]) -> Setup:
+    message = render.refusal(file.path, subject, registry.compatibility(subject), messages)
+    return Setup(message, "Nothing was registered. See:", command=("schemas", "diff", subject, file.path))
+
+
 @click.command(
     cls=options.Tool,
     examples="kcli schemas compatibility\nkcli schemas compatibility orders-value --set FULL_TRANSITIVE\n"
@@ -59,9 +68,12 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
 @arguments.subject(required=False)
 @click.option("--set", "level", type=click.Choice(plan.LEVELS, case_sensitive=False), help="The new level.")
 @click.option("--reset", is_flag=True, help="Let SUBJECT follow the registry's level again.")
+@options.dry_run
 @arguments.registry
 @options.output
-def compatibility(registry: RegistryClient, subject: str | None, level: str | None, reset: bool) -> Report:
+def compatibility(
+    registry: RegistryClient, subject: str | None, level: str | None, reset: bool, dry_run: bool
+) -> Report:
     """Show or set the compatibility level of SUBJECT; without one, the default of the registry.
 
     BACKWARD: a new schema can read the records of the latest version. FORWARD: the latest version can read those of
@@ -74,6 +86,9 @@ def compatibility(registry: RegistryClient, subject: str | None, level: str | No
         suggestion = plan.did_you_mean(subject, registry.subjects())
         advice = " ".join(filter(None, (f"{subject} has no versions.", suggestion)))
     former = current = registry.compatibility(subject)
+    if dry_run and (level is not None or reset):
+        change = f"set the compatibility of {subject or 'the registry'} from {former} to {level or 'the default'}"
+        return dry_runs.report([change])._replace(advice=advice)
     if level is not None:
         registry.set_compatibility(current := level, subject)
     elif reset and subject is not None:
@@ -91,10 +106,13 @@ def compatibility(registry: RegistryClient, subject: str | None, level: str | No
 @arguments.subject()
 @arguments.version("--version", "Only this version. Default: the whole subject.")
 @click.option("--permanent", is_flag=True, help="Remove it for good: records that have its id cannot be decoded then.")
-@click.option("--yes", is_flag=True, help="Without asking.")
+@options.dry_run
+@options.yes
 @arguments.registry
 @options.output
-def delete(registry: RegistryClient, subject: str, version: int | str | None, permanent: bool, yes: bool) -> Report:
+def delete(
+    registry: RegistryClient, subject: str, version: int | str | None, permanent: bool, dry_run: bool, yes: bool
+) -> Report:
     """Delete a subject or one of its versions. It asks first; a script has to say --yes."""
     with explaining(registry, subject):
         existing = registry.versions(subject, deleted=True)
@@ -102,6 +120,9 @@ def delete(registry: RegistryClient, subject: str, version: int | str | None, pe
         subject, arguments.active_versions(registry, subject), existing, version, permanent=permanent
     )
     _refuse_if_referenced(registry, subject, deletion, is_whole=version is None)
+    if dry_run:
+        versions_text = plan.number_ranges(deletion.versions)
+        return dry_runs.report([f"delete {versions_text} of {subject}{' permanently' if permanent else ''}"])
     registry.approve_change()
     consequences = render.consequences(subject, registry.url, deletion, permanent=permanent)
     require_confirmation(consequences, "Delete it?", yes=yes, where=cluster_names.current())

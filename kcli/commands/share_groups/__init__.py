@@ -111,13 +111,13 @@ def _require_one_of(given: Given, names: Sequence[str]) -> None:
 @click.option("--all-topics", is_flag=True, help="All topics that the group has read (reset-offsets).")
 @shared.views(states=": empty, stable, dead")
 @shared.verbose
-@click.option("--dry-run", is_flag=True, expose_value=False, help="Reset: show only.")
+@options.dry_run
 @click.option(
     "--execute", is_flag=True, help="Reset: set the new offsets; the former ones are kept (see history, undo)."
 )
 @shared.export
 @shared.scenarios_of_share_groups
-@shared.yes
+@options.yes
 @options.output
 @group_connection
 @shared.gathered

@@ -2,7 +2,7 @@
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import confirmation, unknown
+from kcli.command_line import confirmation, dry_runs, unknown
 from kcli.commands.share_groups import render
 from kcli.commands.share_groups.journal import JOURNAL, current_rows
 from kcli.errors import Refused
@@ -18,6 +18,11 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
     states = {listed.id: listed.state for listed in lookup.list_groups(admin, missing, lookup.SHARE)}
     names = tuple(states) if request.all_groups else tuple(dict.fromkeys(request.group))
     empty = [name for name in names if states.get(name) == EMPTY]
+    if request.dry_run:
+        reasons = [render.undeletable(name, states.get(name)).partition(": ")[2] for name in names if name not in empty]
+        return dry_runs.report(
+            (f"delete the share group {name}" for name in empty), (*reasons, *unknown.error_lines(missing))
+        )
     if empty and request.all_groups:
         subject = confirmation.Subject(admin, share_groups=empty)
         confirmation.confirm_plan(
@@ -41,6 +46,9 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
 def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
     (name,) = request.group
     topics = sorted(set(request.topic))
+    if request.dry_run:
+        read_topics = {row["topic"] for row in current_rows(admin, [name])}
+        return dry_runs.report(f"delete the offsets of {name} in {topic}" for topic in topics if topic in read_topics)
     group_error = None
     answers: dict[str, Refused | None] = {}
     try:

@@ -2,7 +2,7 @@
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.command_line import change_history, confirmation, options
+from kcli.command_line import change_history, confirmation, dry_runs, options
 from kcli.commands.share_groups import describe, render, reset
 from kcli.commands.share_groups.journal import JOURNAL
 from kcli.errors import Failure, Refused
@@ -21,10 +21,10 @@ history = change_history.history_command(
 )
 
 
-@change_history.undo_command(JOURNAL, dry_run_help=None)
+@change_history.undo_command(JOURNAL)
 @options.output
 @own_connection
-def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
+def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     """Restore the start offsets before a change: by default before the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), render.change)
     if change is None:
@@ -38,6 +38,12 @@ def undo(admin: Admin, entry: str | None, yes: bool) -> Report:
         raise Failure(f"The groups had read nothing before the change {change.id}")
     existing = {name for name in former if reset.require_inactive(admin, name)}
     current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
+    if dry_run:
+        return dry_runs.report(
+            f"set the start offset of {name} in {topic}-{partition} to {offset}"
+            for name, offsets in former.items()
+            for (topic, partition), offset in sorted(offsets.items())
+        )
     preview = [line for name, offsets in former.items() for line in render.outlook(name, offsets, current[name])]
     subject = confirmation.Subject(
         admin, {topic for keys in former.values() for topic, _ in keys}, share_groups=former.keys()

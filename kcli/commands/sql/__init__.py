@@ -65,7 +65,7 @@ class SqlRequest(NamedTuple):
 )
 @click.option("--max-temp-size", metavar="SIZE", help="Fail rather than write more to temporary files: 10GB.")
 @click.option("--read-only", is_flag=True, help="Allow only queries, and no access to files.")
-@click.option("--yes", is_flag=True, help="Do not ask before more than 1 GB is read.")
+@options.yes
 @options.connection(opened=False)
 @options.gathered(request=SqlRequest)
 def command(connection: Connection, query: str | None, output: str, request: SqlRequest) -> int:

@@ -65,7 +65,9 @@ def check_options(given: Given) -> None:
     if given.has("reset-offsets"):
         _check_reset(given)
     _check_internal(given)
-    if (given.has("dry-run") or given.has("execute")) and not given.has("reset-offsets"):
+    # Beyond Kafka, a deletion has a dry run, too.
+    is_stray_dry_run = given.has("dry-run") and not (given.has("delete") or given.has("delete-offsets"))
+    if (is_stray_dry_run or given.has("execute")) and not given.has("reset-offsets"):
         raise Usage("Only Option [reset-offsets] accepts [execute] or [dry-run]")
     given.forbid("group", "all-groups", "list")
     given.forbid("input-topic", "list", "describe", "delete")
@@ -125,7 +127,7 @@ def _check_internal(given: Given) -> None:
 @shared.views(members="Describe its members and their tasks.")
 @click.option("--topology", is_flag=True, help="Describe the nodes of the application, if the brokers keep them.")
 @shared.verbose
-@click.option("--dry-run", is_flag=True, expose_value=False, help="Reset: show only.")
+@options.dry_run
 @click.option(
     "--execute", is_flag=True, help="Reset: commit the offsets; the former ones are kept (kcli consumer-groups undo)."
 )
@@ -135,7 +137,7 @@ def _check_internal(given: Given) -> None:
 )
 @click.option(f"--{ALL_INTERNAL}", is_flag=True, help="Also delete all internal topics of the application.")
 @shared.scenarios
-@shared.yes
+@options.yes
 @options.output
 @group_connection
 @shared.gathered

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import confirmation, unknown
+from kcli.command_line import confirmation, dry_runs, unknown
 from kcli.commands.streams_groups import describe, plan, render
 from kcli.errors import Refused
 from kcli.groups import delete_committed, lookup
@@ -20,6 +20,11 @@ def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Repor
     names = tuple(states) if request.all_groups else tuple(dict.fromkeys(request.group))
     empty = [name for name in names if states.get(name) == EMPTY]
     internal, notes = _internal_topics(admin, empty) if all_internal else ({}, "")
+    if request.dry_run:
+        reasons = [render.undeletable(name, states.get(name)).partition(": ")[2] for name in names if name not in empty]
+        changes = [f"delete the streams group {name}" for name in empty]
+        changes += [f"delete the topic {topic}" for topics in internal.values() for topic in topics]
+        return dry_runs.report(changes, (*notes.splitlines(), *reasons, *unknown.error_lines(missing)))
     if empty and (request.all_groups or internal):
         topic_lines = [f"  topic {topic}" for topics in internal.values() for topic in topics]
         subject = confirmation.Subject(admin, {topic for topics in internal.values() for topic in topics}, empty)
@@ -84,9 +89,9 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
     (name,) = request.group
     if not request.all_topics:
         return delete_committed.delete_offsets(
-            admin, name, *delete_committed.partitions_of_topics(admin, request.topic)
+            admin, name, *delete_committed.partitions_of_topics(admin, request.topic), dry_run=request.dry_run
         )
     sources = describe.describe_groups(admin, [name], {})[name].sources
     committed = lookup.committed_offsets(admin, [name], {})[name]
     partitions = tuple(sorted(key for key in committed if key[0] in sources))
-    return delete_committed.delete_offsets(admin, name, partitions, {})
+    return delete_committed.delete_offsets(admin, name, partitions, {}, dry_run=request.dry_run)

@@ -7,7 +7,17 @@ from typing import NamedTuple
 import click
 
 from kcli.client.admin import PAGE, Admin
-from kcli.client.model import ZERO_ID, ConfigResource, NewTopic, Reassignment, Setting, Topic, TopicDescription
+from kcli.client.model import (
+    ZERO_ID,
+    ConfigResource,
+    NewTopic,
+    Partition,
+    Reassignment,
+    Setting,
+    Topic,
+    TopicDescription,
+    TopicPartition,
+)
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
@@ -31,6 +41,7 @@ ACTIONS = {
 EXAMPLES = """
     kcli topics create orders --partitions 3 --config retention.ms=7d
     kcli topics list
+    kcli topics describe orders --sizes
     kcli topics --describe --topic 'orders.*'
     kcli topics --describe --under-replicated-partitions
     kcli topics --alter --topic orders --partitions 6 --dry-run
@@ -61,6 +72,7 @@ class TopicsRequest(NamedTuple):
     if_exists: bool
     if_not_exists: bool
     exclude_internal: bool
+    sizes: bool
     topics_with_overrides: bool
     under_replicated_partitions: bool
     unavailable_partitions: bool
@@ -115,11 +127,12 @@ def check_options(given: Given) -> None:
         _only_with(given, problem, ("describe",))
         given.forbid(problem, "topics-with-overrides")
     _only_with(given, "topics-with-overrides", ("describe",))
+    _only_with(given, "sizes", ("describe",))
     _only_with(given, "if-exists", ("alter", "delete", "describe"))
     _only_with(given, "if-not-exists", ("create",))
     _only_with(given, "exclude-internal", ("list", "describe"))
     _only_with(given, "dry-run", ("create", "alter", "delete"))
-    _only_with(given, "yes", ("alter", "delete"))
+    _only_with(given, "yes", ("create", "alter", "delete"))
 
 
 def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
@@ -162,6 +175,7 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
 @click.option("--if-exists", is_flag=True, help="No error if the topic does not exist (describe, alter, delete).")
 @click.option("--if-not-exists", is_flag=True, help="No error if the topic exists (create).")
 @click.option("--exclude-internal", is_flag=True, help="Leave out internal topics (list, describe).")
+@click.option("--sizes", is_flag=True, help="Describe with first and last offsets, bytes and the last write.")
 @click.option("--topics-with-overrides", is_flag=True, help="Describe only topics with settings of their own.")
 @click.option("--under-replicated-partitions", is_flag=True, help="Describe only partitions with too few in sync.")
 @click.option("--unavailable-partitions", is_flag=True, help="Describe only partitions without a leader.")
@@ -174,8 +188,8 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
     metavar="N",
     help=f"The number of partitions in one response, for describe. Default: {PAGE}.",
 )
-@click.option("--dry-run", is_flag=True, help="Let the brokers check the change, and change nothing.")
-@click.option("--yes", is_flag=True, help="Do not ask before a change by an expression, or of an internal topic.")
+@options.dry_run
+@options.yes
 @options.connection
 @options.output
 @options.gathered(request=TopicsRequest)
@@ -199,13 +213,13 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
     silent_brokers = () if unknown_reason is None else _silent_brokers(admin)
     problems = request.conditions()
     text: dict[str, list[str]] = {topic.topic.name: [] for topic in topics}
-    data = []
+    shown: list[tuple[TopicDescription, Sequence[Partition]]] = []
     if problems:
         alive = frozenset(broker.id for broker in admin.describe_cluster().brokers if not broker.fenced)
         for topic in topics:
             partitions = plan.unhealthy_partitions(topic, problems, alive.difference(silent_brokers), silent_brokers)
             text[topic.topic.name] = [render.partition(topic, partition) for partition in partitions]
-            data += [render.data(topic, partitions)] if partitions else []
+            shown += [(topic, partitions)] if partitions else []
     else:
         for topic in topics:
             if request.topics_with_overrides and not topic.settings:
@@ -214,10 +228,20 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
             lines.append(render.header(topic))
             if not request.topics_with_overrides:
                 lines += [render.partition(topic, partition) for partition in topic.topic.partitions]
-            data.append(render.data(topic, topic.topic.partitions))
-    document = {"topics": data} if unknown_reason is None else {"topics": data, "reassignmentsKnown": False}
+            shown.append((topic, topic.topic.partitions))
+    printed = "".join(line for name in hash_order(text) for line in text[name])
     failures = () if unknown_reason is None else tuple(render.uncontrolled(unknown_reason, silent_brokers))
-    return Report("".join(line for name in hash_order(text) for line in text[name]), document, failures)
+    size_data: Mapping[TopicPartition, Mapping[str, object]] = {}
+    if request.sizes and shown:
+        # Few calls ask for sizes.
+        from kcli.commands.topics import sizes
+
+        leaders = {(topic.topic.name, row.id): row.leader for topic, rows in shown for row in rows}
+        table, size_data, unknown_sizes = sizes.describe_sizes(admin, leaders)
+        printed, failures = f"{printed}\n{table}", (*failures, *unknown_sizes)
+    data = [render.data(topic, rows, size_data) for topic, rows in shown]
+    document = {"topics": data} if unknown_reason is None else {"topics": data, "reassignmentsKnown": False}
+    return Report(printed, document, failures)
 
 
 def create(admin: Admin, request: TopicsRequest) -> Report:

@@ -11,7 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
-from kcli.command_line import argparse4j, options, unknown
+from kcli.command_line import argparse4j, dry_runs, options, unknown
 from kcli.commands.transactions import render
 from kcli.errors import Failure, Refused
 from kcli.groups.plan.groups import incomplete_list_errors as why_missing
@@ -101,6 +101,7 @@ def describe_producers(admin: Admin, controllers: bool, topic: str, partition: i
 @click.option("--producer-id", type=options.LONG, metavar="N", help="For brokers before 3.0.")
 @click.option("--producer-epoch", type=options.INT, metavar="N", help="For brokers before 3.0.")
 @click.option("--coordinator-epoch", type=options.INT, metavar="N", help="For brokers before 3.0.")
+@options.dry_run
 @argparse4j.connection
 @options.output
 def abort(
@@ -112,6 +113,7 @@ def abort(
     producer_id: int | None,
     producer_epoch: int | None,
     coordinator_epoch: int | None,
+    dry_run: bool,
 ) -> Report:
     """Abort a transaction in one partition. This is for hanging ones, which their coordinator does not know."""
     key = (topic, partition)
@@ -125,6 +127,8 @@ def abort(
         raise Failure("Missing required argument --producer-epoch")
     elif coordinator_epoch is None:
         raise Failure("Missing required argument --coordinator-epoch")
+    if dry_run:
+        return dry_runs.report([f"abort the transaction of producer {producer_id} in {topic}-{partition}"])
     with _explain_failure(f"abort transaction of producer {producer_id} on partition {topic}-{partition}"):
         admin.abort_transaction(key, producer_id, producer_epoch, max(0, coordinator_epoch))
     return Report("", {"action": "abort", "topic": topic, "partition": partition, "producerId": producer_id})
@@ -195,10 +199,13 @@ def _describe_transactions(
     "forceTerminateTransaction", examples="kcli transactions forceTerminateTransaction --transactionalId t1"
 )
 @click.option("--transactionalId", "transactional_id", metavar="ID", required=True, help="The transactional id.")
+@options.dry_run
 @argparse4j.connection
 @options.output
-def force_terminate(admin: Admin, controllers: bool, transactional_id: str) -> Report:
+def force_terminate(admin: Admin, controllers: bool, transactional_id: str, dry_run: bool) -> Report:
     """Abort the transaction of a transactional id, and fence its producer."""
+    if dry_run:
+        return dry_runs.report([f"fence the producer of {transactional_id}, and abort its transaction if one is open"])
     with _explain_failure(f"force terminate transactionalId {transactional_id}"):
         admin.fence_producers(transactional_id)
     return Report("", {"action": "forceTerminateTransaction", "transactionalId": transactional_id})

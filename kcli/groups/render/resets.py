@@ -94,6 +94,15 @@ def undo_preview(current: Offsets, restored: Offsets) -> list[str]:
     ]
 
 
+def planned_offsets(current: Offsets, restored: Offsets) -> list[str]:
+    """The changes of an undo, for its dry run."""
+    return [
+        f"set the offset of {group} in {key[0]}-{key[1]} from {_offset(current[group][key])} to {_offset(offset)}"
+        for group, offsets in restored.items()
+        for key, offset in sorted(offsets.items())
+    ]
+
+
 def journal(changes: Sequence[OffsetChange]) -> str:
     """The journal, with a line for each entry."""
     return "".join(f"{journal_entry(change)}\n" for change in changes) or "The journal has no changes of offsets.\n"
@@ -101,10 +110,17 @@ def journal(changes: Sequence[OffsetChange]) -> str:
 
 def journal_entry(change: OffsetChange) -> str:
     count = sum(map(len, change.former.values()))
-    values = [_recorded(change, group, key) for group, offsets in change.former.items() for key in sorted(offsets)]
     groups = ", ".join(change.former)
     head = f"{change.id}  {change.what} of {groups} ({count} partition(s)), cluster {change.cluster_id}"
-    return f"{head}: {few_of(values)}"
+    return f"{head}: {_recorded_offsets(change)}"
+
+
+def entry_summary(change: OffsetChange) -> str:
+    return f"{change.what} of {', '.join(change.former)}: {_recorded_offsets(change)}"
+
+
+def _recorded_offsets(change: OffsetChange) -> str:
+    return few_of([_recorded(change, group, key) for group, keys in change.former.items() for key in sorted(keys)])
 
 
 def _recorded(change: OffsetChange, group: str, key: TopicPartition) -> str:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.client.model import ZERO_ID, CreatedTopic, Partition, Topic, TopicDescription, TopicListing
+from kcli.client.model import ZERO_ID, CreatedTopic, Partition, Topic, TopicDescription, TopicListing, TopicPartition
 from kcli.errors import few_lines, few_of
 from kcli.text.units import count_of, format_duration, format_size
 
@@ -53,8 +53,12 @@ def listing_data(topics: Iterable[TopicListing]) -> list[dict[str, object]]:
     return [{"topic": topic.name, "id": topic.id, "internal": topic.internal} for topic in topics]
 
 
-def data(description: TopicDescription, partitions: Iterable[Partition]) -> dict[str, object]:
-    """For --output json: a topic with the requested partitions."""
+def data(
+    description: TopicDescription,
+    partitions: Iterable[Partition],
+    sizes: Mapping[TopicPartition, Mapping[str, object]] = {},
+) -> dict[str, object]:
+    """For --output json: a topic with the requested partitions, which also get their fields of `sizes`."""
     return {
         "topic": description.topic.name,
         "id": description.topic.id,
@@ -62,7 +66,10 @@ def data(description: TopicDescription, partitions: Iterable[Partition]) -> dict
         "partitionCount": len(description.topic.partitions),
         "replicationFactor": description.replication_factor,
         "configs": {setting.name: setting.value for setting in description.settings},
-        "partitions": [_partition_data(description, partition) for partition in partitions],
+        "partitions": [
+            {**_partition_data(description, partition), **sizes.get((description.topic.name, partition.id), {})}
+            for partition in partitions
+        ],
     }
 
 

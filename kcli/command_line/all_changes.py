@@ -1,0 +1,72 @@
+"""The changes in the journals of all tools, for `kcli history` and `kcli undo`.
+
+Commands do not import one another, so the tools are looked up in the table of commands, and only those with entries.
+"""
+
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+import click
+
+from kcli.command_line import change_history, conventions
+from kcli.command_line.change_history import HistoryCommand
+from kcli.errors import Failure
+from kcli.files import journal
+from kcli.files.journal import Entry
+
+
+class ToolChange(NamedTuple):
+    """An entry of a tool's journal.
+
+    tool     the name of the tool's command
+    summary  what was changed, in a line
+    """
+
+    tool: str
+    entry: Entry
+    summary: str
+
+    @property
+    def id(self) -> str:
+        return self.entry.id
+
+
+def entry_ids() -> list[tuple[str, str]]:
+    """The tool and the id of every entry, the newest first. Raises Failure: a journal's folder cannot be read."""
+    entries = [(tool, entry) for tool in conventions.JOURNALED for entry in journal.entry_ids(tool)]
+    return sorted(entries, key=lambda named: journal.entry_order(named[1]), reverse=True)
+
+
+def read_change(tool: str, entry_id: str) -> ToolChange:
+    """Read an entry that exists. Raises Failure: it is damaged."""
+    history = subcommand(tool, "history")
+    assert isinstance(history, HistoryCommand)
+    entry = history.journal.read(entry_id)
+    return ToolChange(tool, entry, history.summary_of(entry))
+
+
+def readable_changes(damaged: list[Failure]) -> Iterator[ToolChange]:
+    """All changes, the newest first. The errors of entries that cannot be read are added to `damaged`."""
+    for tool, entry_id in entry_ids():
+        try:
+            yield read_change(tool, entry_id)
+        except Failure as failure:
+            damaged.append(failure)
+
+
+def states(changes: list[ToolChange]) -> dict[tuple[str, str | None], change_history.HistoryState]:
+    """Which of these changes, the newest first, are in effect: by tool and cluster."""
+    entries: dict[tuple[str, str | None], list[Entry]] = {}
+    for change in reversed(changes):
+        entries.setdefault((change.tool, change.entry.cluster_id), []).append(change.entry)
+    return {key: change_history.history_state(listed) for key, listed in entries.items()}
+
+
+def subcommand(tool: str, name: str) -> click.Command:
+    """A tool's command `history` or `undo`, under whatever name the tool has it."""
+    root = click.get_current_context().find_root()
+    assert isinstance(root.command, click.Group)
+    command: Any = root.command.get_command(root, tool)
+    subcommands = command.commands if isinstance(command, click.Group) else command.subcommands
+    chosen: click.Command = subcommands[conventions.SUBCOMMAND_ALIASES.get(tool, {}).get(name, name)]
+    return chosen

@@ -1,0 +1,96 @@
+"""kcli undo: take back the last change on a cluster, whichever tool has made it. That tool's `undo` does the work."""
+
+import click
+
+from kcli.client.connection import Connection
+from kcli.command_line import all_changes, change_history, options, suggestions
+from kcli.command_line.all_changes import ToolChange
+from kcli.command_line.printing import print_safely
+from kcli.errors import Failure
+from kcli.files.journal import UNDO
+from kcli.report import Report
+
+EXAMPLES = """
+    kcli undo --dry-run
+    kcli undo
+    kcli undo 20261222-101500
+"""
+SEE_HISTORY = "See 'kcli history'."
+# The tool's own `undo` gets these options as they were typed.
+PASSED_ON = ("bootstrap-server", "command-config", "output")
+
+
+@click.command(cls=options.Tool, examples=EXAMPLES)
+@change_history.undo_parameters
+@options.connection(opened=False)
+@options.output
+def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool) -> Report:
+    """Take back the last change on this cluster, whichever tool has made it; or the change with this id.
+
+    Only what kcli history lists can be taken back: not records that were written or deleted, nor schemas.
+    """
+    with options.open_admin(connection) as admin:
+        cluster_id = admin.cluster_id()
+    change = _last_change(cluster_id) if entry is None else _named_change(entry, cluster_id)
+    if entry is None and _is_finished_undo(change) and _explain_undone(change):
+        return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
+    print_safely(f"Change {change.id}, by kcli {change.tool}: {change.summary}", err=True)
+    flags = [flag for flag, is_set in (("--dry-run", dry_run), ("--yes", yes)) if is_set]
+    context = click.get_current_context()
+    # Without an id a tool also continues an undo that was interrupted.
+    arguments = [*([] if entry is None else [entry]), *flags, *_typed_options(context)]
+    undo = all_changes.subcommand(change.tool, UNDO)
+    with undo.make_context(f"{change.tool} {UNDO}", arguments, context.parent) as undo_context:
+        report = options.run_for_report(undo, undo_context)
+    return report._replace(data={"tool": change.tool, "id": change.id, "result": report.data})
+
+
+def _typed_options(context: click.Context) -> list[str]:
+    values = [(name, context.params[name.replace("-", "_")]) for name in PASSED_ON]
+    values += [("command-property", pair) for pair in context.params["command_property"]]
+    return [f"--{name}={value}" for name, value in values if value is not None]
+
+
+def _last_change(cluster_id: str | None) -> ToolChange:
+    """The newest change of a cluster. Raises Failure: there is none, or a newer entry cannot be read."""
+    for tool, entry_id in all_changes.entry_ids():
+        try:
+            change = all_changes.read_change(tool, entry_id)
+        except Failure as failure:
+            failure.advice = f"It may be the last change. To undo an earlier one, name it. {SEE_HISTORY}"
+            raise
+        if change.entry.cluster_id == cluster_id:
+            return change
+    raise Failure(f"The journal has no change of the cluster {cluster_id}", SEE_HISTORY)
+
+
+def _named_change(entry_id: str, cluster_id: str | None) -> ToolChange:
+    """The change with this id; its tool refuses one of another cluster. Raises Failure."""
+    changes = [all_changes.read_change(*named) for named in all_changes.entry_ids() if named[1] == entry_id]
+    changes = [change for change in changes if change.entry.cluster_id == cluster_id] or changes[:1]
+    if not changes:
+        raise Failure(f"The journal has no change {entry_id}", SEE_HISTORY)
+    # Earlier releases numbered the changes of one second for each tool separately.
+    if changes[1:]:
+        lines = [f"  {suggestions.suggest_command(change.tool, UNDO, entry_id)}" for change in changes]
+        raise Failure(f"Several tools have a change {entry_id}", "\n".join(["Choose one:", *lines]))
+    return changes[0]
+
+
+def _is_finished_undo(change: ToolChange) -> bool:
+    """Only the entries of manifests and reassignments have an outcome, since they may be interrupted."""
+    return change.entry.what == UNDO and change.entry._asdict().get("outcome", "done") == "done"
+
+
+def _explain_undone(last: ToolChange) -> bool:
+    """Say so if the last change has been undone already. Returns False if `last` has restored it instead."""
+    cluster_id = last.entry.cluster_id
+    changes = [change for change in all_changes.readable_changes([]) if change.entry.cluster_id == cluster_id]
+    states = all_changes.states(changes)
+    if not states[last.tool, cluster_id].last_is_undone:
+        return False
+    earlier = next((change for change in changes if change.id == states[change.tool, cluster_id].in_effect), None)
+    change_history.explain_undone(
+        (UNDO,), last, earlier, lambda change: f"{change.id}  {change.tool}  {change.summary}"
+    )
+    return True
