@@ -30,6 +30,16 @@ class ToolChange(NamedTuple):
     def id(self) -> str:
         return self.entry.id
 
+    @property
+    def is_step(self) -> bool:
+        """Whether it is part of another change: the reassignment in the run of a manifest."""
+        return bool(getattr(self.entry, "of_manifest", False))
+
+    @property
+    def is_finished_undo(self) -> bool:
+        """Only the entries of manifests and reassignments have an outcome, since they may be interrupted."""
+        return self.entry.what == journal.UNDO and getattr(self.entry, "outcome", "done") == "done"
+
 
 def entry_ids() -> list[tuple[str, str]]:
     """The tool and the id of every entry, the newest first. Raises Failure: a journal's folder cannot be read."""
@@ -49,9 +59,12 @@ def readable_changes(damaged: list[Failure]) -> Iterator[ToolChange]:
     """All changes, the newest first. The errors of entries that cannot be read are added to `damaged`."""
     for tool, entry_id in entry_ids():
         try:
-            yield read_change(tool, entry_id)
+            change = read_change(tool, entry_id)
         except Failure as failure:
             damaged.append(failure)
+            continue
+        if not change.is_step:
+            yield change
 
 
 def states(changes: list[ToolChange]) -> dict[tuple[str, str | None], change_history.HistoryState]:

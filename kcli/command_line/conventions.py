@@ -125,6 +125,8 @@ OLD_SPELLINGS: dict[str, dict[str, str | None]] = {
 # An abbreviation that also fits an older option of the command means the older one. "*" stands for all commands.
 NEWER_OPTIONS: dict[str, tuple[str, ...]] = {
     "*": ("--help-all",),
+    "cluster up": ("--until-offset",),
+    "cluster pull": ("--until-offset",),
     **dict.fromkeys(
         (
             "transactions abort", "transactions forceTerminateTransaction", "connect-internal-topics create",

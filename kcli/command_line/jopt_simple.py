@@ -263,22 +263,9 @@ class KafkaCommand(click.Command):
                 words += rest
                 break
             if token.startswith("-") and token != "-":
-                try:
-                    option = self._find_option(by_spelling, token)
-                except Usage:
-                    # A protected context needs --yes of any command that writes.
-                    if token == "--yes" and not isinstance(self, click.Group):
-                        given.add("yes", "")
-                        continue
-                    # A line in Kafka's own spelling does not need the short forms.
-                    from kcli.command_line import short_forms
-
-                    if (long_form := short_forms.long_form(ctx, token, by_spelling)) is None:
-                        raise
-                    rest[:0] = long_form
-                    continue
-                normalized.append(self._take_value(option, token, rest, given))
-                previous = previous if words else option
+                if option := self._option_or_short_form(ctx, by_spelling, token, rest, given):
+                    normalized.append(self._take_value(option, token, rest, given))
+                    previous = previous if words else option
             elif isinstance(self, click.Group):
                 return [*normalized, token, *rest]
             elif token in self.actions:
@@ -304,6 +291,25 @@ class KafkaCommand(click.Command):
                 advice or self._suggest_option(stray, by_spelling, given),
             )
         return [*normalized, "--", *words] if words else normalized
+
+    def _option_or_short_form(
+        self, ctx: click.Context, by_spelling: Mapping[str, click.Option], token: str, rest: list[str], given: Given
+    ) -> click.Option | None:
+        """The option of a token. None for a short form, whose long form is put at the front of `rest`."""
+        try:
+            return self._find_option(by_spelling, token)
+        except Usage:
+            # A protected context needs --yes of any command that writes.
+            if token == "--yes" and not isinstance(self, click.Group):
+                given.add("yes", "")
+                return None
+            # A line in Kafka's own spelling does not need the short forms.
+            from kcli.command_line import short_forms
+
+            if (long_form := short_forms.long_form(ctx, token, by_spelling)) is None:
+                raise
+            rest[:0] = long_form
+            return None
 
     def _explain_second_value(self, option: click.Option, word: str, given: Given) -> str | None:
         """Advice for a plain word after the value of an option that takes one value."""

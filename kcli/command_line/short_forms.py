@@ -1,6 +1,6 @@
 """The long form of what was typed in a short form of `conventions`. The parser asks only if it would refuse a line."""
 
-from collections.abc import Collection, Container, Sequence
+from collections.abc import Collection, Container, Mapping, Sequence
 
 import click
 
@@ -18,7 +18,7 @@ def command_name(ctx: click.Context) -> str:
     return " ".join(words)
 
 
-def long_form(ctx: click.Context, token: str, by_spelling: dict[str, click.Option]) -> list[str] | None:
+def long_form(ctx: click.Context, token: str, by_spelling: Mapping[str, click.Option]) -> list[str] | None:
     """The tokens that an unknown option stands for, or None. An old spelling gets a notice on standard error."""
     spelled, equals, value = token.partition("=")
     if token == conventions.JSON and prints_json(by_spelling.get("--output")):

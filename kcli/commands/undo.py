@@ -32,7 +32,7 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     with options.open_admin(connection) as admin:
         cluster_id = admin.cluster_id()
     change = _last_change(cluster_id) if entry is None else _named_change(entry, cluster_id)
-    if entry is None and _is_finished_undo(change) and _explain_undone(change):
+    if entry is None and change.is_finished_undo and _explain_undone(change):
         return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
     print_safely(f"Change {change.id}, by kcli {change.tool}: {change.summary}", err=True)
     flags = [flag for flag, is_set in (("--dry-run", dry_run), ("--yes", yes)) if is_set]
@@ -59,7 +59,7 @@ def _last_change(cluster_id: str | None) -> ToolChange:
         except Failure as failure:
             failure.advice = f"It may be the last change. To undo an earlier one, name it. {SEE_HISTORY}"
             raise
-        if change.entry.cluster_id == cluster_id:
+        if change.entry.cluster_id == cluster_id and not change.is_step:
             return change
     raise Failure(f"The journal has no change of the cluster {cluster_id}", SEE_HISTORY)
 
@@ -75,11 +75,6 @@ def _named_change(entry_id: str, cluster_id: str | None) -> ToolChange:
         lines = [f"  {suggestions.suggest_command(change.tool, UNDO, entry_id)}" for change in changes]
         raise Failure(f"Several tools have a change {entry_id}", "\n".join(["Choose one:", *lines]))
     return changes[0]
-
-
-def _is_finished_undo(change: ToolChange) -> bool:
-    """Only the entries of manifests and reassignments have an outcome, since they may be interrupted."""
-    return change.entry.what == UNDO and change.entry._asdict().get("outcome", "done") == "done"
 
 
 def _explain_undone(last: ToolChange) -> bool:

@@ -44,7 +44,7 @@ def move(admin: Admin, changes: Sequence[Change], options: ApplyOptions) -> Repo
         return Report("", None)
     targets = tuple(TargetReplicas(*key, moves[key], (ANY,) * len(moves[key])) for key in sorted(moves))
     plan = ReassignmentPlan(targets, current.cluster_id)
-    return batches.carry_out(admin, plan, options._replace(watch=True), Task(advises=False))
+    return batches.carry_out(admin, plan, options._replace(watch=True), Task(of_manifest=True))
 
 
 def clear_throttles(admin: Admin, topics: Collection[str]) -> None:

@@ -72,7 +72,6 @@ class Task(NamedTuple):
     before   the replicas when the plan was first begun; empty if this is its first run
     title    the heading of the moves, which are shown before the user is asked; None if that has been done
     yes      whether to go on without asking
-    advises  whether to print the commands of `kcli reassign` that resume it and roll it back
     dry_run  whether the moves are only shown
     """
 
@@ -82,7 +81,8 @@ class Task(NamedTuple):
     before: Mapping[TopicPartition, Replicas] = {}
     title: str | None = None
     yes: bool = False
-    advises: bool = True
+    # The run of a manifest is resumed and undone as a whole, not by the commands of `kcli reassign`.
+    of_manifest: bool = False
     # A rollback first gives brokers these cordons again, since no replica can move to a cordoned place.
     former_cordons: Cordons = NO_CORDONS
     dry_run: bool = False
@@ -295,7 +295,10 @@ class _Run:
             TargetReplicas(*key, replicas, tuple(paths.get((*key, broker)) or ANY for broker in replicas))
             for key, replicas in sorted(self._before.items())
         ]
-        return record(self._task.action, self._cluster.id, self._plan.targets, former, self._task.undoes)
+        task = self._task
+        return record(
+            task.action, self._cluster.id, self._plan.targets, former, task.undoes, of_manifest=task.of_manifest
+        )
 
     def _add_cordons(self, changes: list[cordons.CordonChange]) -> None:
         self._cordons_before = cordons.add_cordons(self._admin, changes)
@@ -398,7 +401,7 @@ class _Run:
     def _suggest_commands(self) -> None:
         """Print the commands that resume the plan and that roll it back."""
         resume = self._task.resume or (("apply", self._entry) if self._entry else ())
-        if (self._decision.state.missing_since or self._decision.moving) and resume and self._task.advises:
+        if (self._decision.state.missing_since or self._decision.moving) and resume and not self._task.of_manifest:
             roll_back = ("apply", self._task.undoes) if self._task.undoes else ("rollback",)
             print_message(f"Resume with: {suggestions.suggest_command('reassign', *resume)}")
             print_message(f"Roll back with: {suggestions.suggest_command('reassign', *roll_back)}")

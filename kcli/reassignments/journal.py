@@ -19,6 +19,8 @@ def record(
     targets: Iterable[TargetReplicas],
     former: Iterable[TargetReplicas],
     undoes: str | None = None,
+    *,
+    of_manifest: bool = False,
 ) -> str | None:
     """Write an entry, and return its id.
 
@@ -32,6 +34,7 @@ def record(
             "undoes": undoes,
             "plan": render.document(targets),
             "former": render.document(former),
+            **({"of_manifest": True} if of_manifest else {}),
         }
     )
 
@@ -60,6 +63,7 @@ def _read(entry: str, document: Document) -> RecordedReassignment:
         document.get("outcome"),
         parse_cordons(document.get("cordons", {})),
         parse_cordons(document.get("former_cordons", {})),
+        bool(document.get("of_manifest")),
     )
 
 

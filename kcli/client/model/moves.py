@@ -201,6 +201,8 @@ class RecordedReassignment(NamedTuple):
     # What the plan cordons, and the cordons that these brokers had before, if it has changed them.
     cordons: Cordons = NO_CORDONS
     former_cordons: Cordons = NO_CORDONS
+    # Whether it is a step in the run of a manifest, which has an entry of its own.
+    of_manifest: bool = False
 
     @property
     def when(self) -> str:

@@ -100,6 +100,7 @@ def planned_offsets(current: Offsets, restored: Offsets) -> list[str]:
         f"set the offset of {group} in {key[0]}-{key[1]} from {_offset(current[group][key])} to {_offset(offset)}"
         for group, offsets in restored.items()
         for key, offset in sorted(offsets.items())
+        if offset != current[group][key]
     ]
 
 

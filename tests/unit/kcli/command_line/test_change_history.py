@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.command_line.change_history import HistoryState, history_state
+from kcli.command_line.change_history import history_state
 from kcli.files.journal import Change
 
 
@@ -39,4 +39,5 @@ def journal(text: str) -> list[Change]:
     ],
 )
 def test_an_undo_is_not_listed_as_a_change(entries: str, is_undone: bool, earlier: str | None) -> None:
-    assert history_state(journal(entries)) == HistoryState(is_undone, earlier)
+    state = history_state(journal(entries))
+    assert (state.last_is_undone, state.in_effect) == (is_undone, earlier)

@@ -1,0 +1,207 @@
+"""All commands keep to kcli/command_line/conventions.py, and short forms mean what their long forms do."""
+
+import re
+from pathlib import Path
+
+import click
+import pytest
+
+from kcli.cli import COMMANDS
+from kcli.command_line import conventions, short_forms
+from kcli.command_line.change_history import HistoryCommand
+from kcli.command_line.jopt_simple import Given, long_name
+from kcli.errors import Usage
+from tests.support.parsing import parse
+from tests.support.reference import command_contexts
+
+CONTEXTS = dict(command_contexts())
+OPTIONS = {
+    name: {option.opts[0]: option for option in context.command.get_params(context) if isinstance(option, click.Option)}
+    for name, context in CONTEXTS.items()
+}
+RELEASED = Path(__file__).with_name("released_options.txt")
+# These ask before they read much, or mostly start and stop local nodes.
+ASK_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster pull"}
+NAMED_LIKE_A_DURATION = re.compile(r"(timeout|interval|-ms|-seconds|-period|duration|window|delay|pause)$")
+NAMED_LIKE_A_SIZE = re.compile(r"(bytes|-size|throttle|memory|limit-rate)$")
+
+
+def typed(name, *words):
+    """The long names and the values for which these words stand in a command; None if they are refused."""
+    given, context = Given(), CONTEXTS[name]
+    with context.scope(cleanup=False):
+        try:
+            context.command._normalize(context, words, given)
+        except Usage:
+            return None
+    return given.typed
+
+
+def commands_with(option):
+    return [name for name, options in OPTIONS.items() if option in options]
+
+
+def test_the_tables_name_existing_commands_and_options():
+    assert {*conventions.ALIASES.values(), *conventions.CHANGES, *conventions.NEWER_OPTIONS} - {"*"} <= {*CONTEXTS}
+    assert not conventions.ALIASES.keys() & COMMANDS.keys()
+    named = [(conventions.ALIASES.get(name, name), option) for name, option in conventions.MAIN_OPTIONS.items()]
+    named += [(name, f"--{flag}") for name, flags in conventions.ACTION_FLAGS.items() for flag in flags]
+    named += [(name, new) for name, old in conventions.OLD_SPELLINGS.items() for new in old.values() if new]
+    assert [(name, option) for name, option in named if typed(name, f"{option}=1") is None] == []
+
+
+def test_a_letter_works_wherever_its_option_exists_and_the_tool_has_no_other_meaning_for_it():
+    other_meanings = {
+        (name, letter, typed(name, letter, "1")[0][0])
+        for letter, options in conventions.SHORT_OPTIONS.items()
+        for option in options
+        for name in commands_with(option)
+        if typed(name, letter, "1") != typed(name, option, "1")
+    }
+    assert other_meanings == set()
+
+
+def test_json_is_a_flag_wherever_the_output_can_be_json():
+    names = [name for name, options in OPTIONS.items() if short_forms.prints_json(options.get("--output"))]
+    assert len(names) > 100
+    assert [name for name in names if typed(name, "--json") != [("output", "json")]] == []
+
+
+def test_every_action_and_main_object_may_be_a_plain_word():
+    for name, context in CONTEXTS.items():
+        actions = [*context.command.actions, *conventions.ACTION_FLAGS.get(name, ())]
+        for action in actions:
+            assert typed(name, action) == [(action, "")]
+        if option := conventions.MAIN_OPTIONS.get(name):
+            assert typed(name, *actions[:1], "word") == [
+                *((action, "") for action in actions[:1]),
+                (option[2:], "word"),
+            ]
+
+
+def test_every_change_has_a_dry_run_and_yes_with_one_help_text():
+    assert {*commands_with("--dry-run")} == conventions.CHANGES
+    assert {*commands_with("--yes")} == conventions.CHANGES | ASK_WITHOUT_DRY_RUN
+    for flag, text in conventions.FLAG_HELP.items():
+        assert {OPTIONS[name][flag].help for name in commands_with(flag)} == {text}
+
+
+def test_every_command_accepts_yes():
+    names = [name for name, context in CONTEXTS.items() if not isinstance(context.command, click.Group)]
+    assert [name for name in names if typed(name, "--yes") != [("yes", "")]] == []
+
+
+def test_every_tool_with_a_history_is_part_of_that_of_kcli_and_has_undo():
+    histories = {name: context.command for name, context in CONTEXTS.items() if name.endswith(" history")}
+    assert {name.removesuffix(" history") for name in histories} == {*conventions.JOURNALED}
+    for tool in conventions.JOURNALED:
+        history = histories[f"{tool} history"]
+        assert isinstance(history, HistoryCommand)
+        assert history.journal.tool == tool
+        assert parse(f"{tool} undo 20261222-101500 --dry-run --yes --json").values["entry"] == "20261222-101500"
+
+
+def test_options_of_the_same_name_take_the_same_kind_of_value():
+    metavars = {
+        option: {OPTIONS[name][option].metavar for name in commands_with(option)} for option in conventions.SAME_MEANING
+    }
+    assert metavars == {option: {metavar} for option, metavar in conventions.SAME_MEANING.items()}
+
+
+def test_every_duration_and_size_has_a_metavar_that_takes_units():
+    durations = {*conventions.DURATION_METAVARS, conventions.ISO_DURATION_METAVAR, "DURATION"}
+    sizes = {conventions.SIZE_METAVAR, "BYTES/S", "SIZE", "RATE"}
+    without_units = {
+        spelled
+        for options in OPTIONS.values()
+        for spelled, option in options.items()
+        for pattern, metavars in ((NAMED_LIKE_A_DURATION, durations), (NAMED_LIKE_A_SIZE, sizes))
+        if not option.is_flag and pattern.search(spelled) and option.metavar not in metavars
+    }
+    # In `reassign` and `leader-election` this is a number of partitions.
+    assert without_units == {"--batch-size"}
+
+
+def test_a_duration_becomes_a_number_in_the_unit_of_its_option():
+    for name, options in OPTIONS.items():
+        for spelled, option in options.items():
+            if unit_ms := conventions.DURATION_METAVARS.get(option.metavar):
+                assert typed(name, spelled, "2h") == [(long_name(option), str(7_200_000 // unit_ms))]
+                assert typed(name, spelled, "2") == [(long_name(option), "2")]
+
+
+def test_released_abbreviations_keep_their_meaning():
+    """A new option that makes one of them ambiguous belongs into NEWER_OPTIONS."""
+    changed = []
+    for line in RELEASED.read_text().splitlines()[1:]:
+        name, _, listed = line.partition(": ")
+        long_names = {spelled: option.split("/")[0] for option in listed.split() for spelled in option.split("/")}
+        long_names |= {spelled[1:]: full for spelled, full in long_names.items() if spelled.startswith("--")}
+        for prefix in {spelled[:length] for spelled in long_names for length in range(2, len(spelled) + 1)} - {"--"}:
+            fitting = {full for spelled, full in long_names.items() if spelled.startswith(prefix)}
+            meant = long_names.get(prefix) or (fitting.pop() if len(fitting) == 1 else None)
+            if meant and [option for option, _ in typed(name, f"{prefix}=1") or ()] != [meant[2:]]:
+                changed.append(f"{name} {prefix}")
+    assert changed == []
+
+
+@pytest.mark.parametrize(
+    ("short", "long"),
+    [
+        ("topics create orders --partitions 6", "topics --create --topic orders --partitions 6"),
+        ("topics orders --delete", "topics --delete --topic orders"),
+        ("topics describe -t list --json", "topics --describe --topic list --output json"),
+        (
+            "produce orders --batch-size 1MiB --timeout 2s",
+            "console-producer --topic orders --batch-size 1048576 --timeout 2000",
+        ),
+        ("consume orders -g billing -b=a:1", "console-consumer --topic orders --group billing --bootstrap-server a:1"),
+        (
+            "consume -p 1 -o -5 orders --max 2",
+            "console-consumer --topic orders --partition 1 --offset -5 --max-messages 2",
+        ),
+        ("lag billing audit --interval 500ms", "lag --group billing --group audit --interval 0.5"),
+        ("clone prod -t orders", "cluster up --from prod --topic orders"),
+        ("reassign undo", "reassign-partitions rollback"),
+        ("acls list -t orders", "acls --list --topic orders"),
+        (
+            "producer-perf-test orders --num-records 1 --throughput 1.5k/s",
+            "producer-perf-test --topic orders --num-records 1 --throughput 1500",
+        ),
+        (
+            "cluster up --config log.retention.hours=2d --config my.plugin.ms=2d",
+            "cluster up --config log.retention.hours=48 --config my.plugin.ms=2d",
+        ),
+    ],
+)
+def test_a_short_line_means_the_same_as_the_long_one(short, long):
+    assert parse(long).command is not None
+    assert parse(short) == parse(long)
+
+
+def test_an_old_spelling_works_with_a_notice():
+    current = parse("console-producer --bootstrap-server a:1 --topic orders")
+    notices = "--broker-list is --bootstrap-server now.\n--new-producer is no longer needed.\n"
+    assert parse("console-producer --broker-list a:1 --new-producer --topic orders") == current._replace(err=notices)
+
+
+@pytest.mark.parametrize(
+    ("line", "advice"),
+    [
+        ("topics delete orders pays", "'orders' is the value of --topic, which takes only one."),
+        ("topics --delete --topic orders pays", "Try 'kcli topics --help'."),
+        ("topics dlete orders", "Did you mean delete?"),
+        (
+            "topics create a -p 3",
+            "-p is short for --partition, which this command does not have. Did you mean --partitions?",
+        ),
+        ("topics list -o json", "-o is short for --offset, which this command does not have. For JSON, write --json."),
+        ("consume orders -o json", "-o is short for --offset. For JSON, write --json."),
+        ("consume orders --timeout-ms 5x", "Write a duration as 500ms, 45s, 30m, 12h, 7d, 1h30m."),
+        ("produce orders --batch-size 1mb", "Write a size as 500kB, 20MB, 1GiB."),
+        ("reassign drain 1 --broker-list 2,3", "--broker-list is --bootstrap-server now."),
+    ],
+)
+def test_what_has_no_clear_meaning_is_refused(line, advice):
+    parsed = parse(line)
+    assert (parsed.command, parsed.err.splitlines()[-1]) == (None, advice)
