@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from kcli.manifests.notation.values import exact_setting
 from kcli.monitor.forms.command import byte_count, milliseconds
 from kcli.text.parse_timestamps import parse_timestamp
-from kcli.text.quantities import parse_duration_ms, parse_rate
+from kcli.text.quantities import parse_duration_ms, parse_rate, plain_record_rate, plain_setting
 from kcli.text.typed_timestamp import TypedTimestamp
 
 SECOND, MINUTE, HOUR, DAY = 1000, 60_000, 3_600_000, 86_400_000
@@ -47,3 +47,29 @@ def test_a_duration_may_have_a_fraction_and_blanks(text: str, duration_ms: int) 
 def test_a_wrong_or_ambiguous_duration_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match=f"^{text}$"):
         parse_duration_ms(text)
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "plain"),
+    [
+        ("retention.ms", "7d", "604800000"),
+        ("log.retention.hours", "1w", "168"),
+        ("buffer.memory", "64MiB", "67108864"),
+        ("leader.replication.throttled.rate", "50MB/s", "50000000"),
+        ("retention.ms", " -1", " -1"),
+        ("retention.ms", "7GB", "7GB"),
+        ("log.retention.hours", "90m", "90m"),
+        ("group.max.size", "1kB", "1kB"),
+    ],
+)
+def test_a_setting_takes_the_units_that_fit_its_name(name: str, value: str, plain: str) -> None:
+    assert plain_setting(name, value) == plain
+
+
+def test_a_rate_of_records_may_count_thousands_and_millions() -> None:
+    assert [plain_record_rate(text) for text in ("5000/s", "20k", "1.5M/s", "0.5/s")] == [
+        "5000",
+        "20000",
+        "1500000",
+        "0.5",
+    ]

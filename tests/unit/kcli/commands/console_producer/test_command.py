@@ -35,6 +35,26 @@ def test_lines_are_sent_unchanged(kcli: Kcli, text: bytes, values: list[bytes]) 
     assert kcli.cluster.values() == values
 
 
+def test_a_key_and_headers_are_given_to_every_line(kcli: Kcli) -> None:
+    assert kcli.produce("--key k --header env=prod --header query=a=b", b"one\ttwo\nthree\n") == (b"", "", 0)
+    printed, _, _ = kcli.consume("--last 2 --json")
+    headers = [{"key": "env", "value": "prod"}, {"key": "query", "value": "a=b"}]
+    records = [(record["key"], record["value"], record["headers"]) for record in map(json.loads, printed.splitlines())]
+    assert records == [("k", "one\ttwo", headers), ("k", "three", headers)]
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("--header env", "--header env is not NAME=VALUE"),
+        ("--key k --input json", "--key gives all records one key, and --input json reads one from each line"),
+    ],
+)
+def test_an_unclear_key_or_header_is_refused(kcli: Kcli, options: str, message: str) -> None:
+    _, err, code = kcli.produce(options, b"a\n")
+    assert (err.splitlines()[0], code, kcli.cluster.values()) == (message, 1, [])
+
+
 def test_the_offsets_of_sent_records_can_be_printed(kcli: Kcli) -> None:
     kcli.produce("", b"a\n")
     assert kcli.produce("--print-offsets", b"b\nc\n") == (b"", "Sent to t-0, offset 1.\nSent to t-0, offset 2.\n", 0)

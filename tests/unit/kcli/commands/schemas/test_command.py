@@ -74,6 +74,19 @@ def test_register_show_and_list(schemas):
     assert schemas("show orders-value --version 5") == ("", missing, 1)
 
 
+def test_a_dry_run_changes_nothing(schemas):
+    def changes(line):
+        return schemas(f"{line} --dry-run --output json")[0]["wouldChange"]
+
+    assert changes("register dry v1.avsc") == ["register v1.avsc as a new version of dry"]
+    assert schemas("register dry v1.avsc --output json")[0]["new"]
+    assert changes("register dry v1.avsc") == []
+    assert schemas("register dry breaking.avsc --dry-run") == schemas("register dry breaking.avsc")
+    assert changes("compatibility dry --set NONE") == ["set the compatibility of dry from BACKWARD to NONE"]
+    assert changes("delete dry") == ["delete version 1 of dry"]
+    assert schemas("compatibility dry") == ("BACKWARD\n", "", 0)
+
+
 def test_diff(schemas):
     schemas("register diff v1.avsc")
     assert schemas("diff diff")[1].startswith("diff has no version before 1\n")

@@ -1,0 +1,35 @@
+"""On a terminal, all dry runs end with the same sentence."""
+
+import io
+
+import pytest
+
+from tests.support.world import Script
+
+
+class Terminal(io.StringIO):
+    def isatty(self):
+        return True
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "topics delete orders --dry-run",
+        "configs alter orders --add-config segment.ms=1h --dry-run",
+        "delete-records orders --before latest --dry-run",
+        "leader-election --election-type preferred --all-topic-partitions --dry-run",
+        "consumer-groups reset-offsets billing -t orders --to-earliest",
+        "consumer-groups delete billing --dry-run",
+        "manifest apply kafka.yaml --dry-run",
+        "reassign drain 2",
+    ],
+)
+def test_a_dry_run_says_once_and_last_that_nothing_was_changed(line, tmp_path, monkeypatch):
+    script = Script(tmp_path)
+    script("broker 1 2 3\ntopic orders 2:12:12\nlog orders 0 0 20\ngroup billing Classic consumer Empty")
+    script("file kafka.yaml 'topics: {refunds: {partitions: 1}}'")
+    monkeypatch.setattr("io.StringIO", Terminal)
+    printed = [text for text in script(f"kcli {line}").splitlines() if not text.startswith("!")]
+    assert printed[-1] == "Nothing was changed."
+    assert [text for text in printed[:-1] if "nothing" in text.lower()] == []

@@ -1,0 +1,122 @@
+"""kcli history and kcli undo, across the journals of several tools."""
+
+import json
+import shlex
+from pathlib import Path
+
+import jsonschema
+import pytest
+
+from tests.support.world import Script, run
+
+SCHEMAS = Path(__file__).parents[4] / "schemas/output"
+CLUSTER = """\
+broker 1 2 3
+topic orders 1:12:12
+log orders 0 0 20
+group billing Classic consumer Empty
+commit billing orders 0 12"""
+
+
+@pytest.fixture
+def kcli(tmp_path):
+    """Runs a line on a cluster in memory. The JSON of `history` and `undo` is checked and parsed."""
+    script = Script(tmp_path)
+    script(CLUSTER)
+
+    def call(line):
+        out, err, code = run(shlex.split(line), script.world, tmp_path)
+        if line.endswith("--json"):
+            out = json.loads(out)
+            jsonschema.validate(out, json.loads((SCHEMAS / f"{line.split()[0]}.schema.json").read_text()))
+        return out, err, code
+
+    call.script = script
+    return call
+
+
+def make_changes(kcli):
+    for line in (
+        "topics create refunds",
+        "consumer-groups reset-offsets billing -t orders --to-earliest --execute",
+        "configs alter orders --add-config segment.ms=1h",
+    ):
+        assert kcli(line)[2] == 0
+
+
+def history(kcli):
+    return kcli("history --json")[0]["changes"]
+
+
+def journal_file(tmp_path, change):
+    (path,) = tmp_path.glob(f"*/journal/{change['tool']}/{change['id']}.json")
+    return path
+
+
+def test_changes_of_one_second_have_their_own_ids_and_are_listed_newest_first(kcli):
+    assert kcli("history") == ("Nothing was changed from here.\n", "", 0)
+    make_changes(kcli)
+    changes = history(kcli)
+    assert [(change["tool"], change["summary"]) for change in changes] == [
+        ("configs", "alter topic orders: segment.ms not set -> 3600000"),
+        ("consumer-groups", "reset-offsets of billing: orders-0 12 -> 0"),
+        ("topics", "created refunds"),
+    ]
+    assert len({change["id"] for change in changes}) == 3
+    rows = [line.split()[:2] for line in kcli("history --last 1")[0].splitlines()]
+    assert rows == [["ID", "TOOL"], [changes[0]["id"], "configs"]]
+
+
+def test_undo_takes_back_the_last_change_once_and_names_the_one_before(kcli):
+    make_changes(kcli)
+    settings, reset, _ = history(kcli)
+    assert kcli("undo --dry-run")[0].endswith("Nothing was changed.\n")
+    assert len(history(kcli)) == 3
+    undone = kcli("undo --json")[0]
+    assert (undone["tool"], undone["id"], undone["result"]["changed"]) == ("configs", settings["id"], True)
+    assert "segment.ms" not in kcli("configs describe orders")[0]
+
+    out, err, code = kcli("undo --json")
+    assert (out, code) == ({"tool": None, "id": None, "result": None}, 0)
+    assert err.splitlines()[-1] == f"To undo that, too: kcli undo {reset['id']} --bootstrap-server localhost:9092"
+    assert kcli(f"undo {reset['id']}")[0].splitlines()[-1] == "billing  orders-0: 0 -> 12"
+    assert [change["undone"] for change in history(kcli)] == [False, False, True, True, False]
+
+
+def test_the_moves_of_a_manifest_are_no_change_of_their_own(kcli, tmp_path):
+    kcli.script("lasts 1")
+    (tmp_path / "kafka.yaml").write_text("topics: {orders: {partitions: 1, replicas: 3}}")
+    assert kcli("manifest apply kafka.yaml --yes --interval 1ms")[2] == 0
+    assert len(kcli("reassign history")[0].splitlines()) == 1
+    assert [change["tool"] for change in history(kcli)] == ["manifest"]
+    assert kcli("undo --dry-run --json")[0]["tool"] == "manifest"
+
+
+def test_changes_of_another_cluster_are_listed_and_not_undone(kcli, tmp_path):
+    make_changes(kcli)
+    newest = history(kcli)[0]
+    path = journal_file(tmp_path, newest)
+    path.write_text(json.dumps(json.loads(path.read_text()) | {"cluster_id": "other"}))
+    assert kcli("history")[0].split()[:4] == ["ID", "CLUSTER", "TOOL", "CHANGE"]
+    assert len(kcli("history -b localhost:9092 --json")[0]["changes"]) == 2
+    assert kcli("undo --dry-run --json")[0]["tool"] == "consumer-groups"
+    _, err, code = kcli(f"undo {newest['id']}")
+    assert (f"The change {newest['id']} is of the cluster other" in err, code) == (True, 1)
+
+
+def test_undo_does_not_skip_an_entry_that_it_cannot_read(kcli, tmp_path):
+    make_changes(kcli)
+    journal_file(tmp_path, history(kcli)[0]).write_text("{")
+    _, err, code = kcli("undo")
+    assert (err.splitlines()[-1].startswith("It may be the last change."), code) == (True, 1)
+    out, _, code = kcli("history --json")
+    assert (len(out["changes"]), code) == (2, 1)
+
+
+def test_an_id_that_an_earlier_release_gave_to_two_tools_is_refused(kcli, tmp_path):
+    make_changes(kcli)
+    settings, reset, _ = history(kcli)
+    path = journal_file(tmp_path, settings)
+    path.rename(path.with_stem(reset["id"]))
+    _, err, code = kcli(f"undo {reset['id']}")
+    assert ([line.split()[1] for line in err.splitlines()[2:]], code) == (["configs", "consumer-groups"], 1)
