@@ -1,12 +1,14 @@
 """The connection of the commands for groups, with --timeout."""
 
 import functools
-from typing import Any
+from collections.abc import Callable
+from typing import TypeVar
 
 from kcli.command_line import options
 from kcli.command_line.options import Body
 from kcli.errors import Failure, Refused, exception_class
 
+Result = TypeVar("Result")
 TIMEOUT_MS = 30_000
 
 
@@ -14,11 +16,11 @@ TIMEOUT_MS = 30_000
 own_connection = options.connection(timeout_ms=TIMEOUT_MS)
 
 
-def group_connection(body: Body) -> Body:
+def group_connection(body: Callable[..., Result]) -> Body:
     """The connection of Kafka's tools: their messages for refusals name the Java exception."""
 
     @functools.wraps(body)
-    def with_exception_class(**arguments: Any) -> Any:
+    def with_exception_class(**arguments: object) -> Result:
         try:
             return body(**arguments)
         except Refused as refused:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Any
+from typing import TypeVar
 
 import click
 
@@ -12,6 +12,7 @@ from kcli.reassignments.plan.copies import MOVES_PER_BROKER
 from kcli.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
 from kcli.reassignments.throttles import parse_rate_option
 
+Result = TypeVar("Result")
 ABORT_CONDITIONS = ("under-replicated", "none")
 AUTO = "auto"
 INTERVAL_MS = 1000
@@ -72,11 +73,11 @@ OTHER_OPTIONS = (
 )
 
 
-def with_apply_options(function: Callable[..., Any]) -> Callable[..., Any]:
+def with_apply_options(function: Callable[..., Result]) -> Callable[..., Result]:
     """Add all these options; the function gets them as `apply_options`, an ApplyOptions."""
 
     @wraps(function)
-    def run(apply_options: ApplyOptions, watch: bool, no_elections: bool, force: bool, **values: Any) -> Any:
+    def run(apply_options: ApplyOptions, watch: bool, no_elections: bool, force: bool, **values: object) -> Result:
         return function(
             apply_options=apply_options._replace(watch=watch, elect=not no_elections, force=force), **values
         )
@@ -84,7 +85,7 @@ def with_apply_options(function: Callable[..., Any]) -> Callable[..., Any]:
     return with_pace_options(together(*OTHER_OPTIONS)(run))
 
 
-def with_pace_options(function: Callable[..., Any]) -> Callable[..., Any]:
+def with_pace_options(function: Callable[..., Result]) -> Callable[..., Result]:
     """Add PACE_OPTIONS; the function gets them as `apply_options`, an ApplyOptions."""
 
     @wraps(function)
@@ -97,13 +98,13 @@ def with_pace_options(function: Callable[..., Any]) -> Callable[..., Any]:
         abort_on: str,
         broker_timeout: int,
         interval: int,
-        **values: Any,
-    ) -> Any:
+        **values: object,
+    ) -> Result:
         max_bytes = None if max_moving_bytes is None else parse_rate_option("max-moving-bytes", max_moving_bytes)
         pace = Pace(batch_size, max_bytes, abort_on == ABORT_CONDITIONS[0], broker_timeout, moves_per_broker)
         is_auto = throttle.strip().lower() == AUTO
         rate = -1 if is_auto else parse_rate_option("throttle", throttle)
         return function(apply_options=ApplyOptions(pace, rate, interval_ms=interval, auto_throttle=is_auto), **values)
 
-    decorated: Callable[..., Any] = together(*PACE_OPTIONS)(run)
+    decorated: Callable[..., Result] = together(*PACE_OPTIONS)(run)
     return decorated

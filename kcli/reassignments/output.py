@@ -2,13 +2,16 @@
 
 import functools
 from collections.abc import Callable
-from typing import Any
+from typing import ParamSpec, TypeVar
 
 from kcli.client.model.moves import PlanProgress
 from kcli.command_line import options, printing
 from kcli.command_line.progress import ProgressLine, line_width, print_message
 from kcli.errors import Failure, Refused, exception_class
 from kcli.reassignments import render_batches
+
+Parameters = ParamSpec("Parameters")
+Result = TypeVar("Result")
 
 
 class PlainFailure(Failure):
@@ -34,11 +37,11 @@ def print_text(text: str) -> None:
         printing.print_safely(text, nl=False)
 
 
-def with_kafka_errors(function: Callable[..., Any]) -> Callable[..., Any]:
+def with_kafka_errors(function: Callable[Parameters, Result]) -> Callable[Parameters, Result]:
     """Print failures like Kafka's tool: on standard output, after "Error: "; a broker's with the exception's name."""
 
     @functools.wraps(function)
-    def run(*args: Any, **values: Any) -> Any:
+    def run(*args: Parameters.args, **values: Parameters.kwargs) -> Result:
         try:
             return function(*args, **values)
         except Failure as failure:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from kcli.client.model import SettingManual
 from kcli.errors import Failure
+from kcli.text.quantities import explain_setting_units, plain_setting
 from kcli.text.spelling import did_you_mean
 
 if TYPE_CHECKING:
@@ -29,7 +30,7 @@ def check_topic_configs(configs: Mapping[str, str]) -> None:
         suggestion = (
             (name_for_topics(unknown_name) or did_you_mean(unknown_name, list(topic.TOPIC))) if unknown_name else None
         )
-        raise Failure(error.message or error.code.name, suggestion) from error
+        raise Failure(error.message or error.code.name, suggestion or explain_setting_units(configs)) from error
 
 
 def without_units(settings: Mapping[str, str]) -> dict[str, str]:
@@ -37,8 +38,6 @@ def without_units(settings: Mapping[str, str]) -> dict[str, str]:
 
     The setting of a plugin stays as it is, since it may take such a text itself.
     """
-    from kcli.text.quantities import plain_setting
-
     plain = {name: plain_setting(name, value) for name, value in settings.items()}
     return {name: plain[name] if plain[name] == value or _is_known(name) else value for name, value in settings.items()}
 

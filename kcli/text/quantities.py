@@ -9,6 +9,7 @@ Kafka's own options take durations in the notation of ISO 8601, which `durations
 """
 
 import re
+from collections.abc import Mapping
 
 MILLISECONDS = {
     name: ms
@@ -103,3 +104,14 @@ def plain_setting(name: str, value: str) -> str:
     except ValueError:
         return value
     return value
+
+
+def explain_setting_units(settings: Mapping[str, str]) -> str | None:
+    """Advice for the first setting that still has a unit after `plain_setting`: it is not one that fits."""
+    for name, value in settings.items():
+        if value[:1].isdigit() and value[-1:].isalpha():
+            if name.endswith(SIZE_SETTINGS):
+                return f"Write {name} as {SIZE_EXAMPLES}."
+            if name.endswith(tuple(DURATION_SETTINGS)):
+                return f"Write {name} as {DURATION_EXAMPLES}."
+    return None

@@ -4,7 +4,6 @@ import functools
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any
 
 import click
 
@@ -23,7 +22,7 @@ def foreground_option(start: Callable[..., int]) -> Callable[..., int]:
     """Add --foreground to a command that starts a cluster: it then waits for a signal, and stops the cluster."""
 
     @functools.wraps(start)
-    def run(foreground: bool, path: str | None, **values: Any) -> int:
+    def run(foreground: bool, path: str | None, **values: object) -> int:
         if not foreground:
             return start(path=path, **values)
         cluster = cluster_at(path)

@@ -19,6 +19,7 @@ from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.subcommands import SUBCOMMANDS
 from kcli.errors import Failure, Setup, Usage
 from kcli.report import Report
+from kcli.text.quantities import explain_setting_units
 
 EXAMPLES = """
     kcli configs --describe --topic orders
@@ -111,10 +112,8 @@ def check_options(given: Given) -> None:
     shell_complete=options.setting_names("entity"),
     help="Delete these, so that the defaults are in effect again.",
 )
-@click.option("--dry-run", is_flag=True, help="Show what would change, have it checked, and change nothing.")
-@click.option(
-    "--yes", is_flag=True, help="Do not ask before records are deleted; for internal topics, scripts need it."
-)
+@options.dry_run
+@options.yes
 @options.connection(controllers=True)
 @options.output
 def command(
@@ -138,7 +137,11 @@ def command(
     new = server_files.without_units(alter.new_values(add_config, add_config_file))
     plan.check_names(new)
     deleted = plan.parse_names(",".join(delete_config))
-    return alter.alter(admin, entities, new, deleted, dry_run=dry_run, yes=yes)
+    try:
+        return alter.alter(admin, entities, new, deleted, dry_run=dry_run, yes=yes)
+    except Failure as failure:
+        failure.advice = failure.advice or explain_setting_units(new)
+        raise
 
 
 def _check_addresses(entities: ConfigEntities) -> None:

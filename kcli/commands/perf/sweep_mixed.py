@@ -22,6 +22,7 @@ from kcli.perf import render as kafka_render
 from kcli.perf.limits import ENDLESS, Limits, limits_data, with_checks, with_complaints
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerRun
 from kcli.report import Report
+from kcli.text.quantities import plain_setting
 from kcli_protocol.records.batch import CODECS
 
 CLIENT_ID = "perf-producer-client"
@@ -40,7 +41,7 @@ def _parse_list(text: str, option: str, choices: tuple[str, ...] = ()) -> list[s
 
 
 def _parse_sizes(text: str) -> list[int]:
-    items = _parse_list(text, "batch-sizes")
+    items = [plain_setting("batch.size", item) for item in _parse_list(text, "batch-sizes")]
     for item in items:
         if not re.fullmatch(r"[0-9]{1,10}", item) or not 0 < int(item) < 1 << 31:
             raise Usage(f"--batch-sizes: '{item}' is not a number of bytes.")

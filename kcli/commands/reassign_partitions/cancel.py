@@ -105,7 +105,7 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     """Cancel all reassignments in progress, whoever has started them: the partitions keep their former replicas."""
     moves = [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
     if dry_run:
-        return dry_runs.report([*_cancellations(moves), "clear their throttles"] if moves else [])
+        return dry_runs.report([*_cancellations(moves), "clear the throttles"] if moves else [])
     if not moves:
         lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
         return Report("No partition is moving.\n", {"action": "cancel", **lists, "clearedThrottles": None})

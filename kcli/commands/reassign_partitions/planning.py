@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from functools import wraps
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import click
 
@@ -135,7 +135,7 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
     """Add all options of a planner. The body gets `plan_options`, and `admin`, which is None with --snapshot."""
 
     @wraps(body)
-    def connect(connection: Connection, plan_options: PlanOptions, **values: Any) -> Report:
+    def connect(connection: Connection, plan_options: PlanOptions, **values: object) -> Report:
         plan_options.check()
         if plan_options.snapshot is None:
             with options.open_admin(connection) as admin:

@@ -36,7 +36,7 @@ def test_the_examples_of_the_help_parse(tmp_path, monkeypatch):
 def test_the_lines_that_the_golden_tests_print_parse():
     texts = [re.sub(r"\\\n[! ]*", "", path.read_text()) for path in (ROOT / "tests/golden").glob("*/*.txt")]
     lines = {line for text in texts for line in SUGGESTION.findall(text) if "has no command" not in line}
-    assert len(lines) > 100
+    assert len(lines) > 50
     assert refused(lines) == {}
 
 

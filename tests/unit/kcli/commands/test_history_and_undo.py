@@ -84,7 +84,7 @@ def test_undo_takes_back_the_last_change_once_and_names_the_one_before(kcli):
 
 
 def test_the_moves_of_a_manifest_are_no_change_of_their_own(kcli, tmp_path):
-    kcli.script("lasts 1")
+    kcli.script.world.steps = 1
     (tmp_path / "kafka.yaml").write_text("topics: {orders: {partitions: 1, replicas: 3}}")
     assert kcli("manifest apply kafka.yaml --yes --interval 1ms")[2] == 0
     assert len(kcli("reassign history")[0].splitlines()) == 1
