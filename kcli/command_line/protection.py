@@ -25,7 +25,10 @@ APPROVED = "KCLI_APPROVED_CONTEXT"
 
 
 class CommandGuard:
-    """The guard of one command line. Any thread may use it, and a forked process inherits its approvals."""
+    """The guard of one command line. Any thread may use it, and a forked process inherits its approvals.
+
+    It also guards the commands that this one runs, such as those of `kcli doctor --fix`; only the typed --yes counts.
+    """
 
     def __init__(self, call: click.Context) -> None:
         self._call = call
@@ -36,7 +39,7 @@ class CommandGuard:
 
     def use(self, connection: Connection) -> None:
         """Make this the cluster of the running command."""
-        self._call, self._connection = click.get_current_context(), connection
+        self._connection = connection
 
     def approve_change(self, connection: Connection | None, registry_urls: Sequence[str]) -> None:
         self.approve(self.mark_of(connection, registry_urls))
@@ -65,8 +68,7 @@ class CommandGuard:
                 raise ChangeRefused(f"That is not the name of the context '{mark.context}'", "Nothing was changed.")
 
     def _is_approved(self, context: str | None) -> bool:
-        call = click.get_current_context(silent=True) or self._call
-        return bool(call.meta.get(YES)) or os.environ.get(APPROVED) == context
+        return bool(self._call.meta.get(YES)) or os.environ.get(APPROVED) == context
 
     def _cluster_id(self, connection: Connection, *, may_be_down: bool) -> str | None:
         # Only users with a marked context need this.

@@ -32,8 +32,9 @@ class _RunTool(argparse4j.Tool):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         own_options, words = list[str](), [*args]
-        while words and words[0].partition("=")[0] in RUN_OPTIONS:
-            count = 1 if "=" in words[0] else 2
+        # After the command's first word, --yes belongs to the command.
+        while words and words[0].partition("=")[0] in (*RUN_OPTIONS, "--yes"):
+            count = 1 if "=" in words[0] or words[0] == "--yes" else 2
             own_options, words = own_options + words[:count], words[count:]
         while len(words) > 2 and words[-2] in RUN_OPTIONS:
             own_options, words = own_options + words[-2:], words[:-2]

@@ -166,13 +166,16 @@ def test_no_example_of_the_reference_changes_a_read_only_cluster(kcli, node):
         result = kcli(line, piped="SELECT 1;\n")
         if "is read-only. To allow changes: kcli context set" in result.err:
             assert (result.code, "--dry-run" in line) == (1, False), line
-            refused.add(line.split()[0])
+            refused.add(ALIASES.get(line.split()[0], line.split()[0]))
+            dry_run = line.replace(" --execute", "") if "--reset-offsets" in line else line
+            # Commands that write records have no dry run, and refuse the option.
+            assert "read-only" not in kcli(f"{dry_run} --dry-run").err, line
         assert (contents(node), journal_entries()) == (before, entries), line
     assert refused >= {
-        *("topics", "configs", "acls", "schemas", "manifest", "features", "reassign", "delete-records", "copy"),
-        *("consumer-groups", "console-share-consumer", "verifiable-consumer", "dead-letters", "transactions"),
-        *("console-producer", "verifiable-producer", "producer-perf-test", "e2e-latency"),
-        *("client-metrics", "delegation-tokens", "leader-election", "share-groups", "cluster", "perf"),
+        *("topics", "configs", "acls", "schemas", "manifest", "features", "reassign-partitions", "delete-records"),
+        *("consumer-groups", "share-groups", "console-share-consumer", "verifiable-consumer", "dead-letters", "copy"),
+        *("console-producer", "verifiable-producer", "producer-perf-test", "e2e-latency", "perf", "transactions"),
+        *("client-metrics", "delegation-tokens", "leader-election", "cluster"),
     }
 
 
@@ -195,6 +198,8 @@ def test_the_refusal_comes_before_the_plan_and_the_question(kcli):
         result = kcli(line, typed="y\n")
         assert (result.code, result.out, result.err.removeprefix("There is no group asked yet. ")) == (1, "", READ_ONLY)
     assert kcli(f"{reset} --dry-run", typed="").code == 0
+    Path("plan.json").write_text(FILES["plan.json"].replace("orders", "asked"))
+    assert kcli("reassign --verify --reassignment-json-file plan.json --preserve-throttles").code == 0
 
 
 def test_the_mark_holds_under_any_name_of_the_cluster_until_it_is_lifted(kcli, node):
@@ -246,12 +251,19 @@ def test_a_protected_cluster_needs_its_name_at_a_terminal(kcli):
 
 
 def test_a_protected_cluster_needs_yes_without_a_terminal(kcli):
-    kcli("topics create --topic scripted")
     kcli("context set prod --protected")
-    for line in ("topics --delete --topic scripted",):
+    for line in (
+        "topics create scripted",
+        "configs --alter scripted --add-config retention.ms=1d",
+        "undo",
+        "produce scripted",
+        "consume scripted --group scripted --timeout-ms 1",
+        "producer-perf-test scripted --num-records 2",
+        "schemas compatibility scripted-value --set NONE",
+    ):
         entries = journal_entries()
         assert (kcli(line, piped="prod\n"), journal_entries()) == ((1, "", NEEDS_YES), entries)
-        assert kcli(f"{line} --yes", piped="a\n").code == 0
+        assert kcli(f"{line} --yes", piped="a\n").code == 0, line
 
 
 def test_a_read_only_cluster_is_copied_and_cloned_but_is_no_target(kcli, node, tmp_path):
@@ -286,5 +298,14 @@ def test_the_hosts_of_a_read_only_cluster_are_not_changed(kcli, monkeypatch):
     description = kcli(f"hosts init {HOST}").out
     Path("cluster.yaml").write_text(re.sub("cluster_id: .*", f"cluster_id: {CLUSTER_ID}", description))
     kcli("context set prod --read-only")
-    for line in ("up --yes", "start", "stop", "restart", "run uptime", "copy input /tmp", "upgrade --finalize"):
+    for line in (
+        "up --yes",
+        "run --yes uptime",
+        "start",
+        "stop",
+        "restart",
+        "run uptime",
+        "copy input /tmp",
+        "upgrade --finalize",
+    ):
         assert kcli(f"hosts {line}") == (1, "", READ_ONLY), line
