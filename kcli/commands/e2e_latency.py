@@ -13,7 +13,8 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.command_line.options import INT, Given
 from kcli.errors import Failure, Usage
-from kcli.perf import create_topic, json_results, limit_options, progress, render
+from kcli.perf import create_topic, disk_check, json_results, limit_options, progress, render
+from kcli.perf.disk_use import Writing
 from kcli.perf.latency_run import LatencyResult, LatencyRun, RecordShape
 from kcli.perf.limits import Limits, with_checks
 from kcli.report import Report
@@ -146,6 +147,12 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
     create_topic.create_if_missing(
         connection, NewTopic(topic, PARTITIONS, REPLICAS), lambda: options.print_notice(message)
     )
+    # Record by record, a run that its time ends writes too slowly to be announced.
+    if limits.duration is None:
+        record_bytes = shape.value + shape.key + shape.headers * (shape.header_key + shape.header_value)
+        disk_check.check_room(
+            connection, [topic], Writing(num_records, record_bytes, is_compressed=producer.codec != 0)
+        )
     with stop_on_signals():
         run = LatencyRun(topic, shape, connection, producer, fetch, on_latency=print_latency, notice=bar.warn)
         result = run.run(num_records, limits.duration_ms)

@@ -22,7 +22,8 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT, LONG, Given
 from kcli.errors import Failure, Setup, Usage
-from kcli.perf import json_results, limit_options, parallel_producers, payloads, progress, render
+from kcli.perf import disk_check, json_results, limit_options, parallel_producers, payloads, progress, render
+from kcli.perf.disk_use import Room, Writing
 from kcli.perf.java_random import SplittableRandom
 from kcli.perf.kafka_metrics import producer_metrics
 from kcli.perf.limits import ENDLESS, CheckedLimit, Limits, with_checks
@@ -297,6 +298,8 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
     guard.approve_change(connection)
     loads = _loads(request, settings)
+    room = disk_check.check_room(connection, loads[0].topics, _writing(request, loads[0], settings))
+    loads = [load._replace(records=room.limit(load.records, len(loads))) for load in loads]
     if request.warmup_records > 0:
         text = f"Warmup first {request.warmup_records} records. Steady state results will print after the complete"
         options.print_notice(f"{text} test summary.")
@@ -308,7 +311,7 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
     with stop_on_signals():
         run = _run(loads, connection, settings, bar, metered=print_metrics)
     bar.clear()
-    return _report(run, request, connection, print_metrics)
+    return _report(run, request, connection, room, print_metrics)
 
 
 def _connection(request: ProducerPerfRequest) -> Connection:
@@ -358,6 +361,13 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
         )
         start += records if total < ENDLESS else NUMBERS_APART
     return loads
+
+
+def _writing(request: ProducerPerfRequest, load: ProducerLoad, settings: ProducerSettings) -> Writing:
+    """What all producers write together; `load` is that of any one. Keys have only a few bytes, and are left out."""
+    header_bytes = sum(len(name) + len(value or b"") for name, value in load.headers)
+    record_bytes = (load.payloads.mean or load.payloads.largest) + header_bytes
+    return Writing(request.records, record_bytes, request.throughput, load.duration_ms, settings.codec != 0)
 
 
 def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int, int], Payloads]:
@@ -422,7 +432,9 @@ def _run(
     return run.run()
 
 
-def _report(run: ProducerResult, request: ProducerPerfRequest, connection: Connection, print_metrics: bool) -> Report:
+def _report(
+    run: ProducerResult, request: ProducerPerfRequest, connection: Connection, room: Room, print_metrics: bool
+) -> Report:
     lines = [render.total(run.stats.latencies, run.stats.bytes, run.elapsed_ms)]
     if run.steady:
         lines.append(render.total(run.steady.latencies, run.steady.bytes, run.steady_elapsed_ms, steady=True))
@@ -433,7 +445,7 @@ def _report(run: ProducerResult, request: ProducerPerfRequest, connection: Conne
     client = connection.settings
     measured = producer_metrics(run.measurements, client, run.elapsed_ms, run.started_ms) if print_metrics else {}
     text = "".join(f"{line}\n" for line in lines) + render.metrics(measured)
-    failures = list[str]()
+    failures = [*room.failures(run.sent // request.producers, request.producers)]
     if isinstance(run.stopped, Failure):
         failures += run.stopped.lines
     planned = request.records if request.limits.duration is None else run.sent

@@ -7,6 +7,8 @@ consumer_run             one process that reads, measured
 share_consumer_run       share consumers, measured
 latency_run              one record at a time, written and read back
 produce_and_consume_run  one process that writes and reads at once
+limits, limit_options    what a run has to achieve
+disk_use, disk_check     how much a run writes, and whether that fits
 progress                 the output during a run
 machine                  the machine and versions of a result
 json_results             the JSON result of a run

@@ -3,7 +3,8 @@
 import multiprocessing
 import signal
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from multiprocessing.connection import Connection as Pipe
 from multiprocessing.connection import wait
 from typing import Any
@@ -71,6 +72,17 @@ def run_producers(
     return result._replace(stopped=stopped) if stopped else result
 
 
+@contextmanager
+def signals_of_a_child() -> Iterator[None]:
+    """For a process that was forked with signals blocked: in this block, only its parent's SIGTERM stops it."""
+    with stop_on_signals():
+        # A terminal sends these to all processes, but only the parent handles them.
+        for number in (signal.SIGINT, signal.SIGHUP):
+            signal.signal(number, signal.SIG_IGN)
+        unblock_signals()
+        yield
+
+
 def _child(pipe: Pipe, load: ProducerLoad, connection: Connection, settings: ProducerSettings, metered: bool) -> None:
     next_ms = 0.0
 
@@ -80,12 +92,9 @@ def _child(pipe: Pipe, load: ProducerLoad, connection: Connection, settings: Pro
             next_ms = elapsed_ms + PROGRESS_MS
             pipe.send(("progress", (records, size, elapsed_ms)))
 
-    with stop_on_signals():
-        # A terminal sends these to all processes, but only the parent handles them.
-        for number in (signal.SIGINT, signal.SIGHUP):
-            signal.signal(number, signal.SIG_IGN)
+    # It may be stopped before the run begins, or after its result is sent.
+    with pipe, suppress(KeyboardInterrupt), signals_of_a_child():
         try:
-            unblock_signals()
             run = ProducerRun(
                 load,
                 connection,
@@ -103,8 +112,6 @@ def _child(pipe: Pipe, load: ProducerLoad, connection: Connection, settings: Pro
             pipe.send(("done", result))
         except Failure as failure:
             pipe.send(("failure", (failure.message, failure.advice)))
-        except KeyboardInterrupt:
-            pipe.close()  # stopped before the run began, or after its result was sent
 
 
 class _ProcessMessages:

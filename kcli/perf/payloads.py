@@ -34,12 +34,14 @@ class Payloads(NamedTuple):
     """The values of a run's records, the size of each if all are equal, and the largest size.
 
     keys  the keys of the same records, called after `values`; None: they have none
+    mean  of sizes that vary, if it is known
     """
 
     values: Values
     size: int | None
     largest: int
     keys: Values | None = None
+    mean: float | None = None
 
 
 def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = False) -> Payloads:
@@ -73,7 +75,7 @@ def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = F
         return [pool[start : start + each] for start, each in zip(starts(count), sizes, strict=True)]
 
     if largest > size:
-        return Payloads(of_random_sizes, None, max_size)
+        return Payloads(of_random_sizes, None, max_size, mean=(size + max_size) / 2)
     min_count = max(1, min(FEWEST_MADE, MOST_BYTES // max(size, 1)))
     prepared_values = [] if wide else slices(0, max(min_count, min(MOST_MADE, MADE_BYTES // max(size, 1))))
     return Payloads(slices if wide else from_prepared, size, size)
@@ -142,8 +144,8 @@ def drawn_pieces(pieces: Sequence[bytes], seed: int, key_range: int = 0) -> Payl
             drawn_keys.extend(draw_keys(0, 1))
         return values
 
-    largest = max(map(len, pieces))
-    return Payloads(values, None, largest, (lambda first, count: drawn_keys.copy()) if key_range else None)
+    largest, mean = max(map(len, pieces)), sum(map(len, pieces)) / len(pieces)
+    return Payloads(values, None, largest, (lambda first, count: drawn_keys.copy()) if key_range else None, mean)
 
 
 def rising_numbers(total: int, start: int = 0) -> Payloads:

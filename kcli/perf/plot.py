@@ -1,6 +1,7 @@
 """Draws a run: its rate over time, and the distribution of latencies. Needs the optional library matplotlib."""
 
-import importlib
+import importlib.util
+import os
 from collections.abc import Mapping
 from itertools import accumulate
 from typing import Any
@@ -13,14 +14,35 @@ from kcli.text.libraries import missing_libraries
 SIZE_INCHES, DOTS_PER_INCH = (9, 7), 120
 
 
-def draw(run: Mapping[str, Any], title: str, path: str) -> None:
-    """Write a PNG of the result of a run. Raises Setup: no library, no such folder, an invalid result."""
+def new_figure(size_inches: tuple[int, int]) -> Any:
+    """An empty figure of matplotlib. Raises Setup if that is not installed."""
     try:
         importlib.import_module("matplotlib").use("agg")  # without a window
         figures = importlib.import_module("matplotlib.figure")
     except ImportError as error:
         raise missing_libraries("--png", ["matplotlib"]) from error
-    figure = figures.Figure(figsize=SIZE_INCHES, layout="constrained")
+    return figures.Figure(figsize=size_inches, layout="constrained")
+
+
+def save(figure: Any, path: str) -> None:
+    """Write a figure as a PNG. Raises Setup."""
+    try:
+        figure.savefig(path, format="png", dpi=DOTS_PER_INCH)
+    except OSError as error:
+        raise Setup(f"Cannot write {path}: {error.strerror}") from error
+
+
+def check_possible(path: str) -> None:
+    """Before a long run, raise Setup if its picture could not be drawn. The library is not imported yet."""
+    if importlib.util.find_spec("matplotlib") is None:
+        raise missing_libraries("--png", ["matplotlib"])
+    if os.path.isdir(path) or not os.access(os.path.dirname(path) or ".", os.W_OK):
+        raise Setup(f"Cannot write {path}", "Name a file in a folder that exists, and to which you may write.")
+
+
+def draw(run: Mapping[str, Any], title: str, path: str) -> None:
+    """Write a PNG of the result of a run. Raises Setup: no library, no such folder, an invalid result."""
+    figure = new_figure(SIZE_INCHES)
     try:
         counts = hdr_histogram.decoded(run["histogram"]["hdr"]) if "histogram" in run else []
     except ValueError as error:
@@ -36,7 +58,4 @@ def draw(run: Mapping[str, Any], title: str, path: str) -> None:
         axes.step([max(us, 1) / 1000 for us, _ in counts], shares, where="post")
         axes.set(xscale="log", xlabel="latency, ms", ylabel="% of the records", ylim=(0, 100))
         axes.grid(visible=True, alpha=0.3)
-    try:
-        figure.savefig(path, format="png", dpi=DOTS_PER_INCH)
-    except OSError as error:
-        raise Setup(f"Cannot write {path}: {error.strerror}") from error
+    save(figure, path)

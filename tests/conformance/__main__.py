@@ -15,6 +15,7 @@ from time import monotonic
 from confluent_kafka import KafkaException
 
 from tests.conformance import (
+    ceilings,
     checks,
     cloning,
     dead_letters,
@@ -40,6 +41,8 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("kafka-topics on our broker", checks.same_as_recorded("topics")),
     ("kafka-console-producer and -consumer on our broker", checks.same_as_recorded("console")),
     ("kafka-producer-perf-test on our broker", checks.perf_test),
+    ("kcli perf max under a quota of our broker", ceilings.quota(Broker)),
+    ("kcli perf max under a quota of Kafka's broker", ceilings.quota(KafkaBroker)),
     ("kafka-configs on our broker", checks.configs),
     ("kafka-dump-log on our files", checks.dump_log),
     ("other tools of Kafka on our broker", checks.other_tools),

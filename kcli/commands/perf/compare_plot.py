@@ -1,20 +1,19 @@
 """kcli perf compare, kcli perf plot: results that performance tools printed with --output json."""
 
 import os
-from typing import Any
 
 import click
 
 from kcli.command_line import options
-from kcli.command_line.printing import terminal_columns
+from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.commands.perf import render
+from kcli.commands.perf.max_rate.curve import draw_curve
+from kcli.commands.perf.max_rate.render import search_text
 from kcli.commands.perf.plan import compare_runs
+from kcli.commands.perf.stored_results import MAX_TOOL, load_result
 from kcli.errors import Setup
-from kcli.files import documents
 from kcli.perf.plot import draw
 from kcli.report import Report
-
-TOOLS = ("producer-perf-test", "consumer-perf-test")
 
 
 @click.command(cls=options.Tool, examples="kcli perf compare run1.json run2.json")
@@ -23,11 +22,15 @@ TOOLS = ("producer-perf-test", "consumer-perf-test")
 @options.output
 def compare(first: str, second: str) -> Report:
     """Compare two runs: show ratios, and whether the differences are larger than the noise."""
-    runs = [_load(path) for path in (first, second)]
+    runs = [load_result(path) for path in (first, second)]
     if runs[0]["tool"] != runs[1]["tool"]:
         raise Setup(
             f"{first} is a result of {runs[0]['tool']}, {second} of {runs[1]['tool']}",
             "Only runs of the same tool can be compared.",
+        )
+    if runs[0]["tool"] == MAX_TOOL:
+        raise Setup(
+            f"{first} and {second} are searches, not single runs", "Show each curve with 'kcli perf plot FILE'."
         )
     comparison = compare_runs(*runs)
     data = {
@@ -52,8 +55,14 @@ def compare(first: str, second: str) -> Report:
 @click.argument("file", metavar="FILE")
 @click.option("--png", metavar="FILE", help="Write the plot to this file. This needs the library matplotlib.")
 def plot(file: str, png: str | None) -> None:
-    """Plot the rate of a run over time, and its latencies: on the terminal, or as a PNG file."""
-    run = _load(file)
+    """Plot the rate of a run over time, and its latencies, or the curve of a search: on the terminal, or as a PNG."""
+    run = load_result(file)
+    if run["tool"] == MAX_TOOL:
+        if png is None:
+            print_safely(search_text(run, terminal_columns()), nl=False)
+        else:
+            draw_curve(run, png)
+        return
     if png is not None:
         draw(run, os.path.basename(file), png)
         return
@@ -64,10 +73,3 @@ def plot(file: str, png: str | None) -> None:
     if latency:
         click.echo()
         click.echo(render.bars(latency, "Latency, ms"), nl=False)
-
-
-def _load(path: str) -> dict[str, Any]:
-    """Read the result of a run. Raises Setup."""
-    tool = documents.load(path, "perf-result")["tool"]
-    result: dict[str, Any] = documents.load(path, f"output/{tool}")
-    return result

@@ -17,8 +17,9 @@ from kcli.command_line import options
 from kcli.command_line.options import INT, LONG
 from kcli.commands.perf import render
 from kcli.errors import Failure, Setup, Usage
-from kcli.perf import json_results, limit_options, payloads, produce_and_consume_run, progress
+from kcli.perf import disk_check, json_results, limit_options, payloads, produce_and_consume_run, progress
 from kcli.perf import render as kafka_render
+from kcli.perf.disk_use import Writing
 from kcli.perf.limits import ENDLESS, Limits, limits_data, with_checks, with_complaints
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerRun
 from kcli.report import Report
@@ -106,18 +107,23 @@ def sweep(
         raise Usage(f"These are {len(combinations)} runs; the most is {MAX_RUNS}.")
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
     guard.approve_change(connection)
+    runs, is_compressed = len(combinations), any(codec != "none" for codec, _, _ in combinations)
+    writing = Writing(runs * records, record_size, duration_ms=runs * limits.duration_ms, is_compressed=is_compressed)
+    room = disk_check.check_room(connection, [topic or OWN_TOPIC], writing)
     topic = topic or _create_topic(connection)
     rows, failures, complaints = list[dict[str, Any]](), list[str](), list[str]()
     stopped: BaseException | None = None
     with stop_on_signals():
         for number, (codec, run_acks, size) in enumerate(combinations, 1):
             name = f"{codec}, acks {run_acks}, batch.size {size}"
-            options.print_notice(f"{number} of {len(combinations)}: {name}")
+            options.print_notice(f"{number} of {runs}: {name}")
             client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
             client_settings |= {"compression.type": codec, "acks": run_acks, "batch.size": str(size)}
             settings = ProducerSettings.of(client_settings)
             values = payloads.random_letters(record_size, wide=settings.codec != 0)
-            load = ProducerLoad([topic], records, values, interval_ms=INTERVAL_MS, duration_ms=limits.duration_ms)
+            load = ProducerLoad(
+                [topic], room.limit(records, runs), values, interval_ms=INTERVAL_MS, duration_ms=limits.duration_ms
+            )
             bar = progress.ProgressBar(records, options.print_notice, limits.duration_ms)
             run = ProducerRun(
                 load,
@@ -143,6 +149,7 @@ def sweep(
                     **limits_data(checks),
                 }
             )
+            failures += [f"{name}: {failure}" for failure in room.failures(result.sent, runs)]
             stopped = result.stopped
             if isinstance(stopped, Failure):
                 failures += stopped.lines
@@ -186,27 +193,30 @@ def mixed(
     if record_size < min_size:
         raise Setup(f"--record-size must be at least {min_size}: each value contains the time when it was sent")
     guard.approve_change(connection)
-    topic = topic or _create_topic(connection)
     client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
+    settings = ProducerSettings.of(client_settings)
+    writing = Writing(records, record_size, throughput, limits.duration_ms, settings.codec != 0)
+    room = disk_check.check_room(connection, [topic or OWN_TOPIC], writing)
+    topic = topic or _create_topic(connection)
     bar = progress.ProgressBar(records, options.print_notice, limits.duration_ms)
     with stop_on_signals():
         run = produce_and_consume_run.ProduceAndConsumeRun(
             topic,
             record_size,
             connection._replace(settings=client_settings),
-            ProducerSettings.of(client_settings),
+            settings,
             FetchSettings.of(client_settings),
             interval_ms=reporting_interval,
             on_window=lambda window: bar.window(window, False),
             notice=bar.warn,
             on_progress=bar.update,
         )
-        result = run.run(records, throughput, limits.duration_ms)
+        result = run.run(room.limit(records), throughput, limits.duration_ms)
     bar.clear()
     stats = result.written
     written = kafka_render.total(stats.latencies, stats.bytes, result.elapsed_ms)
     text = f"{written}\n{kafka_render.end_to_end(result.read)}\n"
-    failures = list[str]()
+    failures = [*room.failures(result.sent)]
     if isinstance(result.stopped, Failure):
         failures += result.stopped.lines
     planned = records if limits.duration is None else result.sent

@@ -1,0 +1,216 @@
+"""kcli perf max: the highest rate at which a cluster keeps a latency."""
+
+from math import inf
+from typing import NamedTuple
+
+import click
+
+from kcli import guard
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection
+from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.command_line import options
+from kcli.command_line.options import INT, Given
+from kcli.command_line.printing import terminal_columns
+from kcli.commands.perf.max_rate import render
+from kcli.commands.perf.max_rate.clients import Workload
+from kcli.commands.perf.max_rate.curve import draw_curve
+from kcli.commands.perf.max_rate.model import Goal
+from kcli.commands.perf.max_rate.plan.search import Search
+from kcli.commands.perf.max_rate.probes import processor_count
+from kcli.commands.perf.max_rate.steps import StepRunner
+from kcli.commands.perf.max_rate.topic import PARTITIONS_PER_BROKER, SearchTopic
+from kcli.commands.perf.stored_results import MAX_TOOL
+from kcli.errors import Failure, Setup, Usage
+from kcli.perf import disk_check, json_results, limit_options, payloads, plot
+from kcli.perf.limit_options import DURATION, LATENCY, RATE, RATE_HELP
+from kcli.perf.limits import MISSED, Limits, Rate, format_amount, with_checks
+from kcli.perf.model import Latencies
+from kcli.perf.progress import ProgressBar
+from kcli.report import Report
+from kcli.text.units import count_of
+
+CLIENT_ID = "perf-producer-client"
+RECORD_BYTES = 1000
+MAX_PRODUCERS, MAX_GROUPS, MAX_PARTITIONS, MAX_REPLICAS = 64, 16, 10_000, 100
+# The search begins with the lower of these rates, in records and in bytes per second.
+FIRST_RECORDS, FIRST_BYTES = 1000, 10**6
+# Producers that wait for distant brokers leave their processors idle.
+PRODUCERS_PER_PROCESSOR = 4
+QUOTA_WINDOWS, QUOTA_WINDOW_S = 11, 1
+EXAMPLES = """
+    kcli perf max --p99 50ms
+    kcli perf max --p99 50ms --groups 2 --record-size 1KB --partitions 24
+    kcli perf max --p99 20ms --max-rate 100MB/s --png curve.png
+    kcli perf max --p99 50ms --min-rate 100000 --output json > max.json
+"""
+
+
+class MaxRequest(NamedTuple):
+    """The options of `kcli perf max`. Times are in ms."""
+
+    p99: float
+    groups: int
+    record_size: int
+    partitions: int | None
+    replication_factor: int | None
+    topic: str | None
+    producers: int | None
+    duration: float
+    step_duration: float
+    max_rate: Rate | None
+    min_rate: Rate | None
+    png: str | None
+
+
+def check_options(given: Given) -> None:
+    given.forbid("topic", "partitions", "replication-factor")
+
+
+@click.command("max", cls=options.Tool, check=check_options, examples=EXAMPLES)
+@LATENCY.option("--p99", "--max-p99", default="50ms", help="The limit for the 99th percentile. Default: 50ms.")
+@click.option(
+    "--groups",
+    type=INT,
+    metavar="N",
+    default=0,
+    help="Read all records N times; a growing lag fails a step. Default: 0.",
+)
+@click.option("--record-size", type=INT, metavar="BYTES", default=RECORD_BYTES, help=f"Default: {RECORD_BYTES}.")
+@click.option("--partitions", type=INT, metavar="N", help=f"Default: {PARTITIONS_PER_BROKER} for each broker.")
+@click.option("--replication-factor", type=INT, metavar="N", help="Default: that of the brokers.")
+@click.option(
+    "--topic",
+    metavar="TOPIC",
+    shell_complete=options.topic_names,
+    help="Write to this topic, and leave the records there. Default: a new topic, which is deleted.",
+)
+@click.option("--producers", type=INT, metavar="N", help="The number of processes that write. Default: as needed.")
+@DURATION.option("--duration", default="30s", help="How long the result is confirmed. Default: 30s.")
+@DURATION.option("--step-duration", default="4s", help="How long each other rate is measured. Default: 4s.")
+@RATE.option("--max-rate", help=f"Try no higher rate: {RATE_HELP}.")
+@limit_options.min_rate
+@click.option("--png", metavar="FILE", help="Also draw the curve into this file. This needs the library matplotlib.")
+@options.connection(opened=False, defaults={"client.id": CLIENT_ID})
+@options.output
+@options.gathered(request=MaxRequest)
+def command(connection: Connection, request: MaxRequest) -> Report:
+    """Find the highest rate that keeps a latency, and say what limits it.
+
+    This loads the cluster up to its limit for a few minutes. A latency counts from the time at which a record was due
+    until its acknowledgement. The exit code is 2 if no rate meets the limit.
+    """
+    _check_values(request)
+    workload = _workload(connection, request)
+    if request.png is not None:
+        plot.check_possible(request.png)
+    guard.approve_change(connection)
+    stopped: BaseException | None = None
+    with stop_on_signals(), options.open_admin(connection) as admin, ProgressBar(0, options.print_notice) as line:
+        topic = SearchTopic(
+            admin,
+            connection,
+            line.notice,
+            name=request.topic,
+            partitions=request.partitions,
+            replication_factor=request.replication_factor,
+        )
+        with topic:
+            runner = StepRunner(workload, topic, line)
+            search = Search(_goal(admin, request, topic, runner.record_bytes), runner.measure, runner.report)
+            line.notice(_introduction(request, topic, workload))
+            runner.announce_search(search.goal)
+            try:
+                search.run()
+            except (Failure, KeyboardInterrupt) as error:
+                if isinstance(error, Failure) and not search.steps:
+                    raise
+                stopped = error
+    return _report(search, stopped, request, topic, connection)
+
+
+def _check_values(request: MaxRequest) -> None:
+    for name, low, number, high in (
+        ("groups", 0, request.groups, MAX_GROUPS),
+        ("record-size", 1, request.record_size, payloads.MAX_RECORD_BYTES),
+        ("partitions", 1, request.partitions, MAX_PARTITIONS),
+        ("replication-factor", 1, request.replication_factor, MAX_REPLICAS),
+        ("producers", 1, request.producers, MAX_PRODUCERS),
+    ):
+        if number is not None and not low <= number <= high:
+            raise Usage(f"--{name} is a number from {low} to {high}.")
+    if not request.p99:
+        raise Usage("--p99 should be greater than zero.")
+    if request.topic == "":
+        raise Usage("--topic names no topic.")
+    if request.max_rate and request.max_rate.records_per_s(request.record_size) < 1:
+        raise Usage("--max-rate is less than one record per second.")
+
+
+def _workload(connection: Connection, request: MaxRequest) -> Workload:
+    """Check the client's settings. Raises Failure."""
+    producer = ProducerSettings.of(connection.settings)
+    if not producer.acks:
+        raise Setup("With acks=0 no record is acknowledged, so there is no latency to measure", "Use acks=1 or all.")
+    values = payloads.random_letters(request.record_size, wide=producer.codec != 0)
+    return Workload(connection, producer, FetchSettings.of(connection.settings), values, request.groups)
+
+
+def _goal(admin: Admin, request: MaxRequest, topic: SearchTopic, record_bytes: int) -> Goal:
+    windows = disk_check.broker_number(admin, topic.brokers[0], "quota.window.num", QUOTA_WINDOWS)
+    window_s = disk_check.broker_number(admin, topic.brokers[0], "quota.window.size.seconds", QUOTA_WINDOW_S)
+    room_bytes = topic.room_bytes()
+    return Goal(
+        p99_ms=request.p99,
+        step_ms=min(request.step_duration, request.duration),
+        confirm_ms=request.duration,
+        first_rate=max(min(FIRST_RECORDS, FIRST_BYTES // request.record_size), 1),
+        min_producers=request.producers or 1,
+        max_producers=request.producers or min(PRODUCERS_PER_PROCESSOR * processor_count(), MAX_PRODUCERS),
+        quota_window_ms=1000 * windows * window_s,
+        max_rate=request.max_rate.records_per_s(request.record_size) if request.max_rate else inf,
+        max_records=inf if room_bytes is None else room_bytes / record_bytes,
+    )
+
+
+def _introduction(request: MaxRequest, topic: SearchTopic, workload: Workload) -> str:
+    layout = f"{count_of(topic.partitions, 'partition')} and {count_of(topic.replication_factor, 'replica')}"
+    place = f"a temporary topic with {layout}" if topic.is_own else f"topic {topic.name}, which keeps the records"
+    text = f"Searching for the highest rate with a 99th percentile of {format_amount(request.p99, 'ms')}, in {place}."
+    if request.p99 <= workload.producer.linger_ms:
+        linger = f"Records wait up to {workload.producer.linger_ms} ms for their batch"
+        return f"{text}\n{linger}. For so low a limit, add: --command-property linger.ms=0"
+    return text
+
+
+def _report(
+    search: Search, stopped: BaseException | None, request: MaxRequest, topic: SearchTopic, connection: Connection
+) -> Report:
+    data = {
+        "tool": MAX_TOOL,
+        **render.search_data(search, request.record_size, runs_here=disk_check.runs_here(topic.brokers)),
+        **json_results.machine_data(),
+        "run": {
+            "topic": request.topic,
+            "partitions": topic.partitions,
+            "replication_factor": topic.replication_factor,
+            "record_size": request.record_size,
+            "groups": request.groups,
+            "duration_ms": request.duration,
+            "step_duration_ms": search.goal.step_ms,
+        },
+        "client": json_results.settings(connection.settings),
+    }
+    failures = [*stopped.lines] if isinstance(stopped, Failure) else []
+    if request.png is not None and search.steps:
+        try:
+            draw_curve(data, request.png)
+        except Failure as failure:
+            failures += failure.lines
+    failed = bool(failures or topic.leftovers)
+    exit_code = stopped.exit_code if isinstance(stopped, Stopped) else 0 if failed or search.confirmed else MISSED
+    report = Report(render.search_text(data, terminal_columns()), data, tuple(failures), failed, exit_code)
+    rate = search.confirmed.plan.rate if search.confirmed else 0
+    limits = Limits(None, None, request.min_rate)
+    return with_checks(report, limits.check(Latencies(), rate, rate * request.record_size, 1000 if rate else 0))

@@ -1,0 +1,158 @@
+"""The producers and consumers of a step. Each runs in a process of its own, and ends early at a signal."""
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import NamedTuple
+
+from kcli.client.connection import Connection
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.pipeline.api_versions import LATEST
+from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
+from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped
+from kcli.client.producer.producer import Producer
+from kcli.client.producer.sender import FailedRecords
+from kcli.commands.perf.max_rate.model import StepPlan
+from kcli.commands.perf.max_rate.plan.timeline import Arrivals, ConsumerReport, ProducerReport, Timeline
+from kcli.commands.perf.max_rate.probes import ConnectionProbe, ProcessorProbe
+from kcli.errors import Failure
+from kcli.perf.limits import ENDLESS
+from kcli.perf.payloads import Payloads
+from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK
+
+LOOK_MS = 50.0
+# How long a producer waits for the responses to its first records, and to its last ones after it has given up.
+GREETING_MS, DRAIN_MS = 3000.0, 2000.0
+
+# It says that a client is ready, and returns the time at which the step has started.
+WaitForStart = Callable[[], float]
+
+
+class Workload(NamedTuple):
+    """What is the same in all steps."""
+
+    connection: Connection
+    producer: ProducerSettings
+    fetch: FetchSettings
+    payloads: Payloads
+    groups: int
+
+
+class _StepProducer:
+    """Writes its part of a step's rate. A record that finds no room in the buffer waits, and its latency grows."""
+
+    def __init__(self, network: Network, workload: Workload, topic: str, plan: StepPlan) -> None:
+        self._network, self._payloads, self._topic, self._plan = network, workload.payloads, topic, plan
+        self._producer = Producer(network, workload.producer, failed=self._on_failed, delivered=self._on_delivered)
+        # Half of the buffer stays free, so that sending never blocks.
+        self._room_bytes = workload.producer.buffer_memory // 2
+        chunk_bytes = min(CHUNK_BYTES, self._room_bytes)
+        self._chunk = max(1, min(MAX_CHUNK, chunk_bytes // (self._payloads.largest + RECORD_OVERHEAD)))
+        leaders = network.topology.topics[topic].leaders
+        self._partition_by_leader = {
+            leader.node: partition for partition, leader in leaders.items() if leader.node >= 0
+        }
+        self._timeline = Timeline(plan)
+        self._connections = ConnectionProbe()
+        self._start_ms = self._longest_pause_ms = 0.0
+
+    def run(self, wait_for_start: WaitForStart, stop: DeferredStop) -> ProducerReport:
+        """Write until the step is over, hopeless or throttled. Raises Failure if the brokers refuse a record."""
+        self._greet_leaders()
+        self._start_ms, processors = wait_for_start(), ProcessorProbe()
+        self._producer.hold = stop
+        with suppress(Stopped):
+            self._send()
+        stopped_ms, written = self._elapsed_ms(), self._timeline.arrivals.records
+        process_busy, machine_busy = processors.process_busy(), processors.machine_busy()
+        if not self._network.throttled:
+            with suppress(Stopped):
+                self._producer.flush(DRAIN_MS)
+        self._timeline.close(stopped_ms, self._elapsed_ms())
+        return ProducerReport(
+            self._timeline,
+            written,
+            max(stopped_ms, self._plan.writing_ms) if written == self._timeline.planned else stopped_ms,
+            self._network.throttled,
+            process_busy,
+            machine_busy,
+            self._longest_pause_ms,
+            self._connections.places,
+            self._connections.round_trip_ms,
+        )
+
+    def _elapsed_ms(self) -> float:
+        return self._network.now_ms() - self._start_ms
+
+    def _greet_leaders(self) -> None:
+        """Send a record to each leader, so that connecting and logging in are not measured."""
+        for partition in self._partition_by_leader.values():
+            self._producer.send(self._topic, None, self._payloads.values(0, 1)[0], partition=partition)
+        self._producer.flush(GREETING_MS)
+
+    def _send(self) -> None:
+        timeline, producer = self._timeline, self._producer
+        sent, send_ms, look_ms = 0, 0.0, 0.0
+        while timeline.arrivals.records < timeline.planned and not self._network.throttled:
+            elapsed_ms = self._elapsed_ms()
+            if timeline.overdue_ms(elapsed_ms) > self._plan.patience_ms:
+                return
+            if elapsed_ms >= look_ms:
+                self._connections.look(
+                    filter(None, map(self._network.connection_to, self._partition_by_leader)), elapsed_ms
+                )
+                look_ms = elapsed_ms + LOOK_MS
+            count = min(timeline.pace.due(elapsed_ms), timeline.planned, sent + self._chunk) - sent
+            may_send = sent < timeline.planned and producer.held_bytes <= self._room_bytes
+            if may_send and count > 0 and (count == self._chunk or elapsed_ms >= send_ms):
+                producer.send_values(self._topic, self._payloads.values(sent, count), mark=sent)
+                sent += count
+                send_ms = timeline.pace.next_ms(elapsed_ms, sent)
+            else:
+                wait_ms = max((min(send_ms, look_ms) if may_send else look_ms) - elapsed_ms, 0.0)
+                producer.poll(wait_ms)
+                self._longest_pause_ms = max(self._longest_pause_ms, self._elapsed_ms() - elapsed_ms - wait_ms)
+
+    def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
+        elapsed_ms = self._elapsed_ms()
+        for first, skipped, count in batch.marks:
+            assert isinstance(first, int), "records are marked with the index of the first one of their chunk"
+            self._timeline.acknowledge(first + skipped, count, elapsed_ms)
+
+    def _on_failed(self, failed: FailedRecords) -> None:
+        _, _, reason = failed.records[0]
+        raise Failure(f"Records for {failed.topic} were not accepted: {reason}")
+
+
+def produce(
+    network: Network, workload: Workload, topic: str, plan: StepPlan, wait_for_start: WaitForStart, stop: DeferredStop
+) -> ProducerReport:
+    return _StepProducer(network, workload, topic, plan).run(wait_for_start, stop)
+
+
+def consume(
+    network: Network,
+    workload: Workload,
+    topic: str,
+    plan: StepPlan,
+    wait_for_start: WaitForStart,
+    stop: DeferredStop,
+    *,
+    group: int,
+    member: int,
+) -> ConsumerReport:
+    """Count the new records of one member's share of the partitions, and check their CRCs.
+
+    Members get their partitions without a coordinator, so that no rebalance disturbs a step.
+    """
+    fetcher, arrivals = Fetcher(network, workload.fetch), Arrivals(plan)
+    keys = [(topic, index) for index in sorted(network.topology.topics[topic].leaders)[member :: plan.producers]]
+    fetcher.assign({key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()})
+    start_ms, processors = wait_for_start(), ProcessorProbe()
+    with suppress(Stopped):
+        while (remaining_ms := start_ms + plan.writing_ms - network.now_ms()) > 0 and not network.throttled:
+            stop.check()
+            count, _ = fetcher.count_records(remaining_ms, ENDLESS)
+            arrivals.add(count.records, network.now_ms() - start_ms)
+    return ConsumerReport(group, arrivals, network.now_ms() - start_ms, network.throttled, processors.process_busy())

@@ -1,0 +1,146 @@
+"""The values of a search for the highest rate. It runs in steps, each of which writes at one fixed rate."""
+
+from collections.abc import Sequence
+from enum import StrEnum
+from math import inf
+from typing import NamedTuple
+
+from kcli.perf.model import Latencies
+
+# The measured time of a step is cut into this many slices, which show whether it is in a steady state.
+SLICES = 20
+
+
+class Goal(NamedTuple):
+    """What to search for, and within which bounds. Rates are in records per second.
+
+    step_ms          the measured time of a step
+    confirm_ms       that of the step which confirms the result
+    quota_window_ms  the time over which brokers average a rate for their quotas
+    max_records      the most that one step may write, for the sake of the brokers' disks
+    """
+
+    p99_ms: float
+    step_ms: float
+    confirm_ms: float
+    first_rate: int
+    min_producers: int
+    max_producers: int
+    quota_window_ms: float
+    max_rate: float = inf
+    max_records: float = inf
+
+
+class Phase(StrEnum):
+    RAISE = "raise"
+    NARROW = "narrow"
+    CONFIRM = "confirm"
+
+
+class StepPlan(NamedTuple):
+    """A step rests, then writes for `warmup_ms`, and goes on for `measured_ms`.
+
+    patience_ms  it gives up when its records are overdue by this time
+    """
+
+    phase: Phase
+    rate: int
+    producers: int
+    rest_ms: float
+    warmup_ms: float
+    measured_ms: float
+    patience_ms: float
+
+    @property
+    def writing_ms(self) -> float:
+        return self.warmup_ms + self.measured_ms
+
+    @property
+    def records(self) -> float:
+        return self.rate * self.writing_ms / 1000
+
+
+class Evidence(NamedTuple):
+    """What this machine saw of itself and of its connections during a step. None is unknown.
+
+    machine_busy      the share of the time of all processors that was used, by any program
+    process_busy      the share of one processor that the busiest producer or consumer used
+    longest_pause_ms  by how much a producer woke up later than it had asked for
+    congested         how often requests waited in this machine for the network, as a share of the looks at them
+    at_brokers        how often they had arrived, or waited for a broker to read them
+    round_trip_ms     the shortest round trip to the most distant broker
+    """
+
+    machine_busy: float | None = None
+    process_busy: float = 0.0
+    longest_pause_ms: float = 0.0
+    congested: float | None = None
+    at_brokers: float | None = None
+    round_trip_ms: float | None = None
+
+
+class Measurement(NamedTuple):
+    """The result of a step. Latencies count from the time at which a record was due.
+
+    latencies      of the measured time; also of the warm-up if the step ended early
+    unanswered     the records among them that were never acknowledged: each has the time that it had waited by then
+    slices_ms      the average latency in each slice in which records were due
+    lags           how many records the slowest group was behind at the end of each slice; empty without consumers
+    written        the records that were acknowledged in `elapsed_ms`
+    read_per_s     the rate of the slowest group
+    """
+
+    latencies: Latencies
+    unanswered: int
+    slices_ms: Sequence[float]
+    lags: Sequence[int]
+    written: int
+    elapsed_ms: float
+    read_per_s: float | None = None
+    has_given_up: bool = False
+    is_throttled: bool = False
+    evidence: Evidence = Evidence()
+
+    @property
+    def written_per_s(self) -> float:
+        return 1000 * self.written / max(self.elapsed_ms, 1.0)
+
+    @property
+    def achieved_per_s(self) -> float:
+        """The rate at which records were both written and read."""
+        return min(self.written_per_s, inf if self.read_per_s is None else self.read_per_s)
+
+
+class Outcome(StrEnum):
+    MET = "met"
+    SLOW = "slow"
+    BEHIND = "behind"
+    LAGGING = "lagging"
+    THROTTLED = "throttled"
+
+
+class Step(NamedTuple):
+    plan: StepPlan
+    measurement: Measurement
+    outcome: Outcome
+
+    @property
+    def is_met(self) -> bool:
+        return self.outcome is Outcome.MET
+
+
+class Cause(StrEnum):
+    CLUSTER = "cluster"
+    QUOTA = "quota"
+    NETWORK = "network"
+    PROCESSORS = "processors"
+    UNKNOWN = "unknown"
+    # The search was not allowed to go higher.
+    NONE = "none"
+
+
+class Bottleneck(NamedTuple):
+    """What has limited the rate. `reason` is the evidence for it, as a sentence."""
+
+    cause: Cause
+    reason: str

@@ -1,0 +1,70 @@
+"""What has limited the rate, judged by the lowest rate that was missed.
+
+A client cannot look into a cluster. It blames the cluster only if it has seen that neither this machine nor the network
+held the requests up.
+"""
+
+from collections.abc import Sequence
+
+from kcli.commands.perf.max_rate.model import Bottleneck, Cause, Outcome, Step
+
+# Shares of the time of all processors, and of one.
+BUSY_MACHINE, BUSY_PROCESS, IDLE_PROCESS = 0.9, 0.85, 0.1
+MOSTLY = 0.5
+# A quota counts as the cause if it throttled at up to this many times the rate that was missed.
+NEARBY = 1.1
+SYMPTOMS = {
+    Outcome.SLOW: "the brokers answered too slowly",
+    Outcome.BEHIND: "the brokers did not keep up with the producers",
+    Outcome.LAGGING: "the consumers did not get the records fast enough",
+}
+
+
+def find_bottleneck(missed: Step, steps: Sequence[Step], *, runs_here: bool, lacks_producers: bool) -> Bottleneck:
+    """The cause of a miss.
+
+    runs_here        whether the brokers are on this machine
+    lacks_producers  whether more producers might have achieved more
+    """
+    throttled_rates = [step.plan.rate for step in steps if step.outcome is Outcome.THROTTLED]
+    if missed.outcome is Outcome.THROTTLED:
+        return _bottleneck(Cause.QUOTA, missed.plan.rate, "the brokers throttled this client")
+    if nearby := [rate for rate in throttled_rates if missed.plan.rate <= rate <= NEARBY * missed.plan.rate]:
+        return _bottleneck(Cause.QUOTA, min(nearby), "the brokers throttled this client")
+    cause, symptom = _own_cause(missed, runs_here) or _other_cause(missed, runs_here, lacks_producers)
+    return _bottleneck(cause, missed.plan.rate, symptom)
+
+
+def _bottleneck(cause: Cause, rate: int, symptom: str) -> Bottleneck:
+    return Bottleneck(cause, f"At {rate:,} record{'s' * (rate != 1)}/s, {symptom}.")
+
+
+def _own_cause(missed: Step, runs_here: bool) -> tuple[Cause, str] | None:
+    """The cause, if it lies with this machine or its network."""
+    evidence = missed.measurement.evidence
+    median_ms, p99_ms = missed.measurement.latencies.percentiles((0.5, 0.99))
+    if evidence.process_busy >= BUSY_PROCESS:
+        return Cause.PROCESSORS, f"one process of kcli needed {evidence.process_busy:.0%} of a processor"
+    if (evidence.congested or 0) >= MOSTLY:
+        return Cause.NETWORK, f"requests waited for the network {evidence.congested:.0%} of the time"
+    if missed.outcome is not Outcome.LAGGING and (evidence.round_trip_ms or 0) >= MOSTLY * median_ms > 0:
+        return Cause.NETWORK, f"a round trip to a broker took {evidence.round_trip_ms:.1f} ms of the latency"
+    if (evidence.machine_busy or 0) >= BUSY_MACHINE and evidence.process_busy >= IDLE_PROCESS:
+        shared = "; the brokers run on them, too" if runs_here else ""
+        return Cause.PROCESSORS, f"they were {evidence.machine_busy:.0%} busy{shared}"
+    if missed.outcome is not Outcome.LAGGING and evidence.longest_pause_ms >= MOSTLY * p99_ms > 0:
+        return Cause.PROCESSORS, f"a producer had to wait up to {evidence.longest_pause_ms:.0f} ms for a processor"
+    return None
+
+
+def _other_cause(missed: Step, runs_here: bool, lacks_producers: bool) -> tuple[Cause, str]:
+    evidence, symptom = missed.measurement.evidence, SYMPTOMS[missed.outcome]
+    if lacks_producers:
+        return Cause.UNKNOWN, f"the limit was missed, but more than --producers {missed.plan.producers} may meet it"
+    if runs_here and evidence.machine_busy is None:
+        return Cause.UNKNOWN, f"{symptom}; this system does not say whether they lacked processors"
+    if not runs_here and missed.outcome is Outcome.LAGGING:
+        return Cause.UNKNOWN, f"{symptom}, because of the brokers or of the network"
+    if not runs_here and (evidence.at_brokers or 0) < MOSTLY:
+        return Cause.UNKNOWN, "the responses came too late, because of the brokers or of the network"
+    return Cause.CLUSTER, symptom

@@ -1,0 +1,43 @@
+"""Whether a step has met the limit.
+
+A low latency is not enough. A rate slightly above what the cluster takes needs minutes to exceed a generous limit, so
+a latency or a lag that keeps growing fails a step, too. So does any throttling: a quota only allows a burst.
+"""
+
+from collections.abc import Sequence
+
+from kcli.commands.perf.max_rate.model import Measurement, Outcome, StepPlan
+
+# A delay grows if it rises by this share of the time that passes, and by more than the noise.
+MIN_GROWTH, NOISE_MS = 0.01, 50.0
+
+
+def judge(plan: StepPlan, measurement: Measurement, p99_limit_ms: float) -> Outcome:
+    if measurement.is_throttled:
+        return Outcome.THROTTLED
+    if measurement.has_given_up or _keeps_growing(measurement.slices_ms, plan.measured_ms):
+        return Outcome.BEHIND
+    # At a low rate, one record on its way would look like a long delay.
+    lags_ms = [1000 * max(lag - 1, 0) / plan.rate for lag in measurement.lags]
+    if _keeps_growing(lags_ms, plan.measured_ms):
+        return Outcome.LAGGING
+    p99_ms = measurement.latencies.p99_ms
+    return Outcome.MET if p99_ms is not None and p99_ms <= p99_limit_ms else Outcome.SLOW
+
+
+def is_clear_miss(measurement: Measurement, p99_limit_ms: float) -> bool:
+    """Whether a step has missed the limit by more than a short disturbance explains."""
+    return measurement.has_given_up or measurement.latencies.percentiles((0.5,))[0] > p99_limit_ms
+
+
+def _keeps_growing(delays_ms: Sequence[float], measured_ms: float) -> bool:
+    """Whether the shortest delay has risen from the first quarter of a step to the last, and not only at its end.
+
+    A pause from which a step recovers does not change the shortest delays.
+    """
+    count = len(delays_ms) // 4
+    if not count:
+        return False
+    first_ms, third_ms, last_ms = min(delays_ms[:count]), min(delays_ms[-2 * count : -count]), min(delays_ms[-count:])
+    least_ms = max(MIN_GROWTH * measured_ms * 3 / 4, NOISE_MS)
+    return last_ms - first_ms > least_ms and third_ms - first_ms > least_ms / 2

@@ -1,0 +1,171 @@
+"""The search for the highest rate: it doubles the rate, narrows it down, and confirms it with a longer step.
+
+Noise     A miss that a short disturbance could explain counts only if the step misses again. A pass that was luck
+          fails the confirmation, and then lower rates are confirmed.
+Clients   If a step falls behind while this machine has processors to spare, it is repeated with twice the producers,
+          as long as that helps.
+Quotas    Brokers compare a quota with the average over a window, 11 seconds by default. So a short step passes far
+          above the quota, and a step after a burst is throttled far below it. Once a step is throttled, earlier passes
+          no longer count, every step outlasts the window, and a miss is followed by a rest of that length.
+
+Source: the three phases are those of Dimster's explore mode. OpenMessaging Benchmark also takes the rate that an
+overloaded step achieves for its next guess.
+"""
+
+from collections.abc import Callable
+from math import sqrt
+
+from kcli.commands.perf.max_rate.model import Goal, Measurement, Outcome, Phase, Step, StepPlan
+from kcli.commands.perf.max_rate.plan.bottleneck import BUSY_MACHINE
+from kcli.commands.perf.max_rate.plan.judging import is_clear_miss, judge
+
+# The search ends when the highest rate that was met is this share of the lowest one that was missed.
+CLOSE_ENOUGH = 0.965
+# While no rate has been met, each one is divided by this.
+DESCENT = 8
+# The rates to try around an estimate of the ceiling, in this order, as shares of it.
+GUESSES = (0.97, 1.0, 1.03, 0.94, 1.1, 0.85)
+# An overloaded step shows the ceiling if it achieves less than this share of its rate.
+OVERLOADED = 0.9
+# After each failed confirmation, the rate is multiplied by the next of these.
+CUTS = (0.97, 0.88, 0.75, 0.5)
+# More producers are kept if they achieve this many times the rate.
+WORTHWHILE = 1.1
+# A producer that uses this share of a processor may be the cause of long latencies.
+LOADED_PROCESS = 0.7
+WARMUP_SHARE = 0.25
+MIN_OVERDUE_MS = 1000.0
+# As shares of a quota's window: how long brokers remember a burst, and how much of the quota a burst may use at once.
+QUOTA_MEMORY, QUOTA_BURST = 1.1, 0.93
+
+
+class Search:
+    """`measure` carries out a step, and `on_step` gets its result. If either raises, the steps so far remain.
+
+    confirmed        the result; None if there is none
+    missed           the step with the lowest rate that counts as missed
+    lacks_producers  whether more producers than the goal allows might have achieved more
+    """
+
+    def __init__(
+        self, goal: Goal, measure: Callable[[StepPlan], Measurement], on_step: Callable[[Step], None] = lambda _: None
+    ) -> None:
+        self.goal, self._measure, self._on_step = goal, measure, on_step
+        self.steps: list[Step] = []
+        self.confirmed: Step | None = None
+        self.missed: Step | None = None
+        self.lacks_producers = self.is_finished = False
+        self._producers, self._has_enough_producers = goal.min_producers, False
+        self._met_rates: list[int] = []
+        self._has_quota = False
+        self._ceiling: float | None = None
+
+    @property
+    def highest_met(self) -> int | None:
+        """The highest rate that a step has met, and that later steps have not put in doubt."""
+        return max((rate for rate in self._met_rates if not self.missed or rate < self.missed.plan.rate), default=None)
+
+    @property
+    def fitting_rate(self) -> float:
+        """The highest rate at which a step fits on the disks."""
+        return 1000 * self.goal.max_records / (self.goal.step_ms * (1 + WARMUP_SHARE))
+
+    def run(self) -> None:
+        rate, cuts = self._narrow(), iter(CUTS)
+        while rate:
+            had_quota = self._has_quota
+            step = self._run_step(Phase.CONFIRM, rate, self._producers)
+            self._note(step)
+            if step.is_met:
+                self.confirmed = step
+                break
+            rate = self._narrow() if self._has_quota and not had_quota else int(rate * next(cuts, 0))
+        self.is_finished = True
+
+    def _narrow(self) -> int | None:
+        """The highest rate that meets the limit in a short step; None if none does."""
+        while rate := self._next_rate():
+            self._note(self._try_rate(rate))
+        return self.highest_met
+
+    def _next_rate(self) -> int | None:
+        low = self.highest_met
+        if self.missed is None:
+            rate = int(min(2 * low if low else self.goal.first_rate, self.goal.max_rate, self.fitting_rate))
+            return None if rate == low else max(rate, 1)
+        high = self.missed.plan.rate
+        if (low or 0) >= min(high * CLOSE_ENOUGH, high - 1):
+            return None
+        guesses = [round(self._ceiling * share) for share in GUESSES] if self._ceiling else []
+        middle = max(round(sqrt(low * high)), low + 1) if low else max(high // DESCENT, 1)
+        # A guess next to a rate that has been tried would tell nothing new.
+        return next((rate for rate in guesses if 1.01 * (low or 0) < rate < 0.99 * high), middle)
+
+    def _note(self, step: Step) -> None:
+        """Let a step count."""
+        if step.is_met:
+            self._met_rates.append(step.plan.rate)
+            return
+        self.missed, measurement = step, step.measurement
+        ceiling = measurement.achieved_per_s
+        if step.outcome is Outcome.THROTTLED:
+            ceiling = 1000 * measurement.written / max(measurement.elapsed_ms, self.goal.quota_window_ms * QUOTA_BURST)
+        # While no rate is met, a step that falls behind may only show a long delay, which no lower rate shortens.
+        is_telling = step.outcome is Outcome.THROTTLED or self.highest_met is not None
+        if is_telling and ceiling < OVERLOADED * step.plan.rate:
+            self._ceiling = ceiling
+
+    def _try_rate(self, rate: int) -> Step:
+        """The step that decides about a rate."""
+        phase = Phase.NARROW if self.missed else Phase.RAISE
+        step = self._run_step(phase, rate, self._producers)
+        while not self._has_enough_producers and _may_need_producers(step):
+            if self._producers >= self.goal.max_producers:
+                self.lacks_producers = True
+                break
+            producers = min(2 * self._producers, self.goal.max_producers)
+            wider = self._run_step(phase, rate, producers)
+            has_gained = wider.measurement.achieved_per_s > WORTHWHILE * step.measurement.achieved_per_s
+            if not has_gained and wider.outcome not in (Outcome.MET, Outcome.THROTTLED):
+                self._has_enough_producers = True
+                return step
+            self._producers, step = producers, wider
+        if step.outcome in (Outcome.MET, Outcome.THROTTLED):
+            return step
+        # The first miss ends the rise for good, so it is repeated however clear it is.
+        if self.missed and is_clear_miss(step.measurement, self.goal.p99_ms):
+            return step
+        return self._run_step(phase, rate, self._producers)
+
+    def _run_step(self, phase: Phase, rate: int, producers: int) -> Step:
+        plan = self._plan(phase, rate, producers)
+        measurement = self._measure(plan)
+        step = Step(plan, measurement, judge(plan, measurement, self.goal.p99_ms))
+        self.steps.append(step)
+        self._on_step(step)
+        if step.outcome is Outcome.THROTTLED and not self._has_quota:
+            # Earlier steps, or an earlier run, may have used up the burst.
+            self._has_quota = True
+            self._met_rates.clear()
+            return self._run_step(phase, rate, producers)
+        return step
+
+    def _plan(self, phase: Phase, rate: int, producers: int) -> StepPlan:
+        goal, rest_ms = self.goal, 0.0
+        warmup_ms = goal.step_ms * WARMUP_SHARE
+        measured_ms = goal.confirm_ms if phase is Phase.CONFIRM else goal.step_ms
+        if self._has_quota:
+            memory_ms = goal.quota_window_ms * QUOTA_MEMORY
+            measured_ms = max(measured_ms, memory_ms - warmup_ms)
+            rest_ms = 0.0 if self.steps[-1].is_met else memory_ms
+        measured_ms = min(measured_ms, max(1000 * goal.max_records / rate - warmup_ms, goal.step_ms))
+        patience_ms = goal.p99_ms + max(goal.p99_ms, MIN_OVERDUE_MS)
+        return StepPlan(phase, rate, producers, rest_ms, warmup_ms, measured_ms, patience_ms)
+
+
+def _may_need_producers(step: Step) -> bool:
+    """One producer is limited by its processor, and by the requests that it may have in flight."""
+    evidence = step.measurement.evidence
+    if step.outcome in (Outcome.MET, Outcome.THROTTLED) or (evidence.machine_busy or 0) >= BUSY_MACHINE:
+        return False
+    return step.outcome is not Outcome.SLOW or evidence.process_busy >= LOADED_PROCESS

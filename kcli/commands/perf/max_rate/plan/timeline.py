@@ -1,0 +1,144 @@
+"""Counts what the clients of a step do, slice by slice, and joins their reports. Times count from the step's start."""
+
+from bisect import bisect_right
+from collections import Counter
+from collections.abc import Sequence
+from itertools import accumulate, pairwise
+from math import ceil
+from typing import NamedTuple
+
+from kcli.commands.perf.max_rate.model import SLICES, Evidence, Measurement, StepPlan
+from kcli.perf.model import Latencies
+from kcli.perf.plan import Pace
+
+# The places of a look at a connection that has requests in flight.
+CONGESTED, ON_THE_WAY, AT_BROKER = "congested", "on the way", "at the broker"
+
+
+class Arrivals:
+    """How many records were acknowledged or read in the warm-up, and in each slice."""
+
+    def __init__(self, plan: StepPlan) -> None:
+        self.ends_ms = [plan.warmup_ms + plan.measured_ms * index / SLICES for index in range(SLICES + 1)]
+        # The last place is for records that arrive after the step's time.
+        self._counts = [0] * (SLICES + 2)
+        self.records = 0
+
+    def add(self, count: int, elapsed_ms: float) -> None:
+        self._counts[bisect_right(self.ends_ms, elapsed_ms)] += count
+        self.records += count
+
+    def totals(self) -> list[int]:
+        """The records so far at the end of each slice."""
+        return [*accumulate(self._counts)][1:-1]
+
+
+class Timeline:
+    """The records of one producer, by the slice in which they were due. `latencies[0]` is the warm-up."""
+
+    def __init__(self, plan: StepPlan) -> None:
+        self.pace = Pace(plan.rate / plan.producers)
+        self.arrivals = Arrivals(plan)
+        self._firsts = [0, *(ceil(self.pace.target * end_ms / 1000) for end_ms in self.arrivals.ends_ms)]
+        self._gap_ms = self.pace.moment_ms(1)
+        self.planned = self._firsts[-1]
+        self.latencies = [Latencies() for _ in range(SLICES + 1)]
+        self.unanswered = 0
+
+    def overdue_ms(self, elapsed_ms: float) -> float:
+        """How long the oldest record has waited, if records are acknowledged in their order."""
+        return elapsed_ms - self.pace.moment_ms(self.arrivals.records)
+
+    def acknowledge(self, first: int, count: int, elapsed_ms: float) -> None:
+        """Count the records from the index `first` on."""
+        self.arrivals.add(count, elapsed_ms)
+        stop = first + count
+        while first < stop:
+            index = bisect_right(self._firsts, first) - 1
+            slice_stop = min(stop, self._firsts[index + 1])
+            self.latencies[index].add_paced(elapsed_ms - first * self._gap_ms, self._gap_ms, slice_stop - first)
+            first = slice_stop
+
+    def close(self, stopped_ms: float, elapsed_ms: float) -> None:
+        """Count the records that were due by `stopped_ms` and are not acknowledged, with the least they have waited."""
+        due = self.pace.due(stopped_ms)
+        for latencies, (first, stop) in zip(self.latencies, pairwise(self._firsts), strict=True):
+            missing = min(stop, due) - first - latencies.records
+            if missing > 0:
+                latencies.add(elapsed_ms - (min(stop, due) - 1) * self._gap_ms, missing)
+                self.unanswered += missing
+
+
+class ProducerReport(NamedTuple):
+    """`written` records were acknowledged when it stopped sending, after `elapsed_ms`."""
+
+    timeline: Timeline
+    written: int
+    elapsed_ms: float
+    is_throttled: bool = False
+    process_busy: float = 0.0
+    machine_busy: float | None = None
+    longest_pause_ms: float = 0.0
+    places: Sequence[str] = ()
+    round_trip_ms: float | None = None
+
+    @property
+    def is_complete(self) -> bool:
+        return self.written == self.timeline.planned
+
+
+class ConsumerReport(NamedTuple):
+    group: int
+    arrivals: Arrivals
+    elapsed_ms: float
+    is_throttled: bool = False
+    process_busy: float = 0.0
+
+
+def join_reports(producers: Sequence[ProducerReport], consumers: Sequence[ConsumerReport]) -> Measurement:
+    warmup, *slices = (_joined(parts) for parts in zip(*(row.timeline.latencies for row in producers), strict=True))
+    is_complete = all(producer.is_complete for producer in producers)
+    latencies = _joined(slices)
+    if not is_complete or not latencies.records:
+        latencies.join(warmup)
+    groups = [[row for row in consumers if row.group == group] for group in {row.group for row in consumers}]
+    written = _sums([producer.timeline.arrivals for producer in producers])
+    read_by_group = [_sums([member.arrivals for member in members]) for members in groups]
+    read_rates = [sum(1000 * row.arrivals.records / max(row.elapsed_ms, 1.0) for row in members) for members in groups]
+    is_throttled = any(row.is_throttled for row in producers) or any(row.is_throttled for row in consumers)
+    return Measurement(
+        latencies,
+        unanswered=sum(producer.timeline.unanswered for producer in producers),
+        slices_ms=[part.average_ms for part in slices if part.records],
+        lags=[total - min(read) for total, *read in zip(written, *read_by_group, strict=True)] if groups else [],
+        written=sum(producer.written for producer in producers),
+        elapsed_ms=max(producer.elapsed_ms for producer in producers),
+        read_per_s=min(read_rates, default=None),
+        has_given_up=not is_complete,
+        is_throttled=is_throttled,
+        evidence=_evidence(producers, consumers),
+    )
+
+
+def _joined(parts: Sequence[Latencies]) -> Latencies:
+    joined = Latencies()
+    for part in parts:
+        joined.join(part)
+    return joined
+
+
+def _sums(arrivals: Sequence[Arrivals]) -> list[int]:
+    return [sum(totals) for totals in zip(*(row.totals() for row in arrivals), strict=True)]
+
+
+def _evidence(producers: Sequence[ProducerReport], consumers: Sequence[ConsumerReport]) -> Evidence:
+    places = Counter(place for producer in producers for place in producer.places)
+    looks = places.total()
+    return Evidence(
+        machine_busy=max((row.machine_busy for row in producers if row.machine_busy is not None), default=None),
+        process_busy=max([row.process_busy for row in producers] + [row.process_busy for row in consumers]),
+        longest_pause_ms=max(producer.longest_pause_ms for producer in producers),
+        congested=places[CONGESTED] / looks if looks else None,
+        at_brokers=places[AT_BROKER] / looks if looks else None,
+        round_trip_ms=max((row.round_trip_ms for row in producers if row.round_trip_ms is not None), default=None),
+    )

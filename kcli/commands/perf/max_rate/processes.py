@@ -1,0 +1,147 @@
+"""Runs a step: starts a process for each of its clients, lets all begin at once, and collects their reports.
+
+Each step has new connections, and its consumers begin at the end of the topic. So it inherits no backlog.
+"""
+
+import multiprocessing
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from multiprocessing.connection import Connection as Pipe
+from multiprocessing.connection import wait
+from multiprocessing.process import BaseProcess
+
+from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.stop_signals import DeferredStop, signals_blocked
+from kcli.commands.perf.max_rate.clients import DRAIN_MS, WaitForStart, Workload, consume, produce
+from kcli.commands.perf.max_rate.model import Measurement, StepPlan
+from kcli.commands.perf.max_rate.plan.timeline import ConsumerReport, ProducerReport, join_reports
+from kcli.errors import Failure
+from kcli.perf.parallel_producers import signals_of_a_child
+from kcli.perf.producer_run import wait_for_topics
+
+TICK_S = 0.2
+
+ClientReport = ProducerReport | ConsumerReport
+Client = Callable[[Network, Workload, str, StepPlan, WaitForStart, DeferredStop], ClientReport]
+
+
+def measure(
+    workload: Workload,
+    topic: str,
+    partitions: int,
+    plan: StepPlan,
+    *,
+    notice: Callable[[str], None],
+    on_progress: Callable[[float], None],
+) -> Measurement:
+    """Run a step. Each group has a consumer for each producer. `on_progress` gets the elapsed ms. Raises Failure."""
+    members = range(min(plan.producers, partitions))
+    clients: list[Client] = [produce] * plan.producers
+    clients += [partial(consume, group=group, member=member) for group in range(workload.groups) for member in members]
+    children: dict[Pipe, BaseProcess] = {}
+    try:
+        with signals_blocked():
+            for client in clients:
+                _start_child(children, client, workload, topic, plan)
+        reports = _collect(children, plan, notice, on_progress)
+    finally:
+        for pipe, child in children.items():
+            child.kill()
+            child.join()
+            pipe.close()
+    return join_reports(
+        [report for report in reports if isinstance(report, ProducerReport)],
+        [report for report in reports if isinstance(report, ConsumerReport)],
+    )
+
+
+def _start_child(
+    children: dict[Pipe, BaseProcess], client: Client, workload: Workload, topic: str, plan: StepPlan
+) -> None:
+    # Forked processes share the payloads.
+    context = multiprocessing.get_context("fork")
+    try:
+        ours, theirs = context.Pipe()
+        child = context.Process(
+            target=_run_child, args=(theirs, [*children, ours], client, workload, topic, plan), daemon=True
+        )
+        child.start()
+    except OSError as error:
+        raise Failure(
+            f"Cannot start another process: {error.strerror}", "Use fewer --producers or --groups."
+        ) from error
+    children[ours] = child
+    theirs.close()
+
+
+def _collect(
+    children: dict[Pipe, BaseProcess],
+    plan: StepPlan,
+    notice: Callable[[str], None],
+    on_progress: Callable[[float], None],
+) -> list[ClientReport]:
+    reports: dict[Pipe, ClientReport] = {}
+    ready_count, start_ms, is_stopping = 0, None, False
+    while running := [pipe for pipe in children if pipe not in reports]:
+        for pipe in wait(running, TICK_S):
+            assert isinstance(pipe, Pipe), "nothing else is waited for"
+            try:
+                kind, content = pipe.recv()
+            except (EOFError, OSError) as error:
+                raise Failure("A process of the measurement ended unexpectedly") from error
+            if kind == "failure":
+                raise Failure(*content)
+            if kind == "notice":
+                notice(content)
+            elif kind == "done":
+                reports[pipe] = content
+            else:
+                ready_count += 1
+        if start_ms is None and ready_count == len(children):
+            start_ms = time.monotonic() * 1000
+            for pipe in children:
+                # If its process has ended, the next read reports that.
+                with suppress(OSError):
+                    pipe.send(start_ms)
+        elapsed_ms = 0.0 if start_ms is None else time.monotonic() * 1000 - start_ms
+        on_progress(elapsed_ms)
+        is_overdue = elapsed_ms > plan.writing_ms + plan.patience_ms + DRAIN_MS
+        if not is_stopping and (is_overdue or any(map(_decides_the_step, reports.values()))):
+            is_stopping = True
+            for child in children.values():
+                child.terminate()
+    return [*reports.values()]
+
+
+def _decides_the_step(report: ClientReport) -> bool:
+    return report.is_throttled or (isinstance(report, ProducerReport) and not report.is_complete)
+
+
+def _run_child(
+    pipe: Pipe, parents_pipes: Sequence[Pipe], client: Client, workload: Workload, topic: str, plan: StepPlan
+) -> None:
+    # With these closed, the child notices if its parent is killed.
+    for parents_pipe in parents_pipes:
+        parents_pipe.close()
+
+    def wait_for_start() -> float:
+        pipe.send(("ready", None))
+        return float(pipe.recv())
+
+    def notice(text: str) -> None:
+        # The step's own line says that it was throttled.
+        if not network.throttled:
+            pipe.send(("notice", text))
+
+    with suppress(KeyboardInterrupt, EOFError, ConnectionError), signals_of_a_child():
+        try:
+            with Network(workload.connection, notice=notice) as network:
+                network.start()
+                wait_for_topics(network, [topic])
+                # The parent's signal must not interrupt the report.
+                with DeferredStop(network.wake) as stop:
+                    pipe.send(("done", client(network, workload, topic, plan, wait_for_start, stop)))
+        except Failure as failure:
+            pipe.send(("failure", (failure.message, failure.advice)))

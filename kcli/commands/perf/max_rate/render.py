@@ -1,0 +1,206 @@
+"""The result of a search as data, and the texts that are made from the data."""
+
+from collections.abc import Mapping, Sequence
+from math import log
+from typing import Any
+
+from kcli.commands.perf.max_rate.model import Bottleneck, Cause, Outcome, Phase, Step, StepPlan
+from kcli.commands.perf.max_rate.plan.bottleneck import find_bottleneck
+from kcli.commands.perf.max_rate.plan.search import Search
+from kcli.perf import json_results
+from kcli.perf.limits import format_amount
+from kcli.text.tables import table_text
+from kcli.text.units import count_of, format_duration, format_size
+from kcli.text.wrapping import wrap_sentence
+
+Row = Mapping[str, Any]
+
+BAR_WIDTH = 20
+# If more than this share of its records is unanswered, the latencies of a step are only lower bounds.
+UNANSWERED_SHARE = 0.01
+# A result below this share of the lowest rate that was missed is called uncertain.
+STEADY_SHARE = 0.85
+PHASES = {Phase.RAISE: "Raising", Phase.NARROW: "Narrowing", Phase.CONFIRM: "Confirming"}
+OUTCOMES = {
+    Outcome.MET: "ok",
+    Outcome.SLOW: "too slow",
+    Outcome.BEHIND: "fell behind",
+    Outcome.LAGGING: "lag grew",
+    Outcome.THROTTLED: "throttled",
+}
+CAUSES = {
+    Cause.CLUSTER: "The limit was the cluster.",
+    Cause.QUOTA: "The limit was a quota.",
+    Cause.NETWORK: "The limit was the network.",
+    Cause.PROCESSORS: "The limit was this machine's processors.",
+    Cause.UNKNOWN: "What the limit was is unknown.",
+    Cause.NONE: "The cluster may take more.",
+}
+
+
+def step_data(step: Step) -> dict[str, Any]:
+    plan, measurement = step.plan, step.measurement
+    return {
+        "phase": plan.phase.value,
+        "records_per_second": plan.rate,
+        "producers": plan.producers,
+        "measured_ms": round(plan.measured_ms, 3),
+        "outcome": step.outcome.value,
+        "written_per_second": round(measurement.written_per_s, 1),
+        "read_per_second": _rounded(measurement.read_per_s, 1),
+        "lag": None if measurement.has_given_up or not measurement.lags else max(measurement.lags[-1], 0),
+        "records": measurement.latencies.records,
+        "unanswered": measurement.unanswered,
+        "latency_ms": json_results.latency_data(measurement.latencies),
+        "evidence": {name: _rounded(value, 3) for name, value in measurement.evidence._asdict().items()},
+    }
+
+
+def _rounded(value: float | None, places: int) -> float | None:
+    return None if value is None else round(value, places)
+
+
+def search_data(search: Search, record_size: int, *, runs_here: bool) -> dict[str, Any]:
+    """`runs_here` says whether the brokers are on this machine."""
+    result = search.confirmed
+    bottleneck = _bottleneck(search, runs_here) if search.is_finished else None
+    return {
+        "records_per_second": result and result.plan.rate,
+        "bytes_per_second": result and result.plan.rate * record_size,
+        "p99_limit_ms": search.goal.p99_ms,
+        "producers": result and result.plan.producers,
+        "confirmed_ms": result and round(result.plan.measured_ms, 3),
+        "latency_ms": result and json_results.latency_data(result.measurement.latencies),
+        "histogram": result and json_results.histogram(result.measurement.latencies),
+        "unconfirmed_records_per_second": None if result else search.highest_met,
+        "finished": search.is_finished,
+        "limited_by": bottleneck and bottleneck.cause.value,
+        "reason": bottleneck and bottleneck.reason,
+        "cautions": _cautions(search),
+        "steps": [step_data(step) for step in search.steps],
+    }
+
+
+def _bottleneck(search: Search, runs_here: bool) -> Bottleneck:
+    if search.missed:
+        lacks_producers = search.lacks_producers and search.highest_met is not None
+        return find_bottleneck(search.missed, search.steps, runs_here=runs_here, lacks_producers=lacks_producers)
+    if search.goal.max_rate <= search.fitting_rate:
+        return Bottleneck(Cause.NONE, "The search has ended at --max-rate.")
+    return Bottleneck(Cause.NONE, "A faster step would not fit on the brokers' disks; try a shorter --step-duration.")
+
+
+def _cautions(search: Search) -> list[str]:
+    goal, cautions = search.goal, []
+    if search.confirmed is None:
+        return []
+    plan = search.confirmed.plan
+    if search.missed and plan.rate < STEADY_SHARE * (search.missed.plan.rate - 1):
+        cautions.append(
+            "Longer runs missed rates that short steps had met. The highest rate may lie anywhere between this one and "
+            f"{_rate(search.missed.plan.rate)}."
+        )
+    if plan.measured_ms < goal.confirm_ms:
+        cautions.append("The confirmation was shorter than --duration, so that it fit on the brokers' disks.")
+    if plan.writing_ms < goal.quota_window_ms:
+        window = format_duration(goal.quota_window_ms / 1000)
+        cautions.append(f"A quota may not have shown in so short a time: it allows a burst of up to {window}.")
+    return cautions
+
+
+def plan_text(plan: StepPlan) -> str:
+    """What a step tries."""
+    producers = f" with {plan.producers} producers" if plan.producers > 1 else ""
+    return f"{PHASES[plan.phase]}: {_rate(plan.rate)}{producers}"
+
+
+def step_line(step: Step) -> str:
+    """The line after a step."""
+    row = step_data(step)
+    achieved = ""
+    if step.outcome in (Outcome.BEHIND, Outcome.LAGGING):
+        achieved = f" at {step.measurement.achieved_per_s:,.0f}/s"
+    return f"{plan_text(step.plan)}: {OUTCOMES[step.outcome]}{achieved}, p99 {_latency(row, 'p99')} ms"
+
+
+def search_text(result: Row, columns: int | None) -> str:
+    """The curve of the latency over the rate, and the answer below it."""
+    sentences = [_answer(result)]
+    if result["limited_by"]:
+        sentences.append(f"{CAUSES[result['limited_by']]} {result['reason']}")
+    lines = [line for sentence in (*sentences, *result["cautions"]) for line in wrap_sentence(sentence, columns)]
+    curve = f"{_curve(result)}\n" if result["steps"] else ""
+    return curve + "".join(f"{line}\n" for line in lines)
+
+
+def _answer(result: Row) -> str:
+    limit = f"the limit of {format_amount(result['p99_limit_ms'], 'ms')}"
+    if rate := result["records_per_second"]:
+        return (
+            f"The highest rate is {_rate(rate)} ({format_size(result['bytes_per_second'])}/s): for "
+            f"{format_duration(result['confirmed_ms'] / 1000)} with {count_of(result['producers'], 'producer')}, the "
+            f"99th percentile was {result['latency_ms']['p99']:,.1f} ms, within {limit}."
+        )
+    rate = result["unconfirmed_records_per_second"]
+    unconfirmed = f" A short step met it at {_rate(rate)}." if rate else ""
+    if not result["finished"]:
+        return f"The search has ended early, without a result for {limit}.{unconfirmed}"
+    if any(row["phase"] == Phase.CONFIRM for row in result["steps"]):
+        return f"No rate meets {limit} for the 99th percentile in a longer run, although short steps did."
+    return f"No rate meets {limit} for the 99th percentile."
+
+
+def curve_rows(result: Row) -> list[Row]:
+    """The last step of each rate, by rate."""
+    return [row for _, row in sorted({row["records_per_second"]: row for row in result["steps"]}.items())]
+
+
+def _curve(result: Row) -> str:
+    rows, limit_ms = curve_rows(result), result["p99_limit_ms"]
+    latencies_ms = [limit_ms, *(row["latency_ms"]["p99"] or limit_ms for row in rows)]
+    scale = min(latencies_ms) / 2, max(latencies_ms)
+    body = [
+        (
+            f"{row['records_per_second']:,}",
+            str(row["producers"]),
+            _latency(row, "p50"),
+            _latency(row, "p99"),
+            _bar(row["latency_ms"]["p99"], limit_ms, scale),
+            _remark(row, result),
+        )
+        for row in rows
+    ]
+    headings = ("records/s", "producers", "p50 ms", "p99 ms", "p99, log scale", "")
+    return table_text(headings, body, right=range(4))
+
+
+def _remark(row: Row, result: Row) -> str:
+    highest = result["records_per_second"] or 0
+    if row["records_per_second"] == highest:
+        return "highest"
+    if row["outcome"] == Outcome.MET and row["records_per_second"] > highest:
+        return "ok briefly"
+    return OUTCOMES[row["outcome"]]
+
+
+def _bar(latency_ms: float | None, limit_ms: float, scale: Sequence[float]) -> str:
+    """A bar with a mark at the limit, which only a longer latency passes."""
+
+    def length(value_ms: float) -> int:
+        return round(BAR_WIDTH * log(value_ms / scale[0]) / log(scale[1] / scale[0]))
+
+    filled, mark = length(latency_ms) if latency_ms else 0, length(limit_ms)
+    beyond = max(filled - mark, 1) if (latency_ms or 0) > limit_ms else 0
+    return f"{'█' * min(filled, mark):·<{mark}}|{'█' * beyond}"
+
+
+def _latency(row: Row, percentile: str) -> str:
+    latency_ms = row["latency_ms"][percentile]
+    if latency_ms is None:
+        return "-"
+    is_lower_bound = row["unanswered"] > UNANSWERED_SHARE * row["records"]
+    return f"{'>' * is_lower_bound}{latency_ms:,.1f}"
+
+
+def _rate(rate: int) -> str:
+    return f"{rate:,} record{'s' * (rate != 1)}/s"

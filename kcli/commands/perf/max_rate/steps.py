@@ -1,0 +1,59 @@
+"""Carries out the steps of a search, and shows how far it is."""
+
+import time
+
+from kcli.commands.perf.max_rate import processes, render
+from kcli.commands.perf.max_rate.clients import Workload
+from kcli.commands.perf.max_rate.model import Goal, Measurement, Step, StepPlan
+from kcli.commands.perf.max_rate.topic import SearchTopic
+from kcli.perf.disk_use import ANNOUNCED_BYTES, RECORD_FRAME_BYTES, TYPICAL_RATE, describe_size
+from kcli.perf.progress import ProgressBar
+from kcli.text.units import format_bar, format_size
+
+BAR_WIDTH = 20
+# About so many steps of a search write at nearly the highest rate.
+FAST_STEPS = 10
+
+
+class StepRunner:
+    """`line` shows the progress and the notices."""
+
+    def __init__(self, workload: Workload, topic: SearchTopic, line: ProgressBar) -> None:
+        self._workload, self._topic, self._line = workload, topic, line
+        self.record_bytes = workload.payloads.largest + RECORD_FRAME_BYTES
+
+    def measure(self, plan: StepPlan) -> Measurement:
+        """Run a step. Raises Failure."""
+        topic, size = self._topic, plan.records * self.record_bytes
+        self._announce("The next step writes up to", size)
+        topic.make_room(size, lambda: self._line.show("Waiting for the brokers to free disk space"))
+        rest_end_s = time.monotonic() + plan.rest_ms / 1000
+        while (remaining_s := rest_end_s - time.monotonic()) > 0:
+            self._show("Resting until the quota has recovered", plan.rest_ms - remaining_s * 1000, plan.rest_ms)
+            time.sleep(min(remaining_s, processes.TICK_S))
+        return processes.measure(
+            self._workload,
+            topic.name,
+            topic.partitions,
+            plan,
+            notice=self._line.warn,
+            on_progress=lambda elapsed_ms: self._show(render.plan_text(plan), elapsed_ms, plan.writing_ms),
+        )
+
+    def report(self, step: Step) -> None:
+        self._line.notice(render.step_line(step))
+
+    def announce_search(self, goal: Goal) -> None:
+        """Say how much a search may write, which depends on the rate that it finds."""
+        bytes_per_s = min(goal.max_rate * self.record_bytes, TYPICAL_RATE)
+        size = bytes_per_s * (goal.confirm_ms + FAST_STEPS * goal.step_ms) / 1000
+        self._announce(f"If it reaches {format_size(int(bytes_per_s))}/s, the search writes about", size)
+
+    def _announce(self, beginning: str, size: float) -> None:
+        replicated = size * self._topic.replication_factor
+        if replicated > ANNOUNCED_BYTES:
+            self._line.notice(f"{beginning} {describe_size(size, replicated)}.")
+
+    def _show(self, text: str, elapsed_ms: float, total_ms: float) -> None:
+        if self._line.is_due():
+            self._line.show(f"{format_bar(int(min(elapsed_ms, total_ms)), int(total_ms), BAR_WIDTH)} {text}")

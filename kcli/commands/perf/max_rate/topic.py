@@ -1,0 +1,152 @@
+"""The topic of a search, and the room that it takes on the brokers' disks.
+
+Retention alone cannot keep a fast run small: brokers apply it only every five minutes. So the search replaces its own
+topic by an empty one between two steps, and no step may take more than half of the free space. The short retention
+empties a topic that a killed search has left behind.
+"""
+
+import secrets
+import time
+from collections.abc import Callable
+from typing import Self
+
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection
+from kcli.client.model import NewTopic
+from kcli.command_line import options, suggestions
+from kcli.errors import Failure, Refused
+from kcli.perf.disk_check import free_space
+from kcli.text.units import format_size
+from kcli_protocol.errors import ErrorCode
+
+PREFIX = "perf-max-"
+PARTITIONS_PER_BROKER = 3
+SHORT_RETENTION = {"retention.ms": "60000"}
+PROMPT_DELETION = {
+    "cleanup.policy": "delete",
+    "retention.bytes": str(1 << 27),
+    "segment.bytes": str(1 << 27),
+    "file.delete.delay.ms": "0",
+}
+# The topic is replaced when its replicas hold this much.
+REPLACED_BYTES = 2 * 10**9
+DISK_SHARE = 0.5
+# Apache Kafka frees the space of a deleted topic after a minute.
+FREEING_S, LOOK_S = 90.0, 1.0
+DELETION_MS = 15_000
+
+
+class SearchTopic:
+    """The user's topic if there is a `name`; else one of its own, which the end of a `with` block deletes."""
+
+    def __init__(
+        self,
+        admin: Admin,
+        connection: Connection,
+        notice: Callable[[str], None],
+        *,
+        name: str | None,
+        partitions: int | None,
+        replication_factor: int | None,
+    ) -> None:
+        """Look up the brokers, and the user's topic. Raises Failure."""
+        self._admin, self._connection, self._notice = admin, connection, notice
+        self.brokers = admin.describe_cluster().brokers
+        self.is_own, self.name = name is None, name or ""
+        self.leftovers: list[str] = []
+        self._own_names: list[str] = []
+        self._stored_bytes, self._freed_by_s = 0.0, 0.0
+        if name is None:
+            self.partitions = partitions or PARTITIONS_PER_BROKER * len(self.brokers)
+            self._template = NewTopic(
+                "", self.partitions, replication_factor, configs=SHORT_RETENTION | PROMPT_DELETION
+            )
+            return
+        topics = [topic for topic in admin.describe_topics([name]) if topic.partitions]
+        if not topics:
+            raise Failure(f"Topic {name} does not exist", "Leave out --topic to measure in a topic that kcli creates.")
+        self.partitions, self.replication_factor = len(topics[0].partitions), len(topics[0].partitions[0].replicas)
+
+    def __enter__(self) -> Self:
+        if self.is_own:
+            try:
+                self._create()
+            except BaseException:
+                self.__exit__()
+                raise
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        """Delete the own topics, and say how to delete those that remain."""
+        try:
+            if self._own_names:
+                # A signal may have interrupted the other connection in the middle of a request.
+                with options.open_admin(self._connection) as admin, admin.within(DELETION_MS):
+                    self._delete(admin)
+        except Failure as failure:
+            self._notice(failure.message)
+        finally:
+            self.leftovers = self._own_names
+            for name in self.leftovers:
+                command = suggestions.suggest_command("topics", "--delete", "--topic", name)
+                self._notice(f"Topic {name} could not be deleted. Delete it with: {command}")
+
+    def room_bytes(self) -> float | None:
+        """How much a step may write now, before replication; None if the brokers do not say."""
+        space = free_space(self._admin, self.brokers)
+        return None if space is None else space.bytes * DISK_SHARE / self.replication_factor
+
+    def make_room(self, size: float, on_wait: Callable[[], None]) -> None:
+        """Prepare for a step that writes this many bytes. Raises Failure if they do not fit."""
+
+        def fits() -> bool:
+            room_bytes = self.room_bytes()
+            # The plan of a step relies on the room at the start of the search, which may have become slightly less.
+            return room_bytes is None or size <= 1.2 * room_bytes
+
+        if self.is_own and self._stored_bytes and (self._stored_bytes >= REPLACED_BYTES or not fits()):
+            self._delete(self._admin)
+            self._stored_bytes, self._freed_by_s = 0.0, time.monotonic() + FREEING_S
+            self._create()
+        while not fits():
+            if time.monotonic() >= self._freed_by_s:
+                raise Failure(
+                    f"The next step would write {format_size(int(size * self.replication_factor))} with all replicas, "
+                    "which is more than half of the brokers' free disk space",
+                    "Free some space, or use a shorter --duration and --step-duration.",
+                )
+            on_wait()
+            time.sleep(LOOK_S)
+        self._stored_bytes += size * self.replication_factor
+
+    def _create(self) -> None:
+        self.name = f"{PREFIX}{secrets.token_hex(4)}"
+        # The name is noted first, since a signal may come before the response.
+        self._own_names.append(self.name)
+        try:
+            created = self._request_creation()
+        except Refused:
+            self._own_names.remove(self.name)
+            raise
+        self.replication_factor = created if created > 0 else len(self.brokers)
+
+    def _request_creation(self) -> int:
+        """Returns the replication factor, or -1 if the brokers do not say it. Raises Refused."""
+        (result,) = self._admin.create_topics([self._template._replace(name=self.name)])
+        if not isinstance(result, Refused):
+            return result.replication_factor
+        # Hosted clusters allow only some settings.
+        is_about_settings = result.code in (ErrorCode.POLICY_VIOLATION, ErrorCode.INVALID_CONFIG)
+        if is_about_settings and self._template.configs != SHORT_RETENTION:
+            self._template = self._template._replace(configs=SHORT_RETENTION)
+            return self._request_creation()
+        if result.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+            result.advice = f"kcli may not create {self.name}. Name an existing topic with --topic."
+        raise result
+
+    def _delete(self, admin: Admin) -> None:
+        """Delete the own topics. Raises Failure if one remains."""
+        for name, refusal in admin.delete_topics(self._own_names).items():
+            if refusal and refusal.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+                raise refusal
+            self._own_names.remove(name)

@@ -1,0 +1,30 @@
+"""kcli perf merge: one result for runs that several machines made at the same time."""
+
+import click
+import orjson
+
+from kcli.command_line import options
+from kcli.commands.perf import merging
+from kcli.commands.perf.stored_results import load_result
+from kcli.errors import Usage
+from kcli.report import Report
+
+EXAMPLES = """
+    kcli perf merge host1.json host2.json > all.json
+    kcli perf plot all.json
+"""
+
+
+@click.command(cls=options.Tool, examples=EXAMPLES)
+@click.argument("files", metavar="FILE...", nargs=-1)
+@options.output
+def merge(files: tuple[str, ...]) -> Report:
+    """Join runs that several machines made at the same time, and print one result as JSON.
+
+    The files are results of producer-perf-test or of consumer-perf-test. The clocks of the machines have to agree.
+    """
+    if len(files) < 2:
+        raise Usage("Name at least two files with results.")
+    result = merging.merge_runs([(path, load_result(path)) for path in files])
+    text = orjson.dumps(result, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE).decode()
+    return Report(text, result, advice=merging.summary(result))

@@ -1,0 +1,222 @@
+"""Joins the results of runs into one of the same form.
+
+Histograms are added count by count, so the percentiles are those of all records. The intervals of the runs are put on
+one time axis, by the clocks of their machines; within an interval, records are taken to be spread evenly.
+"""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from itertools import combinations, pairwise
+from math import ceil
+from typing import Any
+
+from kcli.commands.perf import render
+from kcli.errors import Setup
+from kcli.perf import hdr_histogram, json_results
+from kcli.perf.model import Latencies, StatsWindow
+from kcli.text.units import format_duration
+
+Result = Mapping[str, Any]
+NamedResult = tuple[str, Result]
+
+PRODUCER, CONSUMER = "producer-perf-test", "consumer-perf-test"
+MAX_INTERVALS = 10_000
+# If all runs were active for less of the whole time, the user is warned.
+MIN_OVERLAP = 0.8
+# The options of the runs whose values are added.
+ADDED_OPTIONS = ("num_records", "throughput", "producers", "warmup_records")
+
+
+def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
+    """Join results, each with the name of its file. Raises Setup if they do not belong together."""
+    _check_mergeable(runs)
+    results = [result for _, result in runs]
+    starts_ms = [_started_ms(name, result) for name, result in runs]
+    offsets_ms = [start_ms - min(starts_ms) for start_ms in starts_ms]
+    ends_ms = [offset_ms + result["elapsed_ms"] for offset_ms, result in zip(offsets_ms, results, strict=True)]
+    windows = [window for run in zip(results, offsets_ms, strict=True) for window in _windows(*run)]
+    series = json_results.series(_regrouped(windows, _edges(windows, max(ends_ms))))
+    overlap = None
+    if max(offsets_ms) < min(ends_ms):
+        _, shared, _ = _regrouped(windows, [0.0, max(offsets_ms), min(ends_ms), max(ends_ms)])
+        overlap = {"start_ms": shared.start_ms, **json_results.rates(shared.records, shared.bytes, shared.elapsed_ms)}
+    latencies = _joined_latencies(runs, "latency_ms", "histogram")
+    merged = {
+        "tool": results[0]["tool"],
+        "at": max(result["at"] for result in results),
+        # A comparison warns of an overloaded machine.
+        "machine": max((result["machine"] for result in results), key=lambda row: row["load"] / row["cpus"]),
+        "versions": results[0]["versions"],
+        "run": _options([result["run"] for result in results]),
+        "client": _common([result["client"] for result in results]),
+        "started_ms": min(starts_ms),
+        **json_results.rates(_total(results, "records"), _total(results, "bytes"), max(ends_ms)),
+    }
+    if latencies:
+        merged |= {"latency_ms": json_results.latency_data(latencies), "histogram": json_results.histogram(latencies)}
+    merged |= _producer_fields(runs, series) if merged["tool"] == PRODUCER else _consumer_fields(results, series)
+    rows = [
+        {
+            "file": name,
+            "start_ms": offset_ms,
+            **json_results.rates(result["records"], result["bytes"], result["elapsed_ms"]),
+        }
+        for (name, result), offset_ms in zip(runs, offsets_ms, strict=True)
+    ]
+    cautions = _cautions(runs, merged, overlap)
+    return merged | {"merged": {"runs": rows, "overlap": overlap, "cautions": cautions}}
+
+
+def summary(merged: Result) -> str:
+    """The lines for standard error."""
+    runs, overlap, cautions = (merged["merged"][name] for name in ("runs", "overlap", "cautions"))
+    text = f"{len(runs)} runs: {render.number(merged['records_per_s'])} records/s in {_seconds(merged)}"
+    if overlap:
+        text += f"; {render.number(overlap['records_per_s'])} in the {_seconds(overlap)} in which all were active"
+    return "\n".join([f"{text}.", *(f"Warning: {caution}" for caution in cautions)])
+
+
+def _seconds(period: Result) -> str:
+    return format_duration(period["elapsed_ms"] / 1000)
+
+
+def _check_mergeable(runs: Sequence[NamedResult]) -> None:
+    for name, result in runs:
+        if result["tool"] not in (PRODUCER, CONSUMER):
+            raise Setup(f"{name} is a result of {result['tool']}", f"Merge runs of {PRODUCER} or {CONSUMER}.")
+    for (first_name, first), (second_name, second) in combinations(runs, 2):
+        if first["tool"] != second["tool"]:
+            raise Setup(
+                f"{first_name} is a result of {first['tool']}, {second_name} of {second['tool']}",
+                "Only runs of the same tool can be merged.",
+            )
+        if first == second:
+            raise Setup(f"{first_name} and {second_name} are the same run", "Name each run once.")
+        if first.get("measured", "count") != second.get("measured", "count"):
+            raise Setup(
+                f"One of {first_name} and {second_name} created each record, and the other only counted them",
+                "Repeat the runs with --count-only in all of them, or in none.",
+            )
+
+
+def _started_ms(name: str, result: Result) -> int:
+    """Results of earlier releases have only the second in which they were printed."""
+    if "started_ms" in result:
+        return int(result["started_ms"])
+    try:
+        return max(round(datetime.fromisoformat(result["at"]).timestamp() * 1000) + 500 - int(result["elapsed_ms"]), 0)
+    except (ValueError, OverflowError) as error:
+        raise Setup(f"{name} is invalid", f"at: {result['at']!r} is not a time") from error
+
+
+def _total(results: Sequence[Result], field: str) -> int:
+    return sum(int(result[field]) for result in results)
+
+
+def _common(rows: Sequence[Result]) -> dict[str, Any]:
+    return {name: value for name, value in rows[0].items() if all(row.get(name) == value for row in rows)}
+
+
+def _options(rows: Sequence[Result]) -> dict[str, Any]:
+    """The options that all runs share, and the sums of those that say how much they wrote."""
+    added = [
+        name for name in ADDED_OPTIONS if all(isinstance(row.get(name), int | float) and row[name] > 0 for row in rows)
+    ]
+    return _common(rows) | {name: _total(rows, name) for name in added}
+
+
+def _windows(result: Result, offset_ms: float) -> list[StatsWindow]:
+    return [
+        StatsWindow(
+            offset_ms + row["start_ms"],
+            row["elapsed_ms"],
+            row["records"],
+            row["bytes"],
+            (row.get("avg_ms") or 0.0) * row["records"],
+            row.get("max_ms", 0.0),
+        )
+        for row in result["series"]
+    ]
+
+
+def _edges(windows: Sequence[StatsWindow], elapsed_ms: float) -> list[float]:
+    """The times between the merged intervals, which are about as long as most intervals of the runs."""
+    lengths_ms = sorted(window.elapsed_ms for window in windows) or [elapsed_ms]
+    count = min(ceil(elapsed_ms / max(lengths_ms[len(lengths_ms) // 2], 1.0)), MAX_INTERVALS) or 1
+    return [elapsed_ms * index / count for index in range(count + 1)]
+
+
+def _regrouped(windows: Sequence[StatsWindow], edges_ms: Sequence[float]) -> list[StatsWindow]:
+    """The same records in the intervals between these times. Rounding loses no record and no byte."""
+    intervals = [StatsWindow(start_ms, end_ms - start_ms, 0, 0, 0.0, 0.0) for start_ms, end_ms in pairwise(edges_ms)]
+    for window in windows:
+        first = min(bisect_right(edges_ms, window.start_ms), len(intervals)) - 1
+        stop = min(bisect_left(edges_ms, window.start_ms + window.elapsed_ms), len(intervals))
+        inner_shares = [(edge_ms - window.start_ms) / window.elapsed_ms for edge_ms in edges_ms[first + 1 : stop]]
+        for index, (before, until) in enumerate(pairwise([0.0, *inner_shares, 1.0]), first):
+            records, size = (round(total * until) - round(total * before) for total in (window.records, window.bytes))
+            total_ms, max_ms = (window.average_ms * records, window.max_ms) if records else (0.0, 0.0)
+            part = intervals[index]._replace(records=records, bytes=size, total_ms=total_ms, max_ms=max_ms)
+            intervals[index] = intervals[index].plus(part)
+    return intervals
+
+
+def _joined_latencies(runs: Sequence[NamedResult], summary_field: str, histogram_field: str) -> Latencies | None:
+    """None if a run has no such histogram: percentiles cannot be joined without it."""
+    joined = Latencies()
+    for name, result in runs:
+        if not result.get(histogram_field):
+            return None
+        try:
+            counts = hdr_histogram.decoded(result[histogram_field]["hdr"])
+        except ValueError as error:
+            raise Setup(f"The histogram of {name} cannot be read: {error}") from error
+        # The histogram rounds its values, while the average and the maximum are exact.
+        exact, records = result.get(summary_field) or {}, sum(count for _, count in counts)
+        total_us = None if exact.get("avg") is None else round(exact["avg"] * 1000 * records)
+        joined.join(Latencies(counts, total_us, round((exact.get("max") or 0) * 1000)))
+    return joined
+
+
+def _producer_fields(runs: Sequence[NamedResult], series: Sequence[Result]) -> dict[str, Any]:
+    corrected = _joined_latencies(runs, "corrected_latency_ms", "corrected_histogram")
+    return {
+        "failed": _total([result for _, result in runs], "failed"),
+        "corrected_latency_ms": corrected and json_results.latency_data(corrected),
+        "corrected_histogram": corrected and json_results.histogram(corrected),
+        "steady": None,
+        "series": series,
+    }
+
+
+def _consumer_fields(results: Sequence[Result], series: Sequence[Result]) -> dict[str, Any]:
+    return {
+        "batches": _total(results, "batches"),
+        "measured": results[0].get("measured", "count"),
+        "joined_ms": max(result["joined_ms"] for result in results),
+        "timed_out": any(result["timed_out"] for result in results),
+        "series": [{name: row[name] for name in json_results.COUNTS} for row in series],
+    }
+
+
+def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | None) -> list[str]:
+    cautions = []
+    if overlap is None:
+        cautions.append(
+            "The runs did not overlap, or the clocks of their machines differ: the rate is not one that the cluster "
+            "has taken from all of them together."
+        )
+    elif overlap["elapsed_ms"] < MIN_OVERLAP * merged["elapsed_ms"]:
+        cautions.append(
+            f"The runs overlapped for only {overlap['elapsed_ms'] / merged['elapsed_ms']:.0%} of the time. Start them "
+            "together, with the same --duration."
+        )
+    if old_names := [name for name, result in runs if "started_ms" not in result]:
+        cautions.append(f"An earlier release wrote {', '.join(old_names)}: the start is known only to the second.")
+    for field, subject in (("latency_ms", "latencies"), ("corrected_latency_ms", "corrected latencies")):
+        if not merged.get(field) and any(result.get(field) for _, result in runs):
+            cautions.append(f"The {subject} are left out, since not every run has a histogram of them.")
+    if any(result.get("steady") for _, result in runs):
+        cautions.append("The result includes the records of the warm-up.")
+    return cautions

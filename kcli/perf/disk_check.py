@@ -1,0 +1,106 @@
+"""Before a run: asks the brokers how they store its topics and how much room they have, and tells the user."""
+
+import os
+import socket
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.connection import Connection
+from kcli.client.model import Broker, ConfigResource, NewTopic
+from kcli.command_line import options
+from kcli.command_line.notices import warn
+from kcli.errors import Failure, Refused
+from kcli.perf import disk_use
+from kcli.perf.disk_use import Room, TopicStorage, Writing
+
+# A smaller run starts without a look at the disks.
+MIN_CHECKED_BYTES = 10**7
+LOOK_MS = 3000
+
+
+class FreeSpace(NamedTuple):
+    """The free bytes of all brokers. `is_local` if their log directories are folders of this machine."""
+
+    bytes: int
+    is_local: bool
+
+
+def check_room(connection: Connection, topics: Sequence[str], writing: Writing) -> Room:
+    """Say how much a large run writes. Raises Setup if it cannot fit on the disk of a local cluster."""
+    if writing.bytes < MIN_CHECKED_BYTES:
+        return Room()
+    storage, free_bytes, check_ms = list[TopicStorage](), None, disk_use.DEFAULT_RETENTION_CHECK_MS
+    try:
+        with options.open_admin(connection) as admin, admin.within(LOOK_MS):
+            storage = _topic_storage(admin, topics)
+            brokers = admin.describe_cluster().brokers
+            space = free_space(admin, brokers) if runs_here(brokers) else None
+            if space and space.is_local:
+                free_bytes = space.bytes
+                check_ms = broker_number(admin, brokers[0], disk_use.RETENTION_CHECK, check_ms)
+    except Failure:
+        # A producer needs none of these requests. If the brokers do not answer it either, the run reports that.
+        free_bytes = None
+    room = disk_use.find_room(writing, storage, free_bytes, check_ms)
+    for notice in room.notices:
+        warn(notice)
+    return room
+
+
+def _topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
+    """A missing topic counts as the brokers would create it."""
+    existing = [topic for topic in admin.describe_topics(names) if topic.partitions]
+    resources = [ConfigResource("topic", topic.name) for topic in existing]
+    settings = admin.describe_configs(resources, disk_use.TOPIC_SETTINGS) if resources else {}
+    storage = []
+    for topic, resource in zip(existing, resources, strict=True):
+        rows = settings[resource]
+        values = {} if isinstance(rows, Refused) else {row.name: row.value for row in rows}
+        storage.append(TopicStorage.of(len(topic.partitions), len(topic.partitions[0].replicas), values))
+    if missing := sorted({*names} - {topic.name for topic in existing}):
+        storage += [
+            TopicStorage.of(created.partitions, created.replication_factor, created.settings)
+            for created in admin.create_topics([NewTopic(name) for name in missing], validate_only=True)
+            if not isinstance(created, Refused) and created.partitions > 0
+        ]
+    return storage
+
+
+def broker_number(admin: Admin, broker: Broker, name: str, default: int) -> int:
+    """A numeric setting of a broker; Kafka's default if this user may not read it."""
+    resource = ConfigResource("broker", str(broker.id))
+    settings = admin.describe_configs([resource], [name])[resource]
+    values = [] if isinstance(settings, Refused) else [row.value for row in settings if row.name == name]
+    return int(values[0]) if values and values[0] else default
+
+
+def free_space(admin: Admin, brokers: Sequence[Broker]) -> FreeSpace | None:
+    """None if a broker does not say it: it is too old, or this user lacks the right to ask."""
+    try:
+        by_broker = {broker.id: admin.describe_log_dirs(broker.id) for broker in brokers}
+    except Failure:
+        return None
+    directories = [(broker, row) for broker, rows in by_broker.items() for row in rows if not row.error_code]
+    if not directories or any(row.usable_bytes < 0 for _, row in directories):
+        return None
+    # Directories of one machine that have the same capacity are taken to share a disk.
+    is_one_machine = runs_here(brokers)
+    disks = {(None if is_one_machine else broker, row.total_bytes): row.usable_bytes for broker, row in directories}
+    return FreeSpace(sum(disks.values()), is_one_machine and all(os.path.isdir(row.path) for _, row in directories))
+
+
+def runs_here(brokers: Sequence[Broker]) -> bool:
+    """Whether all brokers have addresses of this machine."""
+    return bool(brokers) and all(map(_is_own_address, {broker.host for broker in brokers}))
+
+
+def _is_own_address(host: str) -> bool:
+    """A socket can be bound only to an address of this machine. Nothing is sent."""
+    try:
+        family, _, _, _, address = socket.getaddrinfo(host, 0, type=socket.SOCK_DGRAM)[0]
+        with socket.socket(family, socket.SOCK_DGRAM) as probe:
+            probe.bind(address)
+    except (OSError, UnicodeError):
+        return False
+    return True

@@ -1,0 +1,141 @@
+"""How much of the brokers' disks a run takes, and what to say about that before it begins."""
+
+from collections.abc import Mapping, Sequence
+from math import inf
+from typing import NamedTuple, Self
+
+from kcli.errors import Setup
+from kcli.text.units import format_duration, format_size
+
+ANNOUNCED_BYTES = 10**9
+# What a log needs for a record besides its key, value and headers.
+RECORD_FRAME_BYTES = 9
+# The bytes per second of a run without a given rate: the least that is assumed, and an example for the user.
+SLOW_RATE, TYPICAL_RATE = 10**7, 10**8
+# A run that only its time ends may take this share of the free space.
+USABLE_SHARE = 0.9
+RETENTION_CHECK = "log.retention.check.interval.ms"
+DEFAULT_RETENTION_CHECK_MS = 300_000
+TOPIC_SETTINGS = ("cleanup.policy", "retention.bytes", "retention.ms", "segment.bytes")
+
+
+class Writing(NamedTuple):
+    """What a run writes: `records` of `record_bytes` each, or fewer if `duration_ms` ends it.
+
+    throughput  in records per second; negative: as fast as possible
+    """
+
+    records: int
+    record_bytes: float
+    throughput: float = -1.0
+    duration_ms: float = inf
+    is_compressed: bool = False
+
+    @property
+    def has_known_size(self) -> bool:
+        return self.throughput > 0 or self.duration_ms == inf
+
+    @property
+    def stored_record_bytes(self) -> float:
+        return self.record_bytes + RECORD_FRAME_BYTES
+
+    @property
+    def bytes(self) -> float:
+        """The most that it writes, before replication and compression."""
+        records = min(self.records, self.throughput * self.duration_ms / 1000) if self.throughput > 0 else self.records
+        return records * self.stored_record_bytes
+
+
+class TopicStorage(NamedTuple):
+    """How a topic stores records. A retention that is negative has no limit."""
+
+    partitions: int
+    replication_factor: int
+    retention_bytes: int = -1
+    retention_ms: int = -1
+    segment_bytes: int = 0
+    is_compacted: bool = False
+
+    @classmethod
+    def of(cls, partitions: int, replication_factor: int, settings: Mapping[str, str | None]) -> Self:
+        policy = settings.get("cleanup.policy") or "delete"
+        retention = (settings.get(name) if "delete" in policy else None for name in ("retention.bytes", "retention.ms"))
+        retention_bytes, retention_ms = (int(value or -1) for value in retention)
+        segment_bytes = int(settings.get("segment.bytes") or 0)
+        return cls(partitions, replication_factor, retention_bytes, retention_ms, segment_bytes, "compact" in policy)
+
+    def peak_bytes(self, size: float, bytes_per_s: float, check_ms: int) -> float:
+        """The most that all replicas hold while `size` bytes are written.
+
+        Brokers delete only whole segments, and look for them every `check_ms`.
+        """
+        retained = min(
+            self.partitions * self.retention_bytes if self.retention_bytes >= 0 else inf,
+            bytes_per_s * self.retention_ms / 1000 if self.retention_ms >= 0 else inf,
+        )
+        overdue = self.partitions * self.segment_bytes + bytes_per_s * check_ms / 1000
+        return min(size, retained + overdue) * self.replication_factor
+
+
+class Room(NamedTuple):
+    """What to say before a run, and the number of records after which it has to end since the disk is nearly full."""
+
+    notices: tuple[str, ...] = ()
+    records: int | None = None
+
+    def limit(self, records: int, runs: int = 1) -> int:
+        """The number of records of one of several runs or processes, which would send `records`."""
+        return records if self.records is None else min(records, max(self.records // runs, 1))
+
+    def failures(self, sent: int, runs: int = 1) -> tuple[str, ...]:
+        """The message if one of several runs, or the only one, has used up its room."""
+        if self.records is None or sent < self.records // runs:
+            return ()
+        return ("The run has ended before its time: the disk of the local cluster is nearly full.",)
+
+
+def describe_size(size: float, replicated: float) -> str:
+    """The bytes that a run writes, and those of all replicas."""
+    return format_size(int(size)) + (
+        f" ({format_size(int(replicated))} with all replicas)" if replicated > size else ""
+    )
+
+
+def find_room(writing: Writing, topics: Sequence[TopicStorage], free_bytes: int | None, check_ms: int) -> Room:
+    """Decide about a run that writes to these topics in turn. Raises Setup if it cannot fit.
+
+    topics      empty if nothing is known about them
+    free_bytes  of a local cluster; None for any other, whose owner may have plans that kcli does not know
+    """
+    topics = topics or [TopicStorage(1, 1)]
+    copies = sum(topic.replication_factor for topic in topics) / len(topics)
+    notices = _size_notices(writing, copies)
+    if free_bytes is None or writing.bytes * copies <= free_bytes:
+        return Room(notices)
+    bytes_per_s = writing.throughput * writing.stored_record_bytes if writing.throughput > 0 else SLOW_RATE
+    peak = sum(topic.peak_bytes(writing.bytes / len(topics), bytes_per_s / len(topics), check_ms) for topic in topics)
+    fitting_records = int(free_bytes * USABLE_SHARE / copies / writing.stored_record_bytes)
+    free = f"The disk of this local cluster has {format_size(free_bytes)} free"
+    if peak <= free_bytes:
+        interval = format_duration(check_ms / 1000)
+        return Room((*notices, f"{free}: the run relies on retention, which the brokers apply every {interval}."))
+    if not writing.has_known_size:
+        return Room(notices, fitting_records)
+    if writing.is_compressed or any(topic.is_compacted for topic in topics):
+        saver = "compression" if writing.is_compressed else "compaction"
+        return Room((*notices, f"{free}: the run fits only if {saver} saves enough."))
+    replicas = f" with {copies:g} replicas" if copies > 1 else ""
+    raise Setup(
+        f"{free}, and this run needs {format_size(int(peak))}{replicas}",
+        f"About {fitting_records:,} such records fit. Write fewer, or use fewer replicas or less retention.",
+    )
+
+
+def _size_notices(writing: Writing, copies: float) -> tuple[str, ...]:
+    size = writing.bytes if writing.has_known_size else min(writing.bytes, TYPICAL_RATE * writing.duration_ms / 1000)
+    if size * copies <= ANNOUNCED_BYTES:
+        return ()
+    amount = describe_size(size, size * copies) + (" before compression" if writing.is_compressed else "")
+    if size < writing.bytes:
+        return (f"This run writes as much as it can: at {format_size(TYPICAL_RATE)}/s that is {amount}.",)
+    return (f"This run writes {'' if writing.has_known_size else 'up to '}{amount}.",)

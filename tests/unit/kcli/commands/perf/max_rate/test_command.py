@@ -1,0 +1,80 @@
+"""kcli perf max on a real broker, with very short steps. tests/conformance/ceilings.py has searches of full length."""
+
+import json
+import signal
+import sys
+from pathlib import Path
+from subprocess import PIPE, Popen
+
+import jsonschema
+import pytest
+
+from tests.support.broker import kcli
+from tests.support.consoles import SCHEMAS, SECONDS
+from tests.support.nodes import Node
+from tests.support.world import run
+
+BRIEF = ("--p99", "20s", "--max-rate", "100", "--step-duration", "40ms", "--duration", "40ms")
+
+
+def own_topics(broker: Node) -> list[str]:
+    names = kcli("topics", "--list", "--bootstrap-server", broker.bootstrap).stdout.decode().split()
+    return [name for name in names if name.startswith("perf-max-")]
+
+
+def test_a_search_confirms_its_rate_and_removes_its_topic(broker: Node, tmp_path: Path) -> None:
+    options = ("--groups", "2", "--record-size", "1KB", "--min-rate", "1MB/s", "--output", "json")
+    done = kcli("perf", "max", *BRIEF, *options, "--bootstrap-server", broker.bootstrap)
+    result = json.loads(done.stdout)
+    jsonschema.validate(result, json.loads((SCHEMAS / "perf.schema.json").read_text()))
+    last_step = result["steps"][-1]
+    assert (last_step["phase"], last_step["outcome"], last_step["unanswered"]) == ("confirm", "met", 0)
+    assert result["records_per_second"] == last_step["records_per_second"]
+    assert done.stderr.decode().endswith("below --min-rate 1.0 MB/s.\n")
+    assert (done.returncode, own_topics(broker)) == (2, [])
+    (tmp_path / "max.json").write_bytes(done.stdout)
+    out, err, code = run(["perf", "plot", str(tmp_path / "max.json")], None, tmp_path)
+    assert (out.startswith("records/s"), "\nThe highest rate is " in out, err, code) == (True, True, "", 0)
+
+
+def test_the_topic_is_removed_after_an_error(broker: Node) -> None:
+    done = kcli("perf", "max", *BRIEF, "--record-size", "2MB", "--bootstrap-server", broker.bootstrap)
+    assert "which is the value of the max.request.size configuration" in done.stderr.decode()
+    assert (done.stdout, done.returncode, own_topics(broker)) == (b"", 1, [])
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_the_topic_is_removed_after_a_signal(broker: Node, number: int) -> None:
+    words = ["perf", "max", "--max-rate", "10", "--step-duration", "1m", "--bootstrap-server", broker.bootstrap]
+    with Popen([sys.executable, "-m", "kcli", *words], stdout=PIPE, stderr=PIPE, text=True) as process:
+        assert process.stderr
+        introduction, during = process.stderr.readline(), own_topics(broker)
+        process.send_signal(number)
+        out, _ = process.communicate(timeout=SECONDS)
+    assert (introduction.startswith("Searching for the highest rate"), len(during)) == (True, 1)
+    assert out == "The search has ended early, without a result for the limit of 50 ms.\n"
+    assert (process.returncode, own_topics(broker)) == (128 + number, [])
+
+
+def test_a_given_topic_keeps_its_records(broker: Node) -> None:
+    place = ("--topic", "kept-by-perf-max", "--bootstrap-server", broker.bootstrap)
+    assert kcli("perf", "max", *BRIEF, *place).stderr.startswith(b"Topic kept-by-perf-max does not exist\n")
+    kcli("topics", "--create", "--partitions", "1", *place)
+    assert kcli("perf", "max", *BRIEF, *place).returncode == 0
+    assert int(kcli("get-offsets", *place).stdout.rpartition(b":")[2]) >= 10
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("--p99 fast", "--p99: 'fast' is not a latency, such as 50ms or 2s."),
+        ("--max-p99 0", "--p99 should be greater than zero."),
+        ("--groups 17", "--groups is a number from 0 to 16."),
+        ("--max-rate 500B/s", "--max-rate is less than one record per second."),
+        ("--topic t --partitions 3", 'Option "[topic]" can\'t be used with option "[partitions]"'),
+        ("--command-property acks=0", "With acks=0 no record is acknowledged, so there is no latency to measure"),
+    ],
+)
+def test_mistakes_are_reported_before_connecting(words: str, message: str, tmp_path: Path) -> None:
+    out, err, code = run(["perf", "max", *words.split()], None, tmp_path)
+    assert (out, err.splitlines()[0], code) == ("", message, 1)

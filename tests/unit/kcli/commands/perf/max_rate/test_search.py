@@ -1,0 +1,132 @@
+"""The search for the highest rate, on modelled clusters with known ceilings."""
+
+from typing import Any
+
+import pytest
+
+from kcli.commands.perf.max_rate import render
+from tests.support.modelled_cluster import ModelledCluster
+
+MINUTE_MS = 60_000
+
+
+def result_of(cluster: ModelledCluster, **changes: float) -> dict[str, Any]:
+    return render.search_data(cluster.search(**changes), 1000, runs_here=False)
+
+
+@pytest.mark.parametrize("capacity", [40, 900, 1000, 12_345, 64_001, 250_000, 3_000_000])
+@pytest.mark.parametrize("p99_ms", [50, 10_000])
+def test_the_ceiling_of_a_cluster_is_found_within_minutes(capacity: int, p99_ms: int) -> None:
+    """With the generous limit, only the growing latency shows that a rate is too high."""
+    cluster = ModelledCluster(capacity)
+    result = result_of(cluster, p99_ms=p99_ms)
+    assert 0.94 * capacity <= result["records_per_second"] <= 1.015 * capacity
+    assert (result["limited_by"], result["producers"], result["cautions"]) == ("cluster", 1, [])
+    assert cluster.now_ms < 3 * MINUTE_MS
+
+
+@pytest.mark.parametrize("quota", [150, 990, 3950, 4100, 7000, 15_000, 100_000])
+def test_the_burst_that_a_quota_allows_does_not_count(quota: int) -> None:
+    cluster = ModelledCluster(500_000, quota=quota)
+    result = result_of(cluster)
+    assert 0.95 * quota <= result["records_per_second"] <= 1.01 * quota
+    assert result["limited_by"] == "quota"
+    assert cluster.now_ms < 4 * MINUTE_MS
+
+
+def test_a_quota_that_an_earlier_run_has_used_up_recovers() -> None:
+    cluster = ModelledCluster(500_000, quota=4000)
+    cluster.usage.record(39_000, 0)
+    assert 3800 <= result_of(cluster)["records_per_second"] <= 4040
+
+
+def test_a_quota_that_only_the_confirmation_reaches_is_found() -> None:
+    result = result_of(ModelledCluster(500_000, quota=4000), step_ms=500, max_rate=6000)
+    assert (3800 <= result["records_per_second"] <= 4040, result["limited_by"]) == (True, "quota")
+
+
+def test_a_confirmation_that_is_too_short_for_a_quota_says_so() -> None:
+    result = result_of(ModelledCluster(500_000, quota=4000), step_ms=500, confirm_ms=500, max_rate=6000)
+    assert result["cautions"] == ["A quota may not have shown in so short a time: it allows a burst of up to 11 s."]
+
+
+@pytest.mark.parametrize("latency_ms", [80, 2000])
+def test_no_rate_meets_a_limit_below_the_shortest_latency(latency_ms: int) -> None:
+    cluster = ModelledCluster(100_000, latency_ms)
+    result = result_of(cluster)
+    assert (result["records_per_second"], result["steps"][-1]["records_per_second"]) == (None, 1)
+    assert "No rate meets the limit of 50 ms for the 99th percentile.\n" in render.search_text(result, None)
+    assert cluster.now_ms < MINUTE_MS
+
+
+def test_producers_are_added_until_the_cluster_is_the_limit() -> None:
+    result = result_of(ModelledCluster(100_000, per_producer=30_000))
+    assert (result["producers"], result["limited_by"]) == (4, "cluster")
+    assert 94_000 <= result["records_per_second"] <= 101_000
+
+
+def test_a_machine_with_few_processors_is_the_limit() -> None:
+    result = result_of(ModelledCluster(100_000, per_producer=30_000, processors=2))
+    assert (result["producers"], result["limited_by"]) == (2, "processors")
+    assert 56_000 <= result["records_per_second"] <= 60_600
+
+
+def test_a_growing_lag_fails_a_step() -> None:
+    result = result_of(ModelledCluster(100_000, read_capacity=20_000))
+    assert 18_800 <= result["records_per_second"] <= 20_400
+    assert {step["outcome"] for step in result["steps"]} == {"met", "lagging"}
+
+
+def test_a_cold_start_does_not_end_the_rise() -> None:
+    assert result_of(ModelledCluster(50_000, cold_ms=2500))["records_per_second"] >= 47_000
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_rare_pauses_do_not_mislead_the_search(seed: int) -> None:
+    """Near the ceiling, a cluster needs long to recover from a pause, so the true answer lies well below it."""
+    result = result_of(ModelledCluster(100_000, pauses_per_min=1, seed=seed))
+    assert 45_000 <= result["records_per_second"] <= 101_000
+    assert result["latency_ms"]["p99"] <= 50
+
+
+def test_a_rate_that_no_long_step_confirms_is_no_result() -> None:
+    search = ModelledCluster(100_000, pauses_per_min=10, pause_ms=500).search(step_ms=200, confirm_ms=60_000)
+    result = render.search_data(search, 1000, runs_here=False)
+    assert result["records_per_second"] is None
+    assert "in a longer run, although short steps did." in render.search_text(result, None)
+
+
+def test_the_search_stays_below_the_highest_allowed_rate() -> None:
+    result = result_of(ModelledCluster(100_000), max_rate=3000)
+    assert [(step["phase"], step["records_per_second"]) for step in result["steps"]] == [
+        ("raise", 1000),
+        ("raise", 2000),
+        ("raise", 3000),
+        ("confirm", 3000),
+    ]
+    assert result["limited_by"] == "none"
+
+
+def test_no_step_writes_more_than_fits_on_the_disks() -> None:
+    search = ModelledCluster(100_000).search(max_records=50_000)
+    result = render.search_data(search, 1000, runs_here=False)
+    assert max(step.plan.records for step in search.steps) == 50_000
+    assert result["reason"].startswith("A faster step would not fit on the brokers' disks")
+    assert result["cautions"][0].startswith("The confirmation was shorter than --duration")
+
+
+def test_the_curve_has_a_row_for_each_rate() -> None:
+    assert render.search_text(result_of(ModelledCluster(3000)), 80).splitlines() == [
+        "records/s  producers  p50 ms   p99 ms  p99, log scale",
+        "    1,000          1     5.0      5.0  ██········|            ok",
+        "    2,000          1     5.0      5.0  ██········|            ok",
+        "    2,910          1     5.0      5.0  ██········|            ok",
+        "    3,000          1     5.0      5.0  ██········|            highest",
+        "    3,090          1    93.8    150.6  ██████████|████        fell behind",
+        "    4,000          2   667.5  1,055.0  ██████████|██████████  fell behind",
+        "",
+        "The highest rate is 3,000 records/s (3.0 MB/s): for 30 s with 1 producer, the",
+        "99th percentile was 5.0 ms, within the limit of 50 ms.",
+        "The limit was the cluster. At 3,090 records/s, the brokers did not keep up with",
+        "the producers.",
+    ]

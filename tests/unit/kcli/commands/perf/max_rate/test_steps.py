@@ -1,0 +1,103 @@
+"""One step of a search: what is counted, whether it has met the limit, and what a miss is blamed on."""
+
+import pytest
+
+from kcli.commands.perf.max_rate.model import Cause, Evidence, Measurement, Outcome, Phase, Step, StepPlan
+from kcli.commands.perf.max_rate.plan.bottleneck import find_bottleneck
+from kcli.commands.perf.max_rate.plan.judging import judge
+from kcli.commands.perf.max_rate.plan.timeline import Arrivals, ConsumerReport, ProducerReport, Timeline, join_reports
+from kcli.perf.model import Latencies
+
+# A record is due every 10 ms: 100 in the warm-up, and 20 in each slice.
+PLAN = StepPlan(Phase.RAISE, 100, 1, rest_ms=0, warmup_ms=1000, measured_ms=4000, patience_ms=1050)
+REMOTE = Evidence(machine_busy=0.3, process_busy=0.4, congested=0.0, at_brokers=0.9, round_trip_ms=0.5)
+
+
+def producer(delays_ms: list[float]) -> ProducerReport:
+    """Each record is acknowledged so long after it was due."""
+    timeline = Timeline(PLAN)
+    for index, delay_ms in enumerate(delays_ms):
+        timeline.acknowledge(index, 1, 10 * index + delay_ms)
+    return ProducerReport(timeline, len(delays_ms), 5000)
+
+
+def consumer(group: int, gap_ms: float) -> ConsumerReport:
+    arrivals = Arrivals(PLAN)
+    for index in range(int(5000 / gap_ms)):
+        arrivals.add(1, 8 + index * gap_ms)
+    return ConsumerReport(group, arrivals, 5000)
+
+
+@pytest.mark.parametrize(
+    ("delays_ms", "p99_limit_ms", "outcome"),
+    [
+        pytest.param([5] * 500, 50, Outcome.MET, id="steady"),
+        pytest.param([900] * 100 + [5] * 400, 50, Outcome.MET, id="slow warm-up"),
+        pytest.param([5] * 300 + [200] * 3 + [5] * 197, 50, Outcome.MET, id="less than 1 % late"),
+        pytest.param([5] * 300 + [200] * 5 + [5] * 195, 50, Outcome.SLOW, id="more than 1 % late"),
+        pytest.param([5] * 380 + [400] * 120, 1000, Outcome.MET, id="a pause at the end"),
+        pytest.param([2000] * 500, 3000, Outcome.MET, id="a long but steady latency"),
+        pytest.param([index / 2 for index in range(500)], 1000, Outcome.BEHIND, id="5 % too fast"),
+        pytest.param([5] * 200, 1000, Outcome.BEHIND, id="given up"),
+    ],
+)
+def test_a_step_needs_a_short_and_steady_latency(delays_ms: list[float], p99_limit_ms: int, outcome: Outcome) -> None:
+    assert judge(PLAN, join_reports([producer(delays_ms)], []), p99_limit_ms) is outcome
+
+
+def test_any_throttling_fails_a_step() -> None:
+    measurement = join_reports([producer([5] * 500)], [consumer(0, 10)._replace(is_throttled=True)])
+    assert judge(PLAN, measurement, 50) is Outcome.THROTTLED
+
+
+def test_the_slowest_group_decides_about_the_lag() -> None:
+    keeping_up = join_reports([producer([5] * 500)], [consumer(0, 10), consumer(1, 20), consumer(1, 20)])
+    assert (judge(PLAN, keeping_up, 50), keeping_up.lags[-1], keeping_up.read_per_s) == (Outcome.MET, 0, 100)
+    lagging = join_reports([producer([5] * 500)], [consumer(0, 10), consumer(1, 12.5)])
+    assert (judge(PLAN, lagging, 50), lagging.lags[-1], lagging.read_per_s) == (Outcome.LAGGING, 100, 80)
+
+
+def test_the_records_of_one_response_count_from_when_each_was_due() -> None:
+    timeline = Timeline(PLAN)
+    timeline.acknowledge(98, 4, 1030)
+    assert [part.counts for part in timeline.latencies[:2]] == [{50_000: 1, 40_000: 1}, {30_000: 1, 20_000: 1}]
+
+
+def test_records_without_a_response_count_with_the_least_that_they_have_waited() -> None:
+    timeline = Timeline(PLAN)
+    timeline.close(stopped_ms=1055, elapsed_ms=3000)
+    assert [part.counts for part in timeline.latencies[:3]] == [{2_009_984: 100}, {1_949_952: 6}, {}]
+    assert timeline.unanswered == 106
+
+
+def cause_of(outcome: Outcome, evidence: Evidence, *, runs_here: bool = False, lacks_producers: bool = False) -> Cause:
+    step = Step(PLAN, Measurement(Latencies([(80_000, 100)]), 0, [], [], 100, 5000, evidence=evidence), outcome)
+    return find_bottleneck(step, [step], runs_here=runs_here, lacks_producers=lacks_producers).cause
+
+
+@pytest.mark.parametrize(
+    ("outcome", "changes", "cause"),
+    [
+        (Outcome.THROTTLED, {"machine_busy": 1.0}, Cause.QUOTA),
+        (Outcome.BEHIND, {}, Cause.CLUSTER),
+        (Outcome.SLOW, {"machine_busy": 1.0, "process_busy": 0.01}, Cause.CLUSTER),
+        (Outcome.BEHIND, {"process_busy": 0.95}, Cause.PROCESSORS),
+        (Outcome.BEHIND, {"machine_busy": 0.97}, Cause.PROCESSORS),
+        (Outcome.SLOW, {"longest_pause_ms": 70}, Cause.PROCESSORS),
+        (Outcome.BEHIND, {"congested": 0.8, "at_brokers": 0.1}, Cause.NETWORK),
+        (Outcome.SLOW, {"round_trip_ms": 70, "at_brokers": 0.1}, Cause.NETWORK),
+        (Outcome.BEHIND, {"congested": 0.2, "at_brokers": 0.3}, Cause.UNKNOWN),
+        (Outcome.BEHIND, Evidence(process_busy=0.4)._asdict(), Cause.UNKNOWN),
+        (Outcome.LAGGING, {}, Cause.UNKNOWN),
+    ],
+)
+def test_a_miss_is_blamed_only_on_evidence(outcome: Outcome, changes: dict[str, float], cause: Cause) -> None:
+    assert cause_of(outcome, REMOTE._replace(**changes)) is cause
+
+
+def test_brokers_on_this_machine_are_not_behind_a_network() -> None:
+    assert cause_of(Outcome.LAGGING, REMOTE._replace(at_brokers=0.1), runs_here=True) is Cause.CLUSTER
+
+
+def test_the_cluster_is_not_blamed_if_more_producers_might_help() -> None:
+    assert cause_of(Outcome.BEHIND, REMOTE, lacks_producers=True) is Cause.UNKNOWN

@@ -1,0 +1,124 @@
+"""kcli perf merge: exact histograms, and rates on a common time axis."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import jsonschema
+import pytest
+
+from kcli.commands.perf.merging import merge_runs, summary
+from kcli.errors import Setup
+from kcli.perf import json_results
+from kcli.perf.model import Latencies, StatsWindow
+from tests.support.consoles import SCHEMAS, Kcli, fill, numbers
+from tests.support.world import run
+
+NOON_MS = 1_767_268_800_000
+
+
+def result(start_ms: int, seconds: int, rate: int, latency_us: int = 1000) -> dict[str, Any]:
+    """A run that began so long after noon, and wrote records of 10 bytes."""
+    latencies = Latencies([(latency_us, rate * seconds)])
+    latency_ms = latency_us / 1000
+    windows = [StatsWindow(1000 * n, 1000, rate, 10 * rate, rate * latency_ms, latency_ms) for n in range(seconds)]
+    return {
+        "tool": "producer-perf-test",
+        "at": f"2026-01-01T12:00:{start_ms // 1000 + seconds:02}+00:00",
+        "machine": {"system": "Linux", "cpus": 4, "load": 1.0, "crc32c_gb_per_s": 20.0},
+        "versions": {"kcli": "1", "python": "3.11"},
+        "run": {"throughput": rate, "record_size": 10, "random_seed": start_ms},
+        "client": {},
+        "started_ms": NOON_MS + start_ms,
+        **json_results.rates(rate * seconds, 10 * rate * seconds, 1000 * seconds),
+        "failed": 0,
+        "latency_ms": json_results.latency_data(latencies),
+        "corrected_latency_ms": json_results.latency_data(latencies),
+        "steady": None,
+        "series": json_results.series(windows),
+        "histogram": json_results.histogram(latencies),
+        "corrected_histogram": json_results.histogram(latencies),
+    }
+
+
+def merged(*results: dict[str, Any]) -> dict[str, Any]:
+    joined = merge_runs([(f"host{number}.json", row) for number, row in enumerate(results, 1)])
+    jsonschema.validate(joined, json.loads((SCHEMAS / "producer-perf-test.schema.json").read_text()))
+    return joined
+
+
+def test_percentiles_are_those_of_all_records() -> None:
+    """The average of the two runs' 99th percentiles would be 5 ms."""
+    joined = merged(result(0, 10, 995, 1000), result(1, 10, 5, 9000))
+    expected = {"avg": 1.04, "max": 9.0, "p50": 1.0, "p95": 1.0, "p99": 1.0, "p999": 9.0}
+    assert (joined["latency_ms"], joined["corrected_latency_ms"]) == (expected, expected)
+    assert joined["run"] == {"record_size": 10, "throughput": 1000}
+
+
+def test_rates_are_added_at_the_times_at_which_they_occurred() -> None:
+    joined = merged(result(0, 3, 100), result(1500, 3, 1000, 2000), result(2000, 3, 0))
+    assert [(row["start_ms"], row["records"], row["max_ms"]) for row in joined["series"]] == [
+        (0, 100, 1),
+        (1000, 600, 2),
+        (2000, 1100, 2),
+        (3000, 1000, 2),
+        (4000, 500, 2),
+    ]
+    assert summary(joined).splitlines() == [
+        "3 runs: 660.00 records/s in 5 s; 1,100 in the 1 s in which all were active.",
+        "Warning: The runs overlapped for only 20% of the time. Start them together, with the same --duration.",
+    ]
+
+
+@pytest.mark.parametrize("start_ms", [1, 333, 2999, 3000, 50_001])
+def test_no_record_is_lost_between_intervals(start_ms: int) -> None:
+    series = merged(result(0, 3, 7), result(start_ms, 2, 11))["series"]
+    assert (sum(row["records"] for row in series), sum(row["bytes"] for row in series)) == (43, 430)
+
+
+def test_the_rates_of_runs_that_did_not_overlap_are_not_added() -> None:
+    joined = merged(result(0, 2, 100), result(2000, 2, 100))
+    assert (joined["records_per_s"], joined["merged"]["overlap"]) == (100, None)
+    assert joined["merged"]["cautions"][0].startswith("The runs did not overlap")
+
+
+def test_a_result_of_an_earlier_release_is_placed_by_the_time_of_its_end() -> None:
+    old = {name: value for name, value in result(0, 10, 5).items() if name not in ("started_ms", "corrected_histogram")}
+    joined = merged(old, result(0, 10, 100))
+    assert (joined["records"], joined["elapsed_ms"], joined["corrected_latency_ms"]) == (1050, 10_500, None)
+    assert joined["merged"]["cautions"] == [
+        "An earlier release wrote host1.json: the start is known only to the second.",
+        "The corrected latencies are left out, since not every run has a histogram of them.",
+    ]
+
+
+def test_merged_results_can_be_merged() -> None:
+    runs = result(0, 3, 100), result(100, 3, 50, 2000), result(200, 3, 10, 3000)
+    assert merged(merged(*runs[:2]), runs[2])["histogram"] == merged(*runs)["histogram"]
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({}, "host1.json and host2.json are the same run"),
+        ({"tool": "consumer-perf-test"}, "host1.json is a result of producer-perf-test, host2.json of consumer"),
+        ({"tool": "perf max"}, "host2.json is a result of perf max"),
+        ({"histogram": {"unit": "us", "hdr": "?"}}, "The histogram of host2.json cannot be read"),
+    ],
+)
+def test_results_that_do_not_belong_together_are_refused(changes: dict[str, Any], message: str) -> None:
+    with pytest.raises(Setup, match=message):
+        merged(result(0, 1, 1), result(0, 1, 1) | changes)
+
+
+@pytest.mark.parametrize("tool", ["producer-perf-test", "consumer-perf-test"])
+def test_merged_runs_can_be_compared_and_plotted(kcli: Kcli, tool: str, tmp_path: Path) -> None:
+    fill(kcli.cluster, *numbers(50))
+    first, second, both = (tmp_path / f"{name}.json" for name in ("first", "second", "both"))
+    for path in (first, second):
+        path.write_bytes(kcli(f"{tool} --topic t --num-records 50 --output json")[0])
+    out, _, code = run(["perf", "merge", str(first), str(second)], None, tmp_path)
+    both.write_text(out)
+    assert (json.loads(out)["records"], code) == (100, 0)
+    assert run(["perf", "compare", str(first), str(both)], None, tmp_path)[1:] == ("", 0)
+    assert run(["perf", "plot", str(both)], None, tmp_path)[1:] == ("", 0)

@@ -1,0 +1,76 @@
+"""What is said before a run about the bytes that it writes, and which runs a local cluster refuses."""
+
+import pytest
+
+from kcli.errors import Setup
+from kcli.perf.disk_use import Room, TopicStorage, Writing, find_room
+from kcli.perf.limits import ENDLESS
+from tests.support.broker import kcli
+from tests.support.nodes import Node
+
+GB = 10**9
+FIVE_MILLION = Writing(5_000_000, 1000)
+THREE_REPLICAS = TopicStorage(partitions=1, replication_factor=3, retention_ms=604_800_000, segment_bytes=GB)
+NOTICE = "This run writes 5.0 GB (15.1 GB with all replicas)."
+
+
+def room(writing: Writing, free_bytes: int | None, topic: TopicStorage = THREE_REPLICAS) -> Room:
+    return find_room(writing, [topic], free_bytes, 300_000)
+
+
+@pytest.mark.parametrize("free_bytes", [16 * GB, None])
+def test_a_large_run_is_announced(free_bytes: int | None) -> None:
+    assert room(FIVE_MILLION, free_bytes) == Room((NOTICE,))
+
+
+def test_a_small_run_is_not() -> None:
+    assert room(Writing(300_000, 1000), GB) == Room()
+
+
+def test_a_run_whose_replicas_do_not_fit_is_refused() -> None:
+    with pytest.raises(Setup) as refusal:
+        room(FIVE_MILLION, 10 * GB)
+    assert refusal.value.lines == (
+        "The disk of this local cluster has 10.0 GB free, and this run needs 15.1 GB with 3 replicas",
+        "About 2,973,240 such records fit. Write fewer, or use fewer replicas or less retention.",
+    )
+
+
+def test_the_duration_and_the_rate_give_the_size() -> None:
+    assert room(Writing(ENDLESS, 1000, 20_000, 250_000), None) == Room((NOTICE,))
+
+
+@pytest.mark.parametrize("retention", [{"retention.bytes": "1000000"}, {"retention.ms": "1000"}])
+def test_retention_helps_only_a_run_that_is_slow_enough_for_its_checks(retention: dict[str, str]) -> None:
+    topic = TopicStorage.of(1, 3, {**retention, "segment.bytes": "1048576"})
+    assert (
+        room(FIVE_MILLION._replace(throughput=1000), GB, topic)
+        .notices[1]
+        .endswith("has 1.0 GB free: the run relies on retention, which the brokers apply every 5m 0s.")
+    )
+    with pytest.raises(Setup, match=r"needs 9\.1 GB"):
+        room(FIVE_MILLION._replace(throughput=10_000), GB, topic)
+
+
+def test_a_run_that_may_shrink_gets_a_warning() -> None:
+    compacted = TopicStorage.of(1, 3, {"cleanup.policy": "compact", "retention.bytes": "1"})
+    assert room(FIVE_MILLION, GB, compacted).notices[1].endswith("the run fits only if compaction saves enough.")
+    assert room(FIVE_MILLION._replace(is_compressed=True), GB).notices[1].endswith("if compression saves enough.")
+
+
+def test_a_run_without_a_size_ends_before_the_disk_is_full() -> None:
+    endless = room(Writing(ENDLESS, 991, duration_ms=60_000), 10 * GB)
+    assert endless.notices == (
+        "This run writes as much as it can: at 100.0 MB/s that is 6.0 GB (18.0 GB with all replicas).",
+    )
+    assert (endless.limit(ENDLESS, runs=2), endless.failures(1_499_999, runs=2)) == (1_500_000, ())
+    assert "nearly full" in endless.failures(1_500_000, runs=2)[0]
+
+
+@pytest.mark.parametrize("command", ["producer-perf-test", "perf mixed"])
+def test_a_broker_of_this_machine_is_not_filled(broker: Node, command: str) -> None:
+    """The records are too large to be sent, so that nothing is written even if the run is not refused."""
+    size = ("--num-records", str(10**7), "--record-size", "10MB", "--throughput", "10000")
+    done = kcli(*command.split(), *size, "--topic", "never-written", "--bootstrap-server", broker.bootstrap)
+    assert done.stderr.startswith(b"The disk of this local cluster has ")
+    assert (done.stdout, done.returncode) == (b"", 1)
