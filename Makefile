@@ -38,7 +38,8 @@ docs: $(DOCS_BIN)/.installed
 	NO_MKDOCS_2_WARNING=1 $(DOCS_BIN)/mkdocs build --config-file docs/site/mkdocs.yml
 	@echo "To read it at http://localhost:8000: python3 -m http.server --bind localhost --directory build/site"
 
-demo: $(READY)         ; @PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python -m tests.support.demo
+demo: $(READY)         ; @$(BIN)/python -m tests.support.demo
+pictures: $(READY)     ; $(BIN)/python -m tests.support.pictures
 lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && $(BIN)/mypy && $(BIN)/lint-imports
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
 test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs

@@ -18,7 +18,7 @@ ROOT = Path(__file__).parents[2]
 # The pages that share a machine, in this order, and patterns that the output of each must match.
 MACHINES: dict[str, dict[str, list[str]]] = {
     "first steps": {
-        "README.md": [r"^Created topic first\.$", r"^1\n2\n3$"],
+        "README.md": [r"^Created topic first\.$", r"^99998\n99999\n100000$"],
         "docs/guides/records.md": [
             r'^CreateTime:\d+\tbob\t\{"id": 2\}$',
             r"^Searched 1004 records of 1 partition, written from \S+ to \S+: 1 record matches\.$",
@@ -30,6 +30,16 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r'^\{"id":7\}$',
             r"^purchases-value +AVRO +2 +3 +BACKWARD$",
             r"^Schema 4711: AVRO; legacy-value version 3$",
+        ],
+    },
+    "tutorial": {
+        "docs/tutorial.md": [
+            r"^partition \d, offset \d+, key ann: order 1001$",
+            r"^billing +Empty +0 +601 ",
+            r"^\w+ +(brokers|listeners): Broker 2 ",
+            r"^1002$",
+            r"^3 +before .*\n +after +.*#",
+            r"^20000 records sent, ",
         ],
     },
     "three brokers": {

@@ -1,0 +1,98 @@
+"""`make pictures`: the README's pictures of a terminal and of the monitor's page, from a cluster at work."""
+
+import html
+import json
+import random
+import subprocess
+from pathlib import Path
+
+from tests.support.browser import launch, open_tab
+from tests.support.monitor_page import running_monitor
+from tests.support.pages import ROOT
+from tests.support.shell import Shell, temporary_shell
+
+PICTURES = ROOT / "docs" / "pictures"
+ORDERS = 3000
+# Records a second, each for one minute: the charts show at least five.
+RATES = (400, 900, 1500, 700, 1000)
+
+SESSION = (
+    "kcli consume orders --last 1",
+    'kcli sql "SELECT value.status, count(*) AS orders FROM orders GROUP BY 1 ORDER BY 2 DESC"',
+    "kcli lag billing",
+    "kcli cluster kill 2",
+    "kcli doctor brokers",
+)
+# In pixels, for a font of 14.
+LINE_HEIGHT, CHARACTER_WIDTH, MARGIN = 19, 8.5, 16
+
+
+def fill(shell: Shell) -> None:
+    """Start a cluster with orders, of which the group billing has read a part."""
+    rng = random.Random(1)
+    statuses = rng.choices(["shipped", "paid", "open"], [6, 3, 1], k=ORDERS)
+    lines = [
+        json.dumps({"key": str(number), "value": {"id": number, "status": status, "total": rng.randrange(5, 200)}})
+        for number, status in enumerate(statuses)
+    ]
+    (shell.folder / "orders.jsonl").write_text("\n".join(lines))
+    shell.output("kcli cluster up --brokers 3 --port 0")
+    shell.use_local_cluster()
+    shell.output("kcli topics create orders --partitions 3 && kcli topics create clicks --partitions 6")
+    shell.output("kcli produce orders --input json < orders.jsonl")
+    shell.output("kcli consume orders --group billing --from-beginning --max-messages 1800")
+
+
+def picture_of_the_page(shell: Shell) -> None:
+    with (
+        shell.in_background("kcli consume clicks --group analytics 2>&1"),
+        running_monitor(shell.folder, "--interval", "2", "--context", "local") as url,
+    ):
+        for rate in RATES:
+            shell.output(f"kcli producer-perf-test --topic clicks --record-size 200 --duration 1m --throughput {rate}")
+        with launch() as browser, open_tab(browser, url, viewport={"width": 1240, "height": 580}) as page:
+            page.locator("canvas").first.wait_for()
+            page.screenshot(path=PICTURES / "monitor.png")
+
+
+def picture_of_a_terminal(shell: Shell) -> None:
+    lines = []
+    for command in SESSION:
+        try:
+            output = shell.output(command)
+        except subprocess.CalledProcessError as error:
+            # The doctor's exit code for findings.
+            if error.returncode != 2:
+                raise
+            output = error.output
+        lines += [f"$ {command}", *output.expandtabs().splitlines(), ""]
+    (PICTURES / "terminal.svg").write_text(terminal_svg(lines[:-1]))
+
+
+def terminal_svg(lines: list[str]) -> str:
+    width = round(max(map(len, lines)) * CHARACTER_WIDTH) + 2 * MARGIN
+    height = len(lines) * LINE_HEIGHT + 2 * MARGIN
+    texts = [
+        f'<text x="{MARGIN}" y="{MARGIN + number * LINE_HEIGHT - 5}" fill="{"#7ee787" if line[0] == "$" else "#e6edf3"}"'
+        f' xml:space="preserve">{html.escape(line, quote=False)}</text>\n'
+        for number, line in enumerate(lines, 1)
+        if line
+    ]
+    return (
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}"'
+        ' font-family="Menlo, Consolas, DejaVu Sans Mono, monospace" font-size="14">\n'
+        f'<rect width="100%" height="100%" rx="8" fill="#161b22"/>\n{"".join(texts)}</svg>\n'
+    )
+
+
+def main() -> None:
+    PICTURES.mkdir(exist_ok=True)
+    # The doctor would warn of a cluster below /tmp.
+    with temporary_shell(Path.home()) as shell:
+        fill(shell)
+        picture_of_the_page(shell)
+        picture_of_a_terminal(shell)
+
+
+if __name__ == "__main__":
+    main()
