@@ -17,7 +17,8 @@ def on_config(config: Any) -> None:
     pages = Path(config.docs_dir)
     sections = SECTION.findall((pages / INDEX).read_text())
     config.nav = [
-        {"kcli": "README.md"},
+        {"Overview": "README.md"},
+        "docs/tutorial.md",
         INDEX,
         *({heading: [_entry(pages, *link) for link in LINKED_PAGE.findall(text)]} for heading, text in sections),
     ]

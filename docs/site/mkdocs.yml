@@ -2,7 +2,10 @@
 site_name: kcli
 docs_dir: ../../build/pages
 site_dir: ../../build/site
-exclude_docs: docs/site/
+exclude_docs: |
+  docs/site/*
+  !docs/site/wide.css
+extra_css: [docs/site/wide.css]
 hooks: [hooks.py]
 
 strict: true
@@ -20,10 +23,6 @@ theme:
   palette:
     - {media: "(prefers-color-scheme: light)", scheme: default, primary: black}
     - {media: "(prefers-color-scheme: dark)", scheme: slate, primary: black}
-
-plugins:
-  - search:
-      separator: '[\s,;:!=\[\]()"`/]+|(?<!\S)-+'
 
 markdown_extensions:
   - tables
