@@ -25,6 +25,7 @@ SESSION = (
 )
 # In pixels, for a font of 14.
 LINE_HEIGHT, CHARACTER_WIDTH, MARGIN = 19, 8.5, 16
+COMMAND_COLOUR, OUTPUT_COLOUR = "#7ee787", "#e6edf3"
 
 
 def fill(shell: Shell) -> None:
@@ -73,8 +74,8 @@ def terminal_svg(lines: list[str]) -> str:
     width = round(max(map(len, lines)) * CHARACTER_WIDTH) + 2 * MARGIN
     height = len(lines) * LINE_HEIGHT + 2 * MARGIN
     texts = [
-        f'<text x="{MARGIN}" y="{MARGIN + number * LINE_HEIGHT - 5}" fill="{"#7ee787" if line[0] == "$" else "#e6edf3"}"'
-        f' xml:space="preserve">{html.escape(line, quote=False)}</text>\n'
+        f'<text x="{MARGIN}" y="{MARGIN + number * LINE_HEIGHT - 5}" xml:space="preserve"'
+        f' fill="{COMMAND_COLOUR if line[0] == "$" else OUTPUT_COLOUR}">{html.escape(line, quote=False)}</text>\n'
         for number, line in enumerate(lines, 1)
         if line
     ]
