@@ -5,12 +5,14 @@ from collections.abc import Collection, Iterator
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
 from kcli.reassignments.model import ReplicaLayout
-from kcli.reassignments.plan.balancing.skew import Overload
+from kcli.reassignments.plan.balancing.skew import Overload, UnevenLeaders
 from kcli.reassignments.plan.comparison import Balance
 from kcli.text.units import format_size
 
 MAX_NAMED = 3
 LEADER_TRAFFIC = "leader traffic"
+# A partition with this part of a broker's share of traffic leaves its leader too little room for other topics.
+_HOT_PARTITION = 0.25
 
 
 def unknown_weights(layout: ReplicaLayout) -> Iterator[str]:
@@ -58,6 +60,23 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
         if overload.load == LEADER_TRAFFIC or not leaders_only:
             causes.setdefault(overload.partition, overload)
     yield from (_overload_text(overload, advice) for overload in causes.values())
+    if balance.skew.uneven_leaders and not causes:
+        yield _uneven_leaders_text(balance.skew.uneven_leaders, advice)
+
+
+def _uneven_leaders_text(uneven: UnevenLeaders, advice: str | None) -> str:
+    fact = f"The leaders of {few_of(uneven.topics, most=MAX_NAMED)} are left unevenly spread."
+    if advice or uneven.rate <= _HOT_PARTITION * uneven.share:
+        return f"{fact} {advice or 'Even disks and even traffic come first.'}"
+    topic, partition = uneven.partition
+    return (
+        f"{fact} {topic}-{partition} is in the way: it alone has {format_size(uneven.rate)}/s, and a broker's fair"
+        f" share of leader traffic is {format_size(uneven.share)}/s. {_more_partitions(topic)}"
+    )
+
+
+def _more_partitions(topic: str) -> str:
+    return f"More partitions in {topic}, or keys that spread better, would help."
 
 
 def _overload_text(overload: Overload, advice: str | None) -> str:
@@ -66,8 +85,8 @@ def _overload_text(overload: Overload, advice: str | None) -> str:
     amount, share = (format_size(value) + ("" if is_disk else "/s") for value in (overload.amount, overload.share))
     load = "data" if is_disk else overload.load
     fact = f"Broker {overload.broker} is left with {overload.ratio:.2f} times its fair share of {share} of {load}."
-    remedy = f"More partitions in {topic}, or keys that spread better, would help."
-    if overload.amount > overload.share:
+    remedy = _more_partitions(topic)
+    if overload.amount > overload.share * overload.limit:
         return f"{fact} {topic}-{partition} is in the way: it alone has {amount}. {remedy}"
     return f"{fact} Its heaviest partition is {topic}-{partition} with {amount}. {advice or remedy}"
 

@@ -5,7 +5,7 @@ importance: disks by their capacity, incoming traffic, the traffic of leaders, e
 the counts of all. It is deterministic, and copies no more than these goals need, as far as a local search can tell.
 
     numbered  the layout as lists             spread    the state of a search, and the price of a move
-    shares    each broker's fair share        search    the rounds of the search; detours: its chains and swaps
+    shares    each broker's fair share        search    the rounds of the search; detours: ways out of dead ends
     goals     the limits of a balance         replicas  the hard rules
     skew      the measures of a layout        leaders   the order of each partition's replicas
 """
@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.reassignments.model import Moves, Placement, ReplicaLayout
-from kcli.reassignments.plan.balancing.leaders import leader_spread, spread_takeovers, with_leader
+from kcli.reassignments.plan.balancing.leaders import anchored_leaders, leader_spread, spread_takeovers, with_leader
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 from kcli.reassignments.plan.balancing.replicas import ReplicaSpread
 from kcli.reassignments.plan.balancing.search import Search, is_improvement, violation
@@ -88,7 +88,14 @@ def _balance_once(
     replicas = ReplicaSpread(numbered, max_bytes=max_bytes)
     copyable = [partition for partition in movable if max_bytes == math.inf or numbered.keys[partition] in layout.sizes]
     replicas.repair_racks(copyable)
-    search = Search(replicas, copyable, lambda: report(f"{len(replicas.log):,} moves of replicas tried"))
+
+    def report_replicas() -> None:
+        report(f"{len(replicas.log):,} moves of replicas tried")
+
+    if numbered.has_mixed_disks and violation(replicas):
+        anchors = anchored_leaders(numbered, balance_leaders(replicas.holders))
+        Search(replicas, copyable, report_replicas, anchors=anchors).balance()
+    search = Search(replicas, copyable, report_replicas)
     search.balance()
     leaders = _make_room_for_leaders(search, balance_leaders)
     return _moves(numbered, replicas.holders, leaders, [move.partition for move in replicas.log], movable)

@@ -40,6 +40,20 @@ def make_chain(spread: Spread, topic: int, held: Held) -> bool:
     return False
 
 
+def make_rotation(spread: Spread, partition: int, source: int, held: Held) -> bool:
+    """Relieve a broker of a partition, and pass on the others of its topic, `held`, to keep the topic as even."""
+    counts, log_length = spread.topic_counts[spread.topics[partition]], len(spread.log)
+    for destination in spread.affordable_destinations(partition, source):
+        gain = _try_move(spread, Move(partition, source, destination))
+        for chain in _shortest_chains(spread, [destination], held) if gain > -math.inf else ():
+            if counts.removing[destination] + counts.adding[chain[-1].destination] < 0:
+                if gain + sum(_try_move(spread, move) for move in chain) > MIN_GAIN:
+                    return True
+                spread.take_back(log_length + 1)
+        spread.take_back(log_length)
+    return False
+
+
 def _shortest_chains(spread: Spread, sources: Sequence[int], held: Held) -> Iterator[list[Move]]:
     """For each broker that can be reached from `sources`, a shortest chain of moves of different partitions."""
     chains, queue = {broker: list[Move]() for broker in sources}, list(sources)

@@ -1,7 +1,10 @@
 """The order of each partition's replicas: who leads, and who takes over when the leader fails. It copies nothing."""
 
+import heapq
+import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
+from statistics import fmean
 
 from kcli.reassignments.plan.balancing.goals import LEADER_LIMITS, MIXED_DISKS_LEADER_LIMITS
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
@@ -9,6 +12,8 @@ from kcli.reassignments.plan.balancing.spread import Spread, Subject
 
 # A broker may take over this much more than an equal part of what a failed one has led, plus one partition.
 _MAX_TAKEOVER = 1.25
+# While disks of different sizes are balanced, a broker may lose so many leaders of each of so many of the topics.
+_LOOSE_LEADERS, _LOOSE_TOPICS = 2, 0.08
 
 
 def leader_spread(layout: NumberedLayout, replicas: Sequence[Sequence[int]]) -> Spread:
@@ -26,6 +31,28 @@ def leader_spread(layout: NumberedLayout, replicas: Sequence[Sequence[int]]) -> 
     limits = MIXED_DISKS_LEADER_LIMITS if layout.has_mixed_disks else LEADER_LIMITS
     factors = [len(leader) for leader in holders]
     return Spread(layout, Subject(origin, holders, factors, [0] * len(holders), None, destinations, limits))
+
+
+def anchored_leaders(layout: NumberedLayout, leaders: Spread) -> dict[int, int]:
+    """The leaders that should keep their replicas while disks of different sizes are balanced.
+
+    Large disks fill up with no more traffic than small ones only if they get the topics that keep much and are written
+    little. The search would hand them such topics whole, and the other brokers could then lead no part of them.
+    So leaders are loose only in the few topics that help most.
+    """
+    all_bytes, all_rates = max(1, sum(layout.sizes)), max(1, sum(layout.rates))
+    contrasts = defaultdict[int, list[float]](list)
+    for topic, size, rate in zip(layout.topics, layout.sizes, layout.rates, strict=True):
+        contrasts[topic].append(abs(size / all_bytes - rate / all_rates))
+    loose_count = math.ceil(_LOOSE_TOPICS * len(contrasts))
+    loose_topics = {*heapq.nlargest(loose_count, contrasts, key=lambda topic: fmean(contrasts[topic]))}
+    anchors, led = {}, Counter[tuple[int, int]]()
+    for partition, (topic, holders) in enumerate(zip(layout.topics, leaders.holders, strict=True)):
+        for leader in holders:
+            led[topic, leader] += 1
+            if topic not in loose_topics or led[topic, leader] > _LOOSE_LEADERS:
+                anchors[partition] = leader
+    return anchors
 
 
 def with_leader(replicas: Sequence[int], leader: Sequence[int]) -> list[int]:

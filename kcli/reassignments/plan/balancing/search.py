@@ -8,9 +8,10 @@ goals need, and a move that a later one has made needless is taken back, since t
 import heapq
 import math
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 
-from kcli.reassignments.plan.balancing.detours import MIN_GAIN, by_broker, make_chain, make_swap
+from kcli.reassignments.plan.balancing.detours import MIN_GAIN, by_broker, make_chain, make_rotation, make_swap
 from kcli.reassignments.plan.balancing.goals import Measures
 from kcli.reassignments.plan.balancing.spread import Spread
 
@@ -28,8 +29,9 @@ _PRICE_STEPS = {
 }
 # A move is made although others seemed better, if it has this part of their gain per byte. That saves most sorting.
 _GOOD_ENOUGH = 0.5
-# Swaps take long, so only later rounds try them, and only for the most overloaded brokers.
+# Swaps and rotations take long, so only later rounds try them, and only for the most overloaded brokers.
 _FIRST_ROUND_WITH_SWAPS, _BROKERS_WITH_SWAPS = 3, 3
+_PARTITIONS_WITH_ROTATIONS = 40
 _MOVES_PER_REPORT = 500
 
 
@@ -56,6 +58,7 @@ class Search:
 
     report    is called from time to time during a long search
     new_only  whether only those holders may move that the plan has added
+    anchors   for some partitions, a holder that may not move
     """
 
     def __init__(
@@ -65,9 +68,10 @@ class Search:
         report: Callable[[], None] = lambda: None,
         *,
         new_only: bool = False,
+        anchors: Mapping[int, int] = {},
     ) -> None:
         self.spread = spread
-        self._partitions, self._report, self._new_only = partitions, report, new_only
+        self._partitions, self._report, self._new_only, self._anchors = partitions, report, new_only, anchors
         self._raises = Counter[tuple[str, int]]()
 
     def balance(self) -> None:
@@ -127,8 +131,9 @@ class Search:
         holders, origin = self.spread.holders, self.spread.origin
         sources = frozenset() if self._new_only else self.spread.open
         for partition in partitions:
+            anchor = self._anchors.get(partition)
             for broker in holders[partition]:
-                if broker in sources or broker not in origin[partition]:
+                if broker != anchor and (broker in sources or broker not in origin[partition]):
                     yield partition, broker
 
     def _make_best_moves(self) -> None:
@@ -163,13 +168,17 @@ class Search:
             if gain > MIN_GAIN:
                 heapq.heappush(queue, (-gain / efforts[partition], partition, source))
 
-    def _make_chains(self) -> None:
-        spread = self.spread
-        # The lightest partitions come first, because their moves cost least.
+    @cached_property
+    def _by_topic(self) -> Mapping[int, Sequence[int]]:
+        """The partitions of each topic. The lightest come first, because their moves cost least."""
         by_topic = defaultdict[int, list[int]](list)
         for partition in reversed(self._partitions):
-            by_topic[spread.topics[partition]].append(partition)
-        for topic, partitions in by_topic.items():
+            by_topic[self.spread.topics[partition]].append(partition)
+        return by_topic
+
+    def _make_chains(self) -> None:
+        spread = self.spread
+        for topic, partitions in self._by_topic.items():
             counts = spread.topic_counts[topic]
             while counts.unevenness() and make_chain(spread, topic, by_broker(self._movable(partitions))):
                 continue
@@ -181,3 +190,14 @@ class Search:
         held = by_broker(self._movable(self._partitions)) if overloaded else {}
         for broker in overloaded:
             make_swap(self.spread, broker, held)
+        # A change of leaders copies nothing, so several of them are worth even a small gain.
+        if self.spread.is_of_leaders:
+            for broker in overloaded:
+                self._make_rotations(broker, held.get(broker, ()))
+
+    def _make_rotations(self, broker: int, held: Sequence[int]) -> None:
+        spread = self.spread
+        for partition in heapq.nlargest(_PARTITIONS_WITH_ROTATIONS, held, key=spread.rates.__getitem__):
+            if broker in spread.holders[partition]:
+                others = (other for other in self._by_topic[spread.topics[partition]] if other != partition)
+                make_rotation(spread, partition, broker, by_broker(self._movable(others)))

@@ -18,15 +18,29 @@ class Overload(NamedTuple):
     load    "disk" in bytes; "traffic" or "leader traffic" in bytes per second
     share   the broker's fair share of that load
     ratio   what it has, over its share
-    amount  what the partition weighs. If that exceeds the share, only more partitions in its topic can help
+    limit   the highest ratio of a balanced cluster
+    amount  what the partition weighs. If that alone exceeds the limit, only more partitions in its topic can help
     """
 
     load: str
     broker: int
     share: int
     ratio: float
+    limit: float
     partition: TopicPartition
     amount: int
+
+
+class UnevenLeaders(NamedTuple):
+    """The topics whose leaders are not spread evenly, if they are beyond the limits, and the busiest partition.
+
+    share  a broker's fair share of the traffic of leaders, in bytes per second like `rate`
+    """
+
+    topics: tuple[str, ...]
+    partition: TopicPartition
+    rate: int
+    share: int
 
 
 class Skew(NamedTuple):
@@ -41,6 +55,7 @@ class Skew(NamedTuple):
     leader_limits: Measures
     in_too_few_racks: tuple[TopicPartition, ...]
     overloads: tuple[Overload, ...]
+    uneven_leaders: UnevenLeaders | None = None
 
     @property
     def is_balanced(self) -> bool:
@@ -58,7 +73,17 @@ def measure_skew(layout: ReplicaLayout) -> Skew:
         *_overload("leader traffic", numbered, leaders, leaders.traffic, numbered.rates),
     )
     faulty = sorted(numbered.keys[partition] for partition in replicas.in_too_few_racks(range(len(numbered.keys))))
-    return Skew(replicas.measures(), replicas.limits, leaders.measures(), leaders.limits, tuple(faulty), overloads)
+    measures = replicas.measures(), replicas.limits, leaders.measures(), leaders.limits
+    return Skew(*measures, tuple(faulty), overloads, _uneven_leaders(numbered, leaders))
+
+
+def _uneven_leaders(layout: NumberedLayout, leaders: Spread) -> UnevenLeaders | None:
+    if not leaders.measures().has_uneven_topics(leaders.limits):
+        return None
+    names = {topic: name for topic, (name, _) in zip(layout.topics, layout.keys, strict=True)}
+    topics = sorted(names[topic] for topic, counts in enumerate(leaders.topic_counts) if counts.unevenness())
+    rate, partition = max(zip(layout.rates, layout.keys, strict=True))
+    return UnevenLeaders(tuple(topics), partition, rate, round(max(leaders.traffic.shares)))
 
 
 def _overload(
@@ -69,4 +94,5 @@ def _overload(
         held = (partition for partition, holders in enumerate(spread.holders) if broker in holders)
         heaviest = max(held, key=amounts.__getitem__)
         share = round(load.shares[broker])
-        yield Overload(name, layout.broker_ids[broker], share, peak, layout.keys[heaviest], amounts[heaviest])
+        key, amount = layout.keys[heaviest], amounts[heaviest]
+        yield Overload(name, layout.broker_ids[broker], share, peak, load.limit, key, amount)

@@ -64,6 +64,7 @@ class Spread:
         self.destinations, self.limits = subject.destinations, subject.limits
         self.room, self.spare_bytes = list(layout.room), max_bytes
         self.log: list[Move] = []
+        self.is_of_leaders = subject.racks is None
 
         # Replicas that stay on brokers that are not open are no part of what the open ones share.
         factors = [

@@ -148,7 +148,7 @@ def test_the_partitions_of_a_failed_broker_get_different_leaders():
 def test_a_partition_that_is_larger_than_a_share_is_named():
     before = cluster("...", [(0,), (0,), (1,), (2,)], [9 * GB, GB, GB, GB])
     after = before.after(balance(before))
-    assert measure_skew(after).overloads == (Overload("disk", 0, 4 * GB, pytest.approx(2.25), ("t", 0), 9 * GB),)
+    assert measure_skew(after).overloads == (Overload("disk", 0, 4 * GB, pytest.approx(2.25), 1.05, ("t", 0), 9 * GB),)
     assert balance(after) == {}
 
 
@@ -220,3 +220,8 @@ def test_a_placement_is_met_with_the_fewest_copies(seed):
         assert len({*replicas} & {*former}) == min(placement.factor, len({*former} & placement.brokers))
         assert replicas[0] == next((b for b in (*placement.leaders, former[0]) if b in replicas), replicas[0])
     assert place(carried_out(before, moves), placements) == {}
+
+
+def test_small_disks_keep_enough_of_each_topic_to_lead_their_part():
+    before = uneven_cluster(2, partitions=600, brokers=6, large_disks=3)
+    assert balance_of(carried_out(before, balance(before))).misses(MIXED_DISKS_GOAL) == {}
