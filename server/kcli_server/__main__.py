@@ -8,9 +8,14 @@ before it could record this one, and the node ends: no command would find it.
 SIGTERM and SIGINT stop the node cleanly. If it cannot start or continue, it prints the reason and exits with 1.
 """
 
+import gc
+
+if __name__ == "__main__":
+    # All that the imports create stays, and examining it would be a tenth of the start. `_run_node` ends this.
+    gc.set_threshold(0)
+
 import asyncio
 import fcntl
-import gc
 import logging
 import os
 import resource
@@ -211,6 +216,7 @@ async def _serve(config: NodeConfig, disk: Disk, options: _Options) -> str | Non
 
 
 async def _run_node(node: Node, config: NodeConfig, ready: int | None, local: ControlledNode | None) -> str | None:
+    gc.freeze()
     gc.set_threshold(*STARTUP_GC_THRESHOLDS)
     sys.setswitchinterval(THREAD_TURN_S)
     stop = asyncio.Event()
