@@ -8,6 +8,7 @@ package: its producer, consumer and crc32c, which `_package` postpones.
 import importlib.util
 import sys
 import threading
+import warnings
 from collections.abc import Mapping
 from functools import cache
 from typing import Any
@@ -28,7 +29,9 @@ _making = threading.RLock()  # one thread at a time loads kafka-python and creat
 
 
 def _codec(name: str) -> ApiCodec:
-    with _making:
+    with _making, warnings.catch_warnings():
+        # kafka-python 3.0 causes these. They would fail the tests of users who turn warnings into errors.
+        warnings.filterwarnings("ignore", "(open|read)_text is deprecated", DeprecationWarning)
         return _new_codec(name)
 
 
