@@ -230,12 +230,12 @@ class Cluster:
     @_fails_at_caller
     def compact(self, *topics: str, timeout: float = TIMEOUT_S) -> None:
         """Let the log cleaner compact all records that the topics have now, on all running replicas."""
-        self._clean_up(topics, log_cleanup.COMPACT_POLICY, timeout)
+        log_cleanup.clean_up(self._cluster, topics, log_cleanup.COMPACT_POLICY, timeout)
 
     @_fails_at_caller
     def apply_retention(self, *topics: str, timeout: float = TIMEOUT_S) -> None:
         """Delete the oldest records of topics as far as retention.ms and retention.bytes allow that now."""
-        self._clean_up(topics, log_cleanup.DELETE_POLICY, timeout)
+        log_cleanup.clean_up(self._cluster, topics, log_cleanup.DELETE_POLICY, timeout)
 
     @_fails_at_caller
     def reset(self, *, timeout: float = TIMEOUT_S) -> None:
@@ -258,12 +258,6 @@ class Cluster:
     def close(self) -> None:
         """Kill all nodes. Their files remain."""
         local.kill_nodes(list(self._nodes.values()))
-
-    def _clean_up(self, topics: Sequence[str], policy: str, timeout_s: float) -> None:
-        if not topics:
-            raise Failure("Name at least one topic.")
-        for topic in topics:
-            log_cleanup.clean_up(self._cluster, topic, policy, timeout_s)
 
     def _folders(self, nodes: Sequence[int]) -> list[NodeFolder]:
         for node in nodes:

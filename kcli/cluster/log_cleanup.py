@@ -1,14 +1,16 @@
 """Let the nodes of a local cluster compact a topic, or apply its retention, now instead of at their next check."""
 
 import time
+from collections.abc import Sequence
 from typing import NamedTuple
 
+from kcli.client.model import ConfigResource, TopicPartition
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import send_waiting_command, sync_metadata
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.nodes import dir_option
 from kcli.cluster.own_client import connect_to_running
-from kcli.errors import Failure, few_of
+from kcli.errors import Failure, Refused, few_of
 from kcli.text.spelling import did_you_mean
 from kcli_server.model.cluster_folder import APPLY_RETENTION, COMPACT, LED_PARTITIONS
 
@@ -24,48 +26,64 @@ class OffsetRange(NamedTuple):
     end: int
 
 
-def clean_up(cluster: LocalCluster, topic: str, policy: str, timeout_s: float = TIMEOUT_S) -> dict[int, OffsetRange]:
-    """Apply a cleanup policy to all records of a topic, on all running nodes. Returns the offsets of its partitions.
+def clean_up(
+    cluster: LocalCluster, topics: Sequence[str], policy: str, timeout_s: float = TIMEOUT_S
+) -> dict[TopicPartition, OffsetRange]:
+    """Apply a cleanup policy to all records of topics, on all running nodes. Returns the offsets of their partitions.
 
-    Raises Failure: there is no such topic, it does not have this policy, or a step takes longer than `timeout_s`.
+    Raises Failure: as `check_topics`, before anything is changed; or a step takes longer than `timeout_s`.
     """
+    results: dict[TopicPartition, OffsetRange] = {}
+    for topic, partition_count in check_topics(cluster, topics, policy, timeout_s).items():
+        offsets = _offsets_of_leaders(cluster, topic, partition_count, policy, timeout_s)
+        send_waiting_command(cluster, COMMANDS[policy], {"topic": topic, "offsets": offsets}, timeout_s)
+        results |= {(topic, index): offsets[index] for index in sorted(offsets)}
+    return results
+
+
+def check_topics(cluster: LocalCluster, topics: Sequence[str], policy: str, timeout_s: float) -> dict[str, int]:
+    """The number of partitions of each topic. Raises Failure: one does not exist, or does not have this policy."""
+    if not topics:
+        raise Failure("Name at least one topic.")
+    sync_metadata(cluster, timeout_s)
+    with connect_to_running(cluster) as admin:
+        partition_counts = {topic.name: len(topic.partitions) for topic in admin.describe_topics(topics)}
+        for topic in topics:
+            if topic not in partition_counts:
+                suggestion = did_you_mean(topic, [listing.name for listing in admin.list_topics()])
+                raise Failure(f"The cluster in {cluster.path} has no topic '{topic}'.", suggestion)
+        resources = [ConfigResource("topic", topic) for topic in partition_counts]
+        for resource, settings in admin.describe_configs(resources, ["cleanup.policy"]).items():
+            if isinstance(settings, Refused):
+                raise settings
+            _check_policy(resource.name, settings[0].value or "", policy)
+    return partition_counts
+
+
+def _check_policy(topic: str, policies: str, policy: str) -> None:
+    if policy not in map(str.strip, policies.split(",")):
+        problem = "is not compacted" if policy == COMPACT_POLICY else "has no retention"
+        raise Failure(
+            f"Topic '{topic}' {problem}: its cleanup.policy is {policies or 'empty'}.",
+            f"Create it with cleanup.policy={policy}, or change that with kcli configs.",
+        )
+
+
+def _offsets_of_leaders(
+    cluster: LocalCluster, topic: str, partition_count: int, policy: str, timeout_s: float
+) -> dict[int, OffsetRange]:
+    """Waits until running nodes lead all partitions: a leader may just have been killed."""
+    arguments = {"topic": topic, "deletes_expired": policy == DELETE_POLICY}
     deadline = time.monotonic() + timeout_s
     while True:
-        partition_count, offsets = _ask_leaders(cluster, topic, policy, timeout_s)
+        replies = send_waiting_command(cluster, LED_PARTITIONS, arguments, timeout_s).values()
+        offsets = {int(index): OffsetRange(*pair) for reply in replies for index, pair in reply.items()}
         leaderless = [f"{topic}-{index}" for index in range(partition_count) if index not in offsets]
         if not leaderless:
-            break
+            return offsets
         if time.monotonic() >= deadline:
             raise Failure(
                 f"After {timeout_s:g} s, no running node leads {few_of(leaderless)}.",
                 f"See: kcli cluster status{dir_option(cluster)}",
             )
         time.sleep(POLL_S)
-    send_waiting_command(cluster, COMMANDS[policy], {"topic": topic, "offsets": offsets}, timeout_s)
-    return dict(sorted(offsets.items()))
-
-
-def _ask_leaders(
-    cluster: LocalCluster, topic: str, policy: str, timeout_s: float
-) -> tuple[int, dict[int, OffsetRange]]:
-    """The number of partitions, and the offsets of those that running nodes lead."""
-    sync_metadata(cluster, timeout_s)
-    replies = send_waiting_command(cluster, LED_PARTITIONS, {"topic": topic, "policy": policy}, timeout_s)
-    descriptions = [description for description in replies.values() if description is not None]
-    if not descriptions:
-        with connect_to_running(cluster) as admin:
-            suggestion = did_you_mean(topic, [listing.name for listing in admin.list_topics()])
-        raise Failure(f"The cluster in {cluster.path} has no topic '{topic}'.", suggestion)
-    policies = descriptions[0]["policies"]
-    if policy not in policies:
-        action = "is not compacted" if policy == COMPACT_POLICY else "has no retention"
-        raise Failure(
-            f"Topic '{topic}' {action}: its cleanup.policy is {','.join(policies) or 'empty'}.",
-            f"Create it with cleanup.policy={policy}, or change that with kcli configs.",
-        )
-    offsets = {
-        int(index): OffsetRange(*offset_range)
-        for description in descriptions
-        for index, offset_range in description["offsets"].items()
-    }
-    return descriptions[0]["partitions"], offsets

@@ -6,12 +6,11 @@ from typing import TypeVar
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import EARLIEST, LATEST
+from kcli.client.model.offsets import EARLIEST
 from kcli.client.pipeline.decoding import FetchedBatch
-from kcli.cluster.cluster_health import SHORT_TIMEOUTS
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.own_client import connect_to_running
-from kcli.cluster.share_progress import finished_offsets
+from kcli.cluster.partition_progress import end_offsets, finished_offsets
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, Refused, Unreachable, few_of
 from kcli.groups.plan import waiting as plan
@@ -24,6 +23,8 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 FIRST_POLL_S, LONGEST_POLL_S = 0.005, 0.05
+# A request to a paused node must not take up the whole wait.
+TIMEOUTS = dict.fromkeys(("request.timeout.ms", "default.api.timeout.ms", "socket.connection.setup.timeout.ms"), "5000")
 POLLING_ADVICE = "Consumers join, rebalance and commit only while they poll: does the application run meanwhile?"
 
 
@@ -47,7 +48,7 @@ def wait_for_group(cluster: LocalCluster, group: str, members: int | None, timeo
         return state
 
     goal = "stable" if members is None else f"stable with {count_of(members, 'member')}" if members else "empty"
-    with connect_to_running(cluster, SHORT_TIMEOUTS) as admin:
+    with connect_to_running(cluster, TIMEOUTS) as admin:
         return _poll(check, f"Group '{group}' is not {goal}", timeout_s)
 
 
@@ -59,7 +60,7 @@ def wait_until_consumed(
     topics  empty: those for which the group has committed offsets, and those that are assigned to its members
     raises  Failure, which names the partitions that are not consumed
     """
-    with connect_to_running(cluster, SHORT_TIMEOUTS) as admin:
+    with connect_to_running(cluster, TIMEOUTS) as admin:
         consumption = _Consumption(cluster, admin, group, topics)
         return _poll(consumption.check, f"Group '{group}' has not consumed all records", timeout_s)
 
@@ -111,11 +112,10 @@ class _Consumption:
         positions = self._positions(state)
         partitions = self._partitions(self._topics or state.topics | {topic for topic, _ in positions})
         # What the group writes for itself meanwhile has to be consumed, too. So these ends are read after the offsets.
-        unknown = [key for key in partitions if key not in self._ends or key[0] in state.repartition_topics]
-        self._ends |= self._offsets(unknown, LATEST)
+        self._read_ends([key for key in partitions if key not in self._ends or key[0] in state.repartition_topics])
         behind = [key for key in partitions if positions.get(key, 0) < self._ends[key]]
         obstacles = []
-        for key, start in self._offsets(behind, EARLIEST).items():
+        for key, start in self._start_offsets(behind).items():
             if obstacle := self._obstacle_from(key, max(start, positions.get(key, 0))):
                 position = f"committed offset {positions[key]}" if key in positions else "no committed offset"
                 obstacles.append(f"{key[0]}-{key[1]} {obstacle} ({position}, end offset {self._ends[key]})")
@@ -145,8 +145,14 @@ class _Consumption:
             raise Obstacle(f"there is no topic {few_of(sorted(missing))}")
         return [(topic.name, index) for topic in topics for index in range(len(topic.partitions))]
 
-    def _offsets(self, partitions: Collection[TopicPartition], place: int) -> dict[TopicPartition, int]:
-        positions = _answers(self._admin.list_offsets(dict.fromkeys(partitions, place))) if partitions else {}
+    def _read_ends(self, partitions: Collection[TopicPartition]) -> None:
+        ends = end_offsets(self._cluster, {topic for topic, _ in partitions}) if partitions else {}
+        self._ends |= {key: ends[key] for key in partitions if key in ends}
+        if leaderless := [f"{topic}-{index}" for topic, index in partitions if (topic, index) not in ends]:
+            raise Obstacle(f"no running node leads {few_of(leaderless)}")
+
+    def _start_offsets(self, partitions: Collection[TopicPartition]) -> dict[TopicPartition, int]:
+        positions = _answers(self._admin.list_offsets(dict.fromkeys(partitions, EARLIEST))) if partitions else {}
         return {key: positions[key].offset for key in partitions}
 
     def _obstacle_from(self, key: TopicPartition, offset: int) -> str | None:
@@ -158,6 +164,9 @@ class _Consumption:
         while end is None or offset < end:
             data = memoryview(_answers(self._admin.read_records([(key, offset)]))[key, offset])
             if len(data) < batch.HEADER_SIZE:
+                # A log always keeps its last batch, so one before `end` is only waiting for its replicas.
+                if end is not None:
+                    yield LogEntry(1)
                 return
             # Of a large batch only the beginning is read.
             for position, header in [*batch.headers(data)] or [(0, batch.header(data))]:

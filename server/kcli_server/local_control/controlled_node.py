@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_server.local_control import log_cleanup, metadata_sync, resetting, share_progress
+from kcli_server.local_control import log_cleanup, metadata_sync, partition_progress, resetting
 from kcli_server.local_control.command_channel import CommandChannel
 from kcli_server.local_control.interceptor import Interceptor
 from kcli_server.model import cluster_folder
@@ -29,7 +29,8 @@ NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {
     cluster_folder.LED_PARTITIONS: log_cleanup.led_partitions,
     cluster_folder.COMPACT: log_cleanup.compact,
     cluster_folder.APPLY_RETENTION: log_cleanup.apply_retention,
-    cluster_folder.FINISHED_OFFSETS: share_progress.finished_offsets,
+    cluster_folder.END_OFFSETS: partition_progress.end_offsets,
+    cluster_folder.FINISHED_OFFSETS: partition_progress.finished_offsets,
 }
 
 

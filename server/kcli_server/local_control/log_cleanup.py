@@ -21,24 +21,20 @@ from kcli_server.node import Node
 Offsets = Mapping[str, tuple[int, int]]
 
 
-async def led_partitions(node: Node, topic: str, policy: str, timeout_s: float) -> dict[str, object] | None:
-    """Describe a topic, with the offsets of the partitions that this node leads; None if there is no such topic.
+async def led_partitions(node: Node, topic: str, deletes_expired: bool, timeout_s: float) -> Offsets:
+    """The offsets of the topic's partitions that this node leads, once all that was written is committed.
 
-    policy  "compact" or "delete". With "delete", the partitions begin after their expired records from now on
+    deletes_expired  whether the partitions begin after their expired records from now on
     """
-    broker, deadline = node.broker, Deadline(timeout_s)
-    if topic not in broker.image.topics:
-        return None
-    policies, partition_count = broker.log_settings(topic).cleanup_policy, len(broker.image.topics[topic].partitions)
-    offsets = {}
-    for partition in _replicas(broker, topic) if policy in policies else ():
+    broker, deadline, offsets = node.broker, Deadline(timeout_s), {}
+    for partition in _replicas(broker, topic):
         if partition.leader is not None:
             end = partition.leo
             await _wait_until_committed(partition, end, deadline)
-            if policy == "delete":
+            if deletes_expired:
                 partition.delete_records(await _first_retained_offset(broker, partition.log, end))
-            offsets[partition.index] = partition.log_start_offset, end
-    return {"policies": sorted(policies), "partitions": partition_count, "offsets": offsets}
+            offsets[str(partition.index)] = partition.log_start_offset, end
+    return offsets
 
 
 async def compact(node: Node, topic: str, offsets: Offsets, timeout_s: float) -> None:

@@ -14,11 +14,11 @@ COMMAND_SUFFIX, REPLY_SUFFIX, UNFINISHED_SUFFIX = ".command", ".reply", ".tmp"
 
 # The command that makes a node read again all files that control it.
 RELOAD = "reload"
-# The commands of `metadata_sync`, `resetting`, `log_cleanup` and `share_progress` in `local_control`.
+# The commands of `metadata_sync`, `resetting`, `log_cleanup` and `partition_progress` in `local_control`.
 METADATA_OFFSET, CATCH_UP = "metadata-offset", "catch-up"
 RESET_METADATA, FINISH_RESET = "reset", "finish-reset"
 LED_PARTITIONS, COMPACT, APPLY_RETENTION = "led-partitions", "compact", "apply-retention"
-FINISHED_OFFSETS = "finished-offsets"
+END_OFFSETS, FINISHED_OFFSETS = "end-offsets", "finished-offsets"
 
 # The client id of `kcli cluster`, whose requests must work whatever the fault rules are.
 CONTROL_CLIENT_ID = "kcli-cluster"

@@ -1,7 +1,4 @@
-"""The command with which `kcli/cluster/share_progress.py` learns which records a share group has finished.
-
-Clients can ask only for the stored start offset and a count, which do not say which records after it are finished.
-"""
+"""The commands with which `kcli/cluster/partition_progress.py` learns what the protocol does not tell clients."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -10,6 +7,15 @@ from kcli_protocol.errors import Rejected
 from kcli_server.node import Node
 from kcli_server.shares.share_coordinator_shard import SharePartitionKey
 from kcli_server.shares.state_batches import FINAL_STATES
+
+
+async def end_offsets(node: Node, topics: Sequence[str]) -> list[object]:
+    """The topic, the number, the leader epoch and the log end offset of each partition that this node leads."""
+    return [
+        (partition.topic, partition.index, partition.leader_epoch, partition.leo)
+        for partition in node.broker.replica_manager
+        if partition.topic in topics and partition.leader is not None
+    ]
 
 
 async def finished_offsets(node: Node, group: str, partitions: Sequence[tuple[str, int]]) -> list[object]:
