@@ -38,7 +38,12 @@ def bootstrap_advice(message: str) -> str | None:
 
 def listens_at(addresses: Collection[Address]) -> bool:
     """Whether one of these addresses belongs to a node of the default cluster, running or not."""
-    own = {node_settings.address(node) for node in _nodes(running=False) if node.port}
+    return has_address(_nodes(running=False), addresses)
+
+
+def has_address(nodes: Collection[LocalNode], addresses: Collection[Address]) -> bool:
+    """Whether one of these addresses belongs to one of these nodes, by any name of the loopback."""
+    own = {node_settings.address(node) for node in nodes if node.port}
     loopback_ports = {port for host, port in own if host in LOOPBACK}
     return any((host, port) in own or (host in LOOPBACK and port in loopback_ports) for host, port in addresses)
 

@@ -68,6 +68,11 @@ class Recording(Sequence[RecordedRequest]):
             node_commands.reload_nodes(cluster.folders())
             self._files: ExitStack | None = files.pop_all()
 
+    @property
+    def is_running(self) -> bool:
+        """False after `close`, and after the cluster has been wiped."""
+        return os.path.exists(os.path.join(self._folder, WATCHER))
+
     def take(self) -> list[RecordedRequest]:
         """Remove the requests that have been recorded so far, and return them. It does not mind gaps."""
         self._read()
