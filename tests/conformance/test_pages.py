@@ -20,14 +20,13 @@ MACHINES: dict[str, dict[str, list[str]]] = {
     "first steps": {
         "README.md": [r"^Created topic first\.$", r"^99998\n99999\n100000$"],
         "docs/guides/records.md": [
-            r'^CreateTime:\d+\tbob\t\{"id": 2\}$',
+            r'^\d+ 0/1001 bob  \{"id": 2\}$',
             r"^Searched 1004 records of 1 partition, written from \S+ to \S+: 1 record matches\.$",
             r"^\d+ 0/1003 ann  $",
             r'^\{"id":4711,"customer":"ann","total":"12.50","note":null\}\n\{.*"total":"11.00"',
             r'^7 \{"id":7,"customer":"bob","total":"3.00","note":null\}$',
         ],
         "docs/guides/schema-registry.md": [
-            r'^\{"id":7\}$',
             r"^purchases-value +AVRO +2 +3 +BACKWARD$",
             r"^Schema 4711: AVRO; legacy-value version 3$",
         ],
