@@ -1,5 +1,5 @@
 # Two commands on a fresh machine: `make demo` shows the main job, `make test` the tests. What takes longer is asked for by name.
-.PHONY: demo test quick pytest lint fmt sim sim-mutants chaos conformance browser hosts containers bench cluster rewrite docs pictures
+.PHONY: demo test thorough quick pytest lint fmt sim sim-mutants chaos conformance browser hosts containers bench cluster rewrite docs pictures
 # Python's own work takes up to 1.4 times as long in one built without --enable-optimizations, as pyenv does it: then it
 # is the system's, if that is there and new enough. 'make PYTHON=...' chooses another.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -43,6 +43,7 @@ pictures: $(READY)     ; $(BIN)/python -m tests.support.pictures
 lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && $(BIN)/mypy && $(BIN)/lint-imports
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
 test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
+thorough: $(READY)     ; @THOROUGH=1 $(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 quick: $(READY)        ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="$(QUICK_TESTS)"
 pytest: $(READY)       ; $(BIN)/pytest -n auto --dist worksteal $(PYTEST_OPTIONS)
 sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) $(if $(WORLD),--world $(WORLD)) $(if $(SEED),--seed $(SEED) --trace)

@@ -16,11 +16,14 @@ from tests.support.broker import Broker
 from tests.support.calls import Calls
 from tests.support.forks import ForkServer
 from tests.support.nodes import Node
+from tests.support.thorough import tries
 
 GC_THRESHOLDS = 20_000, 10, 10
 
 # On a busy machine the first example alone may take seconds.
-settings.register_profile("kcli", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile(
+    "kcli", max_examples=tries(30, thorough=100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
 settings.load_profile("kcli")
 
 

@@ -82,10 +82,15 @@ def environment(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Path:
     What both need has the oldest versions that kcli takes, where there are builds of them for this Python.
     """
     folder = tmp_path_factory.mktemp("environment")
-    run(sys.executable, "-m", "venv", folder)
+    run(sys.executable, "-m", "venv", "--without-pip", folder)
     old = [*oldest_versions(), "fastapi==0.100.0"] if sys.version_info < (3, 12) else ["fastapi"]
-    run(folder / "bin" / "python", "-m", "pip", "install", "--quiet", "--no-compile", wheel, "hatchling", *old)
+    pip_install(folder, wheel, "hatchling", *old)
     return folder
+
+
+def pip_install(environment: Path, *words: object) -> None:
+    python = environment / "bin" / "python"
+    run(sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile", *words)
 
 
 def works_beside_a_project(kcli: Path, folder: Path) -> None:
@@ -159,8 +164,7 @@ def test_pip_installs_it_beside_an_application(environment: Path, tmp_path: Path
 
     clone = tmp_path / "clone"
     run(tool("git"), "clone", "--quiet", ROOT, clone)  # whole: git cannot clone a part of a part, as pip wants to
-    only_kcli = "--quiet", "--no-compile", "--no-deps", "--no-build-isolation", "--force-reinstall"
-    run(python, "-m", "pip", "install", *only_kcli, f"git+{clone.as_uri()}")
+    pip_install(environment, "--no-deps", "--no-build-isolation", "--force-reinstall", f"git+{clone.as_uri()}")
     works_beside_a_project(kcli, tmp_path / "git")
 
 

@@ -17,6 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         command:
+          - make thorough
           - make sim SEEDS=2000
           - make sim-mutants
           - make chaos SECONDS=540

@@ -7,8 +7,9 @@ import pytest
 
 from tests.sim import compaction_states
 from tests.sim.crash_states import live
+from tests.support.thorough import tries
 
-WANTED, LIVES = 2_500, 8
+WANTED, LIVES = tries(600, thorough=2_500), 8
 WANTED_IN_COMPACTION = 400
 
 

@@ -11,11 +11,12 @@ from tests.sim.client import CREATE_TOPICS
 from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
 from tests.support.simulated_waiting import until
+from tests.support.thorough import seeds
 
 LOG = f"{DATA}/__cluster_metadata-0/00000000000000000000.log"
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", seeds(2, thorough=5))
 def test_a_voter_with_a_damaged_log_leaves_nobody_without_what_was_acknowledged(
     seed: int, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from kcli_server.ports import Disk
 from tests.sim.disk import MemoryDisk
 from tests.sim.inodes import Temper
+from tests.support.thorough import tries
 
 CRASHES = 300
 
@@ -308,7 +309,7 @@ STEPS = st.lists(
 
 
 @given(STEPS, st.integers(0, 1 << 30))
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=tries(60, thorough=300), deadline=None)
 def test_one_seed_is_one_crash_and_what_was_synced_is_in_it(steps: list[tuple[str, int, int]], seed: int) -> None:
     disk = disk_with("/d")
     for step, file, size in steps:

@@ -7,9 +7,10 @@ import pytest
 from kcli_protocol.ids import OFFSETS_TOPIC
 from tests.sim import quorum_world
 from tests.sim.group_world import GROUPS, World, run
+from tests.support.thorough import seeds
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", seeds(2, thorough=6))
 def test_a_partition_has_one_owner_and_commits_stay(seed: int) -> None:
     report = run(seed, seconds=8)
     assert report.commits > 20
@@ -39,6 +40,6 @@ class Failover(World):
         return self.report
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", seeds(1, thorough=3))
 def test_a_broker_failover_alone_causes_no_rebalance(seed: int) -> None:
     quorum_world.run(seed, 0, make=Failover)

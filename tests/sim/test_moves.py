@@ -23,6 +23,7 @@ from kcli_server.metadata.controller import configs
 from kcli_server.model.settings.definition import ResourceType
 from tests.sim.client import Broken
 from tests.sim.one_partition import BROKERS, Three, play
+from tests.support.thorough import seeds
 
 ALTER_DIRS, DESCRIBE_DIRS = 34, 35
 ONE, TWO = "/data", "/other"
@@ -177,7 +178,7 @@ def test_what_cannot_be_moved_is_refused_and_what_is_to_come_is_remembered() -> 
     play(main, DIRS)
 
 
-@pytest.mark.parametrize("seed", range(25))
+@pytest.mark.parametrize("seed", seeds(8, thorough=25))
 def test_a_crash_anywhere_in_a_move_loses_nothing(seed: int) -> None:
     """Power cuts and kills while replicas move to and fro, under a rate or none; then all moves end."""
 

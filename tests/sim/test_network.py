@@ -11,6 +11,7 @@ from kcli_server import ports
 from tests.sim.loop import Killed, Process, SimLoop, simulate, spawn
 from tests.sim.network import MemoryNetwork
 from tests.sim.transport import GIVE_UP_S, HIGH_WATER, WINDOW
+from tests.support.thorough import seeds
 
 
 class Reads(asyncio.Protocol):
@@ -90,7 +91,7 @@ async def connected(net: MemoryNetwork) -> tuple[Reads, Reads]:
     return ours, accepted[0]
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", seeds(8, thorough=30))
 def test_a_stream_arrives_whole_and_in_order_whatever_happens_to_its_link(seed: int) -> None:
     async def main(net: MemoryNetwork) -> None:
         ours, theirs = await connected(net)

@@ -27,9 +27,10 @@ from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
 from tests.support.nodes import CLUSTER_ID
 from tests.support.simulated_waiting import until
+from tests.support.thorough import seeds
 
 T = TypeVar("T")
-SEEDS = range(12)
+SEEDS = seeds(3, thorough=12)
 
 
 @pytest.mark.parametrize("seed", SEEDS)

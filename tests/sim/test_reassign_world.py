@@ -5,6 +5,9 @@ from functools import cache
 import pytest
 
 from tests.sim.reassign_world import Report, run
+from tests.support.thorough import seeds
+
+BUSY_SEEDS = range(200, 216)
 
 
 @cache
@@ -12,7 +15,7 @@ def short_life(seed: int) -> Report:
     return run(seed, seconds=2)
 
 
-@pytest.mark.parametrize("seed", range(300))
+@pytest.mark.parametrize("seed", sorted({*seeds(0, thorough=300), *BUSY_SEEDS}))
 def test_moves_and_crashes_lose_nothing_and_leave_nothing_behind(seed: int) -> None:
     """Short lives, and many; `make sim` plays longer ones."""
     report = short_life(seed)
@@ -22,6 +25,6 @@ def test_moves_and_crashes_lose_nothing_and_leave_nothing_behind(seed: int) -> N
 
 
 def test_the_worlds_cancel_and_delete() -> None:
-    reports = [short_life(seed) for seed in range(200, 216)]
+    reports = [short_life(seed) for seed in BUSY_SEEDS]
     assert sum(report.cancels for report in reports) > 3
     assert sum(report.deletions for report in reports) > 0

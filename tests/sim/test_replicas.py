@@ -3,9 +3,10 @@
 import pytest
 
 from tests.sim.replica_world import World, run
+from tests.support.thorough import seeds
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", seeds(8, thorough=30))
 def test_no_acknowledged_record_is_lost_and_logs_become_equal(seed: int) -> None:
     run(seed)
 

@@ -25,6 +25,7 @@ from tests.sim.client import Broken
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
 from tests.sim.updated_world import Groups, run
+from tests.support.thorough import seeds
 from tests.support.version_0_1 import version_0_1
 
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, LIST_GROUPS, DELETE_GROUPS = 8, 9, 10, 16, 42
@@ -39,7 +40,7 @@ NAMES = [f"orders-{number}" for number in range(12)]
 PROPERTIES = {"offsets.topic.num.partitions": str(SHARDS)}
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", seeds(2, thorough=4))
 def test_what_was_committed_stays_and_transactions_are_whole(seed: int) -> None:
     assert run(seed).commits > 10
 

@@ -6,11 +6,10 @@ A seed that fails is played again, with its trace, by `make sim SEED=n`; `make s
 import pytest
 
 from tests.sim.world import run
+from tests.support.thorough import seeds
 
-SEEDS = 40
 
-
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", seeds(8, thorough=40))
 def test_a_world_keeps_its_promises(seed: int) -> None:
     report = run(seed)
     assert report.acknowledged > 0

@@ -8,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.sim.worlds import KINDS, MIX, kind_of, play
+from tests.sim.worlds import KINDS, MIX, SECONDS, kind_of, play
+from tests.support.thorough import IS_THOROUGH, tries
 
+CHEAPEST_KIND = "raft"
 DIGESTS = """
 import logging, sys
 from tests.sim.test_worlds import digest
@@ -21,14 +23,14 @@ print(digest(sys.argv[1], int(sys.argv[2])))
 def digest(kind: str, seed: int) -> str:
     """Of all that a world says, and of what came of it."""
     digest = sha256()
-    tally = play(seed, kind, lambda line: digest.update(line.encode() + b"\n"))
+    tally = play(seed, kind, lambda line: digest.update(line.encode() + b"\n"), tries(2, thorough=SECONDS))
     digest.update(str(tally).encode())
     return digest.hexdigest()
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_world_is_the_same_after_another_one(kind: str) -> None:
-    first, other, again = digest(kind, 3), digest(kind, 4), digest(kind, 3)
+    first, other, again = digest(kind, 3), digest(kind if IS_THOROUGH else CHEAPEST_KIND, 4), digest(kind, 3)
     assert first == again
     assert first != other
 

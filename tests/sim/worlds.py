@@ -27,57 +27,58 @@ from tests.sim.story import unheard
 from tests.sim.tally import Tally
 
 Trace = Callable[[str], None]
+SECONDS = 8
 
 
-def _replica(seed: int, trace: Trace) -> Tally:
+def _replica(seed: int, _: float, trace: Trace) -> Tally:
     return replica_world.run(seed, trace=trace)
 
 
-def _replicated(seed: int, trace: Trace) -> Tally:
-    return _tally(replicated_world.run(seed, 8, trace))
+def _replicated(seed: int, seconds: float, trace: Trace) -> Tally:
+    return _tally(replicated_world.run(seed, seconds, trace))
 
 
-def _beside(seed: int, trace: Trace) -> Tally:
-    return _tally(beside_world.run(seed, trace=trace))
+def _beside(seed: int, seconds: float, trace: Trace) -> Tally:
+    return _tally(beside_world.run(seed, seconds, trace))
 
 
-def _reassign(seed: int, trace: Trace) -> Tally:
-    return _tally(reassign_world.run(seed, 8, trace))
+def _reassign(seed: int, seconds: float, trace: Trace) -> Tally:
+    return _tally(reassign_world.run(seed, seconds, trace))
 
 
-def _group(seed: int, trace: Trace) -> Tally:
-    report = group_world.run(seed, 8, trace)
+def _group(seed: int, seconds: float, trace: Trace) -> Tally:
+    report = group_world.run(seed, seconds, trace)
     tally = _tally(report)
     tally.acknowledged = report.commits
     return tally
 
 
-def _share(seed: int, trace: Trace) -> Tally:
-    report = share_world.run(seed, 8, trace)
+def _share(seed: int, seconds: float, trace: Trace) -> Tally:
+    report = share_world.run(seed, seconds, trace)
     tally = _tally(report)
     tally.acknowledged = report.accepted
     return tally
 
 
-def _update(seed: int, trace: Trace) -> Tally:
-    report = updated_world.run(seed, trace=trace)
+def _update(seed: int, seconds: float, trace: Trace) -> Tally:
+    report = updated_world.run(seed, seconds, trace)
     tally = _tally(report)
     tally.acknowledged = report.commits
     return tally
 
 
-def _reader(seed: int, trace: Trace) -> Tally:
+def _reader(seed: int, _: float, trace: Trace) -> Tally:
     report = reader_world.run(seed, trace)
     return Tally(1, report.records, report.records, report.crashes, faults=report.signals + report.left)
 
 
-def _slow(seed: int, trace: Trace) -> Tally:
+def _slow(seed: int, _: float, trace: Trace) -> Tally:
     report = slow_reader_world.run(seed, trace)
     return Tally(1, report.records, report.whole, faults=report.changes)
 
 
-def _txn(seed: int, trace: Trace) -> Tally:
-    return _tally(txn_world.run(seed, 8, trace))
+def _txn(seed: int, seconds: float, trace: Trace) -> Tally:
+    return _tally(txn_world.run(seed, seconds, trace))
 
 
 def _tally(report: replicated_world.Report) -> Tally:
@@ -92,24 +93,24 @@ def _tally(report: replicated_world.Report) -> Tally:
     )
 
 
-def _quorum(seed: int, trace: Trace) -> Tally:
-    report = quorum_world.run(seed, 10, trace)
+def _quorum(seed: int, seconds: float, trace: Trace) -> Tally:
+    report = quorum_world.run(seed, 1.25 * seconds, trace)
     faults = report.link_cuts + report.stops
     return Tally(1, report.acknowledged, 0, report.crashes, report.power_cuts, report.epochs, faults)
 
 
-def _raft(seed: int, trace: Trace) -> Tally:
+def _raft(seed: int, _: float, trace: Trace) -> Tally:
     played = raft_lives.play(seed)
     return Tally(1, len(played.committed), 0, played.crashes, 0, len(played.leaders), played.cuts)
 
 
-def _broker(seed: int, trace: Trace) -> Tally:
-    report = world.run(seed, 6, trace)
+def _broker(seed: int, seconds: float, trace: Trace) -> Tally:
+    report = world.run(seed, 0.75 * seconds, trace)
     faults = report.link_cuts + report.disk_faults
     return Tally(1, report.acknowledged, 0, report.kills, report.power_cuts, 0, faults)
 
 
-KINDS: dict[str, Callable[[int, Trace], Tally]] = {
+KINDS: dict[str, Callable[[int, float, Trace], Tally]] = {
     "replica": _replica,
     "replicated": _replicated,
     "beside": _beside,
@@ -138,6 +139,6 @@ def kind_of(seed: int) -> str:
     return MIX[seed % len(MIX)]
 
 
-def play(seed: int, kind: str | None = None, trace: Trace = unheard) -> Tally:
-    """Play one world. What it raises names the anomaly."""
-    return KINDS[kind or kind_of(seed)](seed, trace)
+def play(seed: int, kind: str | None = None, trace: Trace = unheard, seconds: float = SECONDS) -> Tally:
+    """Play one world, with troubles for about `seconds` if it has a clock. What it raises names the anomaly."""
+    return KINDS[kind or kind_of(seed)](seed, seconds, trace)

@@ -18,6 +18,7 @@ from kcli_protocol.primitives import read_uvarint, uvarint
 from kcli_protocol.schema import Struct
 from kcli_protocol.schema_text import parse
 from tests.support.sample_messages import sample_message
+from tests.support.thorough import tries
 
 KEYS = sorted(APIS)
 
@@ -174,7 +175,7 @@ def test_changed_bytes_are_decoded_or_malformed(key: int) -> None:
                 continue
 
 
-@settings(max_examples=150, deadline=None, derandomize=True, database=None)
+@settings(max_examples=tries(30, thorough=150), deadline=None, derandomize=True, database=None)
 @given(data=st.binary(max_size=120), key=st.sampled_from(KEYS))
 def test_random_bytes_are_decoded_or_malformed(data: bytes, key: int) -> None:
     for decode, _ in samples(key)[-2:]:

@@ -8,6 +8,7 @@ import pytest
 
 from kcli.cli import run
 from tests.support import segments
+from tests.support.thorough import seeds
 
 FIXTURES = Path(__file__).parents[3] / "fixtures" / "log"
 STEM = "00000000000000000000"
@@ -62,7 +63,7 @@ def copies(sound: Path, folder: Path, rng: random.Random) -> Iterator[Path]:
         yield folder / file.name
 
 
-@pytest.mark.parametrize("seed", range(120))
+@pytest.mark.parametrize("seed", seeds(24, thorough=120))
 def test_a_damaged_file_is_reported_in_lines(
     seed: int, sound: Path, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
@@ -79,7 +80,7 @@ def test_a_damaged_file_is_reported_in_lines(
     assert {each.name: each.read_bytes() for each in tmp_path.iterdir()} == before
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(12, thorough=60))
 def test_a_record_is_looked_for_and_replicas_are_compared_in_damaged_files(
     seed: int, sound: Path, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:

@@ -8,6 +8,7 @@ from kcli.logs import checked_records, record_spans
 from kcli.logs.batches import SegmentBatch, read_batches
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import Record
+from tests.support.thorough import seeds
 
 
 def drawn(rng: random.Random) -> Record:
@@ -24,7 +25,7 @@ def batches(data: bytes) -> list[SegmentBatch]:
     return list(read_batches(lambda position, size: data[position : position + size], len(data), "f"))
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", seeds(8, thorough=40))
 def test_both_ways_agree(seed: int) -> None:
     rng = random.Random(seed)
     (batch,) = batches(build.build([drawn(rng) for _ in range(rng.choice((1, 2, 70)))], base_sequence=5))
@@ -42,7 +43,7 @@ def test_both_ways_agree(seed: int) -> None:
     assert quick == [record[:4] for record in checked_records.read_records(data, head)]
 
 
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.parametrize("seed", seeds(40, thorough=200))
 def test_what_the_quick_way_takes_can_be_read(seed: int) -> None:
     rng = random.Random(seed)
     (batch,) = batches(build.build([drawn(rng) for _ in range(3)]))

@@ -6,9 +6,10 @@ import random
 import pytest
 
 from kcli.perf.model import Latencies, RunStats, SentRecords, StatsWindow, per_second
+from tests.support.thorough import seeds
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_percentiles_are_those_of_the_sorted_latencies(seed: int) -> None:
     rng = random.Random(seed)
     rows = [(rng.randrange(1 << rng.randrange(1, 14)), rng.randrange(1, 5)) for _ in range(rng.randrange(1, 300))]

@@ -10,6 +10,7 @@ from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import HEADER_SIZE, Record, RecordsRejected
 from kcli_protocol.records.record_validation import check_records
 from tests.support.damage import damaged
+from tests.support.thorough import seeds
 
 NOW = 1_700_000_000_000
 # Two records of 8 bytes: length, attributes, timestamp, offset, the key's length (-1), the value's, the value, headers.
@@ -63,7 +64,7 @@ def test_only_the_first_records_may_be_checked() -> None:
     assert errors(broken, 1) == []
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_accepted_records_can_be_decoded(seed: int) -> None:
     """Any byte may be another one: the quick walk and the reader agree on what is broken."""
     rng = Random(seed)

@@ -6,6 +6,7 @@ from hypothesis import strategies as st
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.groups.classic.classic_group import ClassicGroup, ClassicGroupState
 from kcli_server.groups.group_settings import GroupSettings
+from tests.support.thorough import tries
 from tests.unit.server.groups.classic_group_simulation import ClassicGroupSimulation
 
 NAMES = ("a", "b", "c")
@@ -126,7 +127,7 @@ class ClassicClients:
             assert timers & {"join", "sync", "session"}, "nothing would ever end this rebalance"
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=tries(30, thorough=150), deadline=None)
 @given(EVENTS)
 def test_a_group_is_consistent_after_any_sequence_of_events(events: list[tuple[str, str | int]]) -> None:
     clients = ClassicClients()

@@ -11,6 +11,7 @@ from kcli_server.log.log_loader import LogCheckpoint
 from kcli_server.log.log_reader import FoundOffset
 from kcli_server.log.partition_log import Appended, AppendOrigin, LogSlice, PartitionLog, StorageFailed
 from tests.support.logs import ABORT, NOW, at_time, content, idempotent, marker, new_disk, open_log, records, reopened
+from tests.support.thorough import seeds
 
 EIO = 5
 
@@ -258,7 +259,7 @@ def reference_read(
     return found
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_every_read_agrees_with_a_linear_search(seed: int) -> None:
     rng = Random(seed)
     log = open_log(new_disk(), segment_bytes=rng.choice([800, 3000]), index_interval_bytes=rng.choice([0, 200, 1000]))

@@ -10,6 +10,7 @@ from kcli_protocol.ids import ZERO_UUID
 from kcli_server.metadata.authorizer import StandardAuthorizer
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord
 from kcli_server.model.client_addresses import java_address
+from tests.support.thorough import seeds
 
 ANN, HOST = "User:ann", "10.0.0.1"
 
@@ -158,7 +159,7 @@ def authorize_by_full_scan(acls: list[AccessControlEntryRecord], operation: Oper
     return any(each.permission_type == Permission.ALLOW and each.operation in enough for each in covering)
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_the_index_gives_the_same_results_as_a_full_scan(seed: int) -> None:
     rng = Random(seed)
     names = ["a", "ab", "abc", "b", "*", "a*", "ab*", "abc*", "b*"]

@@ -10,9 +10,10 @@ from kcli_server.metadata import loader, snapshot_records
 from kcli_server.metadata.image import Image, Partition
 from kcli_server.metadata.loader import MetadataLoader, image_difference
 from kcli_server.metadata.record_format import decode, encode
+from tests.support.thorough import seeds
 from tests.unit.server.metadata.random_controller import EPOCH, RandomController
 
-SEEDS = range(40)
+SEEDS = seeds(10, thorough=40)
 STEPS = 150
 
 

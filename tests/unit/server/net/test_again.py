@@ -7,6 +7,7 @@ import pytest
 from kcli_server.net import connection_limits
 from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.service import Answer, ServedFrames, Settled
+from tests.support.thorough import seeds
 from tests.unit.server.net.wires import Later, Wire, World, frame, turn
 
 BEHIND = 5  # bytes of a frame "r", with its size
@@ -86,7 +87,7 @@ async def test_too_large_frames_are_not_served_as_repeated_requests() -> None:
     assert (world.events, wire.sent) == ([], b"R;R;")
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 async def test_the_answers_do_not_depend_on_how_requests_are_split(seed: int) -> None:
     rng = Random(seed)
     texts = [rng.choice([b"r", b"r", b"r", b"x", b"y" * rng.randrange(40_000)]) for _ in range(200)]

@@ -18,6 +18,7 @@ from kcli_server.shares.record_deliveries import (
     ShareGroupLimits,
 )
 from kcli_server.shares.state_batches import FINAL_STATES, RecordState, StateBatch, combine_batches
+from tests.support.thorough import seeds
 
 MEMBERS = ("a", "b", "c")
 
@@ -142,7 +143,7 @@ def by_offset(batches):
     return [(state, count, offset) for first, last, state, count in batches for offset in range(first, last + 1)]
 
 
-@pytest.mark.parametrize("seed", range(150))
+@pytest.mark.parametrize("seed", seeds(30, thorough=150))
 def test_deliveries_match_a_model_with_one_entry_per_record(seed):
     sim = DeliverySimulation(seed)
     events = (
@@ -166,7 +167,7 @@ def test_deliveries_match_a_model_with_one_entry_per_record(seed):
     assert all(known.state is not RecordState.ARCHIVING for known in sim.records.values())
 
 
-@pytest.mark.parametrize("seed", range(100))
+@pytest.mark.parametrize("seed", seeds(20, thorough=100))
 def test_combined_batches_keep_the_newest_state_of_each_record(seed):
     rng = Random(seed)
     expected, model, start = (), {}, 0

@@ -7,6 +7,7 @@ from uuid import UUID
 import pytest
 
 from kcli_server.groups.share.simple_share_assignor import ShareSubscriber, assign_evenly
+from tests.support.thorough import seeds
 
 TOPICS = [UUID(int=number) for number in range(1, 4)]
 
@@ -37,7 +38,7 @@ def test_with_more_members_than_partitions_each_member_has_a_partition():
     assert max(Counter(place for some in given.values() for place in some).values()) == 3
 
 
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.parametrize("seed", seeds(40, thorough=200))
 def test_every_partition_has_a_member_and_only_subscribed_ones(seed):
     rng, given = Random(seed), {}
     for _ in range(5):

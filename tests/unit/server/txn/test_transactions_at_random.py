@@ -25,6 +25,7 @@ from kcli_server.txn.transaction_metadata import (
     TransactionState,
 )
 from kcli_server.txn.transaction_state_manager import SendMarkers
+from tests.support.thorough import tries
 from tests.unit.server.txn.transaction_script import TransactionScript
 
 IDS = st.sampled_from(["t", "u"])
@@ -202,4 +203,4 @@ class TransactionMachine(RuleBasedStateMachine):
 
 
 TestTransactions = TransactionMachine.TestCase
-TestTransactions.settings = settings(max_examples=60, stateful_step_count=40, deadline=None)
+TestTransactions.settings = settings(max_examples=tries(20, thorough=60), stateful_step_count=40, deadline=None)

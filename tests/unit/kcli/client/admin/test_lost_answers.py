@@ -19,6 +19,7 @@ from kcli_protocol.messages import list_partition_reassignments as listing
 from kcli_protocol.messages import metadata
 from tests.support.scripted import HANG_UP, ScriptedBroker
 from tests.support.scripted_admin import admin
+from tests.support.thorough import seeds
 
 UNKNOWN_TOPIC, LOADING, EXISTS, BAD_PARTITIONS, NOT_CONTROLLER, NOT_THERE, NOT_MOVING = 3, 14, 36, 37, 41, 69, 85
 
@@ -117,7 +118,7 @@ class World:
         )
 
 
-@pytest.mark.parametrize("seed", range(25))
+@pytest.mark.parametrize("seed", seeds(8, thorough=25))
 def test_a_change_is_made_once_and_reported_as_it_was(seed: int) -> None:
     world = World(seed)
     with world.broker as broker, admin(broker) as kafka:

@@ -11,6 +11,7 @@ from kcli.client.pipeline.decoding import Corrupt
 from kcli.client.pipeline.encoding import record
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import Header
+from tests.support.thorough import seeds
 
 
 def data_size(records: bytes, count: int, receive=None) -> int | None:
@@ -35,7 +36,7 @@ def random_records(rng: random.Random) -> list[bytes]:
     return records
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(12, thorough=60))
 def test_counting_agrees_with_reading_also_after_a_flipped_bit(seed: int) -> None:
     rng = random.Random(seed)
     records = random_records(rng)

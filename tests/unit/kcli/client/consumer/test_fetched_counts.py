@@ -10,6 +10,7 @@ from kcli.client.consumer.fetched_counts import FetchedCount, Receive, count_par
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.client.pipeline.encoding import OpenBatch, record
 from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
+from tests.support.thorough import seeds
 
 ALL = 1 << 62
 
@@ -69,7 +70,7 @@ def _sum(batches: list[list[tuple[int, int]]]) -> FetchedCount:
 
 @pytest.mark.parametrize("receive", [None, record_bytes], ids=["counted", "created"])
 @pytest.mark.parametrize("committed", [True, False])
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", seeds(8, thorough=40))
 def test_visible_records_are_counted(seed: int, committed: bool, receive: Receive | None) -> None:
     rng = random.Random(seed)
     log, aborted = _log(rng)

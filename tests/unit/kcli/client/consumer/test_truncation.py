@@ -10,6 +10,7 @@ from tests.support.log_broker import LogCluster
 from tests.support.open_ranges import opened
 from tests.support.partition_log import PartitionLog
 from tests.support.readers import T0, batch, filled, reader
+from tests.support.thorough import seeds
 
 NEW = [b"new-%d" % number for number in range(40)]
 
@@ -68,7 +69,7 @@ def test_a_range_is_not_read_after_a_position_that_the_log_has_lost() -> None:
             list(source.read([whole._replace(start=30)], after=first_part.log_positions()))
 
 
-@pytest.mark.parametrize("seed", range(50))
+@pytest.mark.parametrize("seed", seeds(10, thorough=50))
 def test_a_position_counts_as_lost_exactly_if_the_logs_differ_before_it(seed: int) -> None:
     """Two replicas lead in turn, and sometimes follow each other."""
     rng, logs = random.Random(seed), [PartitionLog(), PartitionLog()]

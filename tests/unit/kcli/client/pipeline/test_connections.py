@@ -13,6 +13,7 @@ from tests.support.log_broker import DROP, LOSE, MOVE, LogCluster
 from tests.support.readers import T0, filled, reader
 from tests.support.scripted import HANG_UP, ScriptedBroker
 from tests.support.senders import QUICK, VALUES, Sender, sender
+from tests.support.thorough import seeds
 from tests.support.waiting import until
 
 LOGIN = {
@@ -202,7 +203,7 @@ def test_requests_keep_to_their_largest_size() -> None:
     assert 700 < max(sizes) <= 1000
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", seeds(2, thorough=5))
 def test_logins_that_end_among_all_other_troubles_neither_lose_nor_double(seed: int) -> None:
     rng = random.Random(seed)
     troubles = [rng.choice([None, None, None, DROP, LOSE, MOVE, 6, 20]) for _ in range(40)]

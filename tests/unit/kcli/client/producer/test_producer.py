@@ -17,6 +17,7 @@ from kcli.errors import Failure, Refused, Unreachable
 from tests.support.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
 from tests.support.nodes import HOST
 from tests.support.senders import VALUES, Sender, sender
+from tests.support.thorough import seeds
 from tests.support.unhurried import Unhurried
 from tests.support.waiting import free_port, until
 
@@ -73,7 +74,7 @@ def test_trouble_neither_loses_nor_doubles_nor_reorders(troubles: list[Any]) -> 
     assert (producer.delivered, producer.failed) == (400, [])
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_seeded_trouble_neither_loses_nor_doubles(seed: int) -> None:
     rng = random.Random(seed)
     troubles = [rng.choice([None, None, DROP, LOSE, MOVE, 6, 19, 20, 7]) for _ in range(12)]

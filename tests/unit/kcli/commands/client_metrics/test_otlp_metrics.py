@@ -11,6 +11,7 @@ from kcli.commands.client_metrics import otlp_metrics
 from kcli.errors import Failure
 from kcli_protocol.records.batch import ZSTD
 from kcli_protocol.records.compression import compress
+from tests.support.thorough import tries
 from tests.support.world_telemetry import field, metric
 
 SOUND = field(1, field(2, metric("latency{node=1}=0.25") + metric("requests=5")))
@@ -26,7 +27,7 @@ def test_metrics_have_names_tags_and_values() -> None:
 
 
 @seed(1)
-@settings(max_examples=300, deadline=None, database=None)
+@settings(max_examples=tries(60, thorough=300), deadline=None, database=None)
 @given(
     st.integers(0, len(SOUND) - 1), st.binary(max_size=12), st.integers(0, 12), st.integers(0, 5) | st.integers(-9, 99)
 )

@@ -5,6 +5,7 @@ from random import Random
 import pytest
 
 from kcli.commands.console_consumer.output_queue import OutputQueue, PrintedRecords
+from tests.support.thorough import seeds
 
 T0, T1 = ("t", 0), ("t", 1)
 
@@ -41,7 +42,7 @@ def test_partly_written_records_are_not_dropped() -> None:
     assert text.mark_written(5) == {T0: 12, T1: 2}
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_partial_writes_do_not_change_the_output(seed: int) -> None:
     rng, text, out, behind = Random(seed), waiting(), b"", dict[tuple[str, int], int]()
     first_text = text.text()

@@ -19,6 +19,7 @@ from kcli.records.ranges.offset_range import Bounds, OffsetRange
 from kcli.records.serialization import KEY, VALUE, framing
 from kcli_protocol.records.batch import GZIP, HEADER_SIZE, ZSTD, Record, header
 from kcli_protocol.records.build import build, rebuild, recompress, restamp_append_time
+from tests.support.thorough import seeds
 
 RECORDS = [Record(n, 5000 - n, b"key-%d" % n, b"value-%d" % n, (("\udcff", None),)) for n in range(10)]
 SAME = {"a": Route("a", "b", 1, 1)}
@@ -164,7 +165,7 @@ def test_a_partition_that_ended_before_the_first_offset_continues_there() -> Non
     assert plan.remaining_ranges(chosen, Bounds(from_offset=70), earlier, is_complete=True) == chosen
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_refused_records_are_traced_to_their_offsets_and_a_later_run_leaves_out_the_same(seed: int) -> None:
     rng = random.Random(seed)
     batches = [

@@ -11,6 +11,7 @@ from kcli.commands.dead_letters.plan import Letter, LetterFilter, OffsetSet
 from kcli.errors import Usage
 from kcli.records.plan.dead_letter_headers import Cause, HeaderReader
 from kcli_protocol.records.batch import GZIP, NONE, Record
+from tests.support.thorough import seeds
 
 CONNECT = (
     ("__connect.errors.topic", b"orders"),
@@ -160,7 +161,7 @@ def test_portions_are_limited_by_their_bytes() -> None:
     assert [*plan.portions([1, 2, 30, 30, 9, 1, 1], int, 10)] == [[1, 2, 30], [30], [9, 1], [1]]
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", seeds(8, thorough=40))
 def test_a_replay_never_changes_what_a_compacted_topic_says_about_a_key(seed: int) -> None:
     """Whatever compaction has removed so far, and whether or not the letter names the offset of its record."""
     rng = random.Random(seed)

@@ -15,6 +15,7 @@ from kcli.manifests.notation import acl_sentences
 from kcli.manifests.plan import diff
 from kcli.manifests.settings_catalog import catalog
 from tests.support.manifest_texts import SCHEMA, read
+from tests.support.thorough import tries
 from tests.support.world import World
 
 WORDS = ["*", "**", "a*", "no", "null", "~", "1.10", "007", "1e3", "0x1F", "7d", "<<", "<default>", "${HOME}", "$${a}"]
@@ -86,7 +87,9 @@ def clusters(draw):
     return world
 
 
-@settings(max_examples=60, derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(
+    max_examples=tries(20, thorough=60), derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
 @given(clusters())
 def test_an_export_applied_again_changes_nothing(world):
     state = read_state(world, (), EVERYTHING)

@@ -18,6 +18,7 @@ from kcli.records.serialization import Notation
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli.records.serialization.encoder import schema_encoder
 from tests.support.memory_schemas import MemorySchemas
+from tests.support.thorough import seeds
 
 MILLIS = {"type": "long", "logicalType": "timestamp-millis"}
 
@@ -298,7 +299,7 @@ def random_number(rng):
     )
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", seeds(8, thorough=40))
 def test_sql_has_the_numbers_that_were_written_in_their_order(topic, seed):
     rng = random.Random(seed)
     avro_type, new_number = random_number(rng)

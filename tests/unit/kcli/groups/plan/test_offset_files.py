@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 
 from kcli.errors import Failure
 from kcli.groups.plan import offset_files, resets
+from tests.support.thorough import tries
 
 ONE = ("t", 0)
 
@@ -50,7 +51,7 @@ def test_an_error_in_a_file_is_reported_with_its_line(text: str, message: str) -
 
 
 @seed(1)
-@settings(max_examples=300, deadline=None, database=None)
+@settings(max_examples=tries(60, thorough=300), deadline=None, database=None)
 @given(st.binary(max_size=60) | st.text(",;\t\r\n\"'0123456789at-\ufeff \0", max_size=60).map(str.encode))
 def test_any_bytes_are_parsed_or_refused_with_a_message(data: bytes) -> None:
     with suppress(Failure):

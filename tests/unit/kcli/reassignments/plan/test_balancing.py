@@ -11,6 +11,7 @@ from kcli.reassignments.model import Disk, Placement, ReplicaLayout
 from kcli.reassignments.plan.balancing import balance, copied_bytes, place
 from kcli.reassignments.plan.balancing.shares import fair_shares
 from kcli.reassignments.plan.balancing.skew import Overload, measure_skew
+from tests.support.thorough import seeds
 from tests.support.uneven_clusters import (
     GOAL,
     MIXED_DISKS_GOAL,
@@ -191,7 +192,7 @@ def rack_count(layout: ReplicaLayout, replicas) -> int:
     return len({(broker in layout.brokers and layout.brokers[broker].rack) or broker for broker in replicas})
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(12, thorough=60))
 def test_a_balance_of_any_cluster_keeps_the_hard_rules(seed):
     before = odd_cluster(Random(seed))
     moves = balance(before)
@@ -205,7 +206,7 @@ def test_a_balance_of_any_cluster_keeps_the_hard_rules(seed):
     assert balance(after) == {}
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(12, thorough=60))
 def test_a_placement_is_met_with_the_fewest_copies(seed):
     random = Random(seed)
     before = odd_cluster(random)._replace(cordoned=frozenset())

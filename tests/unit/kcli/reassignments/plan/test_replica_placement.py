@@ -13,6 +13,7 @@ from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout, Replicas
 from kcli.reassignments.plan.replica_placement import BrokerLoads, apply_rules, drain, set_replication_factor
 from tests.support.replica_layouts import text
+from tests.support.thorough import tries
 
 RACKS = ("a", "b", "c", None)
 
@@ -113,7 +114,7 @@ def best_balance(layout: ReplicaLayout) -> int:
     return fewest
 
 
-@settings(max_examples=60)
+@settings(max_examples=tries(20, thorough=60))
 @given(layouts(brokers=4, partitions=4, racks=False))
 def test_balance_needs_as_few_copies_as_any_plan(layout: ReplicaLayout) -> None:
     moves = balance(layout)
@@ -146,7 +147,7 @@ def best_leaders(layout: ReplicaLayout) -> list[int]:
     return found
 
 
-@settings(max_examples=60)
+@settings(max_examples=tries(20, thorough=60))
 @given(layouts(brokers=4, partitions=5))
 def test_leaders_are_as_even_as_replicas_allow(layout: ReplicaLayout) -> None:
     moves = balance_leaders(layout)

@@ -9,6 +9,7 @@ from kcli.records.plan.console import ParsedRecord
 from kcli.records.plan.json_records import JsonRecordParser
 from kcli.records.render.console import Json
 from kcli_protocol.records.batch import Record
+from tests.support.thorough import tries
 
 FIELD = st.none() | st.binary(max_size=20) | st.text(max_size=20).map(str.encode)
 HEADER_NAME = st.binary(max_size=5).map(lambda raw: raw.decode("utf-8", "surrogateescape"))
@@ -27,7 +28,7 @@ def parse(line: str) -> ParsedRecord | None:
 
 
 @given(RECORDS, st.integers(0, 1000))
-@settings(max_examples=200, derandomize=True, database=None, deadline=None)
+@settings(max_examples=tries(40, thorough=200), derandomize=True, database=None, deadline=None)
 def test_printed_records_are_read_back_exactly(record: Record, partition: int) -> None:
     line = Json().records("orders", partition, append_time=False, records=[record])
     assert JsonRecordParser().parse(line, 1) == ParsedRecord(

@@ -7,6 +7,7 @@ import pytest
 
 from kcli.errors import Failure, Setup
 from kcli.records.plan.line_splitter import CRLF, LF, LineSplitter
+from tests.support.thorough import seeds
 
 
 def split(text: bytes, ending: str | None = None, size: int = 1 << 20) -> list[bytes]:
@@ -16,7 +17,7 @@ def split(text: bytes, ending: str | None = None, size: int = 1 << 20) -> list[b
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 7, 100])
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_lines_end_as_java_reads_them(seed: int, size: int) -> None:
     """BufferedReader.readLine has the rule of Python's universal newlines."""
     rng = random.Random(seed)

@@ -20,6 +20,7 @@ from kcli.records.serialization.encoder import format_encoder, schema_encoder
 from kcli.records.serialization.formats import Format
 from kcli_schemas.proto_compiler import compile_schema
 from tests.support.memory_schemas import MemorySchemas
+from tests.support.thorough import tries
 
 USER = {"type": "record", "name": "shop.User", "fields": [{"name": "name", "type": "string"}]}
 ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "by", "type": "User"}]}
@@ -130,7 +131,7 @@ def test_a_registry_that_is_down_is_reported_once_and_asked_again_later(schemas)
     assert cache.reading(framing.Frame(1, ANN), VALUE)[0].schema == {"type": "AVRO", "id": 1}
 
 
-@settings(max_examples=300, derandomize=True, deadline=None)
+@settings(max_examples=tries(60, thorough=300), derandomize=True, deadline=None)
 @given(st.integers(1, 6), st.binary(max_size=12))
 def test_no_bytes_raise(schema_id, body):
     decoder = RecordDecoder(all_kinds)

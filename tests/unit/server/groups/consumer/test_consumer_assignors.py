@@ -12,6 +12,7 @@ from kcli_server.groups.consumer.consumer_assignors import (
     assign_ranges,
     assign_uniformly,
 )
+from tests.support.thorough import seeds
 
 T, U = UUID(int=1), UUID(int=2)
 NOTHING: frozenset[tuple[UUID, int]] = frozenset()
@@ -63,7 +64,7 @@ def test_no_members_or_no_topics_give_an_empty_assignment() -> None:
 
 
 @pytest.mark.parametrize("name", ASSIGNORS)
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(12, thorough=60))
 def test_each_partition_is_assigned_once_to_a_subscribed_member(name: str, seed: int) -> None:
     rng = Random(seed)
     sizes = {UUID(int=number): rng.randrange(1, 9) for number in range(1, 5)}

@@ -8,6 +8,7 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
 from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings
+from tests.support.thorough import seeds
 from tests.unit.server.groups.consumer.consumer_group_simulation import Client, ConsumerGroupSimulation, poll_or_reset
 
 STEPS = 150
@@ -96,7 +97,7 @@ EVENTS = {
 }
 
 
-@pytest.mark.parametrize("seed", range(150))
+@pytest.mark.parametrize("seed", seeds(30, thorough=150))
 def test_two_members_never_own_the_same_partition(seed: int) -> None:
     rng = Random(seed)
     settings = GroupSettings(consumer=ConsumerSettings(assignment_ms=rng.choice([0, 1_000, 5_000])))

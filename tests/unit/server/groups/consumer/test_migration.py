@@ -9,6 +9,7 @@ from kcli_protocol import consumer_protocol as embedded
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.leave_group import LeaveGroupRequest, MemberIdentity, MemberResponse
 from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings
+from tests.support.thorough import seeds
 from tests.unit.server.groups.consumer.consumer_group_simulation import Client, poll_or_reset
 from tests.unit.server.groups.consumer.mixed_group_simulation import ClassicClient, MixedGroupSimulation
 
@@ -190,7 +191,7 @@ def send_heartbeat(sim: MixedGroupSimulation, rng: Random) -> None:
 EVENTS = {add_member: 6, remove_member: 4, fail_over: 3, lose_an_append: 4, wait: 10, send_heartbeat: 73}
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", seeds(8, thorough=40))
 def test_two_members_never_read_the_same_partition(seed: int) -> None:
     rng = Random(seed)
     sim = MixedGroupSimulation(

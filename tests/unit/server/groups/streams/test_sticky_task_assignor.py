@@ -7,6 +7,7 @@ import pytest
 
 from kcli_server.groups.streams.sticky_task_assignor import AssignorMember, SubtopologyTasks, assign_tasks
 from kcli_server.groups.streams.tasks import NO_TASKS, Role, Task, TaskCopies
+from tests.support.thorough import seeds
 
 SOME = {"0": SubtopologyTasks(4, is_stateful=False), "1": SubtopologyTasks(4, is_stateful=True)}
 
@@ -79,7 +80,7 @@ def test_no_members_or_no_tasks_give_an_empty_assignment() -> None:
     assert assign_tasks({"a": AssignorMember("p", NO_TASKS)}, {}, 1) == {"a": NO_TASKS}
 
 
-@pytest.mark.parametrize("seed", range(300))
+@pytest.mark.parametrize("seed", seeds(60, thorough=300))
 def test_each_task_is_active_once_and_its_standbys_are_in_other_processes(seed: int) -> None:
     rng = Random(seed)
     topology = {

@@ -8,6 +8,7 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.groups.group_settings import GroupSettings, StreamsSettings
 from kcli_server.groups.streams.tasks import Role
+from tests.support.thorough import seeds
 from tests.unit.server.groups.streams.streams_group_simulation import StreamsGroupSimulation, StreamsThread
 
 REMOVED = (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.GROUP_ID_NOT_FOUND)
@@ -85,7 +86,7 @@ def send_heartbeat(sim: StreamsGroupSimulation, rng: Random) -> None:
 EVENTS = {add_member: 8, leave: 4, crash: 4, fail_over: 4, lose_an_append: 4, send_heartbeat: 76}
 
 
-@pytest.mark.parametrize("seed", range(150))
+@pytest.mark.parametrize("seed", seeds(30, thorough=150))
 def test_no_task_runs_twice_and_finally_all_tasks_run(seed: int) -> None:
     rng = Random(seed)
     delays = {"initial_delay_ms": rng.choice([0, 3_000]), "assignment_ms": rng.choice([0, 1_000])}

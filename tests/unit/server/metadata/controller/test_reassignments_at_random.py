@@ -18,6 +18,7 @@ from kcli_server.metadata.controller import alter_partition, brokers, elect_lead
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import Image, Partition
 from kcli_server.metadata.metadata_records import Record
+from tests.support.thorough import tries
 from tests.unit.server.metadata.controller.partition_images import BROKERS, NAME, TOPIC, image, partition
 
 Replicas = tuple[NodeId, ...]
@@ -101,7 +102,7 @@ def assert_consistent(moving: Moving) -> None:
     assert replicas - removing, "all replicas would go"
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=tries(20, thorough=60), deadline=None)
 @given(some_brokers, steps)
 def test_a_partition_is_consistent_at_every_step_of_a_reassignment(
     start: Replicas, todo: list[tuple[str, Replicas]]
@@ -125,7 +126,7 @@ def test_a_partition_is_consistent_at_every_step_of_a_reassignment(
             assert {*after.replicas} in wanted, "it ends where somebody wanted it"
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=tries(20, thorough=60), deadline=None)
 @given(some_brokers, st.lists(some_brokers, min_size=1, max_size=4), st.booleans())
 def test_cancelling_a_reassignment_restores_the_original_replicas(
     start: Replicas, requests: list[Replicas], grows: bool
@@ -144,7 +145,7 @@ def test_cancelling_a_reassignment_restores_the_original_replicas(
     assert (state.adding_replicas, state.removing_replicas) == ((), ())
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=tries(20, thorough=60), deadline=None)
 @given(some_brokers, st.lists(some_brokers, min_size=1, max_size=4))
 def test_a_reassignment_ends_with_the_last_requested_replicas(start: Replicas, requests: list[Replicas]) -> None:
     moving = Moving(image(partition(start)), start)

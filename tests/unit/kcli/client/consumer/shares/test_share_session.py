@@ -7,6 +7,7 @@ import pytest
 
 from kcli.client.consumer.shares.acquired_records import ACCEPT, RENEW, Acknowledgement
 from kcli.client.consumer.shares.share_session import FINAL, ShareAcknowledge, ShareFetch, ShareSession
+from tests.support.thorough import seeds
 
 PLACE = (UUID(int=1), 0)
 LOCK_MS = 30_000
@@ -112,7 +113,7 @@ class Broker:
         return found
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(12, thorough=60))
 def test_every_record_is_read_and_none_is_accepted_that_was_not(seed: int) -> None:
     rng = random.Random(seed)
     broker, session, read = Broker(40), ShareSession(), set[int]()
