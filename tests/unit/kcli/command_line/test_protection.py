@@ -262,7 +262,9 @@ def test_a_protected_cluster_needs_yes_without_a_terminal(kcli):
         "schemas compatibility scripted-value --set NONE",
     ):
         entries = journal_entries()
-        assert (kcli(line, piped="prod\n"), journal_entries()) == ((1, "", NEEDS_YES), entries)
+        code, out, err = kcli(line, piped="prod\n")
+        # kcli undo first names the change that it has chosen.
+        assert (code, out, re.sub("^Change .*\n", "", err), journal_entries()) == (1, "", NEEDS_YES, entries), line
         assert kcli(f"{line} --yes", piped="a\n").code == 0, line
 
 
