@@ -70,14 +70,19 @@ def tell_users_of_registry(cluster: LocalCluster) -> None:
                 cluster.write_client_properties(user, settings | registry_properties(settings, urls))
 
 
+def check_count(count: int) -> None:
+    """Raise Failure unless so many brokers can be added."""
+    if count < 1:
+        raise Failure(f"--count {count}: the number of brokers to add is at least 1.")
+
+
 def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Mapping[str, str]) -> list[NodeFolder]:
     """Write and format the folders of new brokers, with the settings of an existing one, and `config`.
 
     port  of the first of them; None: the port after that of the last broker
     Raises Failure.
     """
-    if count < 1:
-        raise Failure(f"--count {count}: the number of brokers to add is at least 1.")
+    check_count(count)
     folders = cluster.folders()
     nodes = [read_node(folder) for folder in folders]
     model = next(folder for folder, node in zip(folders, nodes, strict=True) if node.port is not None)

@@ -14,10 +14,11 @@ from kcli.errors import Failure, Refused
 ITERATIONS, SALT_BYTES = 4096, 20
 
 
-def add_user(cluster: LocalCluster, user: str, *, renew: bool) -> str:
+def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = False) -> str:
     """Create a user with a random password. Returns the path of its client.properties. Raises Failure.
 
-    renew  give an existing user a new password
+    renew    give an existing user a new password
+    dry_run  only check that it can be done
     """
     security_settings.check_user(user)
     folders = cluster.folders()
@@ -37,6 +38,8 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool) -> str:
             raise existing
         if existing and not renew:
             raise Failure(f"User {user} exists already.", "--renew replaces its password.")
+        if dry_run:
+            return cluster.client_properties(user)
         admin.alter_user_scram_credentials(user, [credential], [])
     authority = security_settings.authority_of(folders[0].load_settings())
     cluster.write_client_properties(user, security_settings.client_properties(authority, user, password))

@@ -67,6 +67,8 @@ ISO_DURATION_METAVAR = "PnDTnHnMnS"
 SIZE_METAVAR = "BYTES"
 # This option takes records per second: 5000/s, 20k.
 RECORD_RATE = "--throughput"
+# For this option, a duration is the time so long ago: 1h means -1h.
+SINCE = "--since"
 
 # These options mean the same in every command that has them, and show it by their metavar.
 SAME_MEANING = {"--last": "N", "--max": "N", "--since": "TIME", "--until": "TIME"}

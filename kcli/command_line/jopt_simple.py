@@ -327,8 +327,13 @@ class KafkaCommand(click.Command):
         """Advice for a plain word: it may be a mistyped action, or a topic or group without its option."""
         if "=" in word:
             return PAIR_ADVICE if "--command-property" in by_spelling and "--config" not in by_spelling else None
+        if not word:
+            return "Is it a variable that is not set?"
+        subcommands = getattr(self, "subcommands", ())
+        if word in [*subcommands]:
+            return f"{word} comes first, before all options."
         if self.actions and not any(map(given.has, self.actions)):
-            actions = [*self.actions, *getattr(self, "subcommands", ())]
+            actions = [*self.actions, *subcommands]
             return spelling.did_you_mean(word, actions) or f"Name an action before it: {', '.join(self.actions)}."
         subject = next((name for name in ("topic", "group") if f"--{name}" in by_spelling), None)
         return f"Did you mean --{subject} {word}?" if subject and not given.has(subject) else None
@@ -465,7 +470,7 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
         # Only a number with a unit needs this.
         from kcli.command_line import short_forms
 
-        value = short_forms.without_unit(option, value)
+        value = short_forms.plain_value(option, value)
     given.add(name, value)
     return f"--{name}={value}"
 

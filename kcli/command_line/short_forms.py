@@ -92,8 +92,8 @@ def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str])
     return [*tokens, *(f"{name}={word}" for word in words)]
 
 
-def without_unit(option: click.Option, value: str) -> str:
-    """The value as a bare number in the option's own unit; unchanged if it has no unit that fits. Raises Usage."""
+def plain_value(option: click.Option, value: str) -> str:
+    """The value as the option itself reads it, mostly a bare number; unchanged if no unit fits. Raises Usage."""
     try:
         if option.metavar in conventions.DURATION_METAVARS:
             return _duration(option, value)
@@ -103,6 +103,9 @@ def without_unit(option: click.Option, value: str) -> str:
         # An option that takes a text reads sizes itself, and repeats them as they were typed.
         if option.metavar == conventions.SIZE_METAVAR and option.type is not click.STRING:
             return str(quantities.parse_rate(value))
+        if conventions.SINCE in option.opts:
+            quantities.parse_duration_ms(value)
+            return f"-{value}"
         if conventions.RECORD_RATE in option.opts:
             return quantities.plain_record_rate(value)
     except ValueError:

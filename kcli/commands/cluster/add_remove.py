@@ -42,6 +42,7 @@ def add(
     cluster = existing_cluster(path) if dry_run else cluster_to_change(path)
     settings = ({} if rack is None else {"broker.rack": rack}) | node_settings.parse_config(config)
     if dry_run:
+        membership.check_count(count)
         return dry_runs.report([f"add {count_of(count, 'broker')} to the cluster in {cluster.path}"])
     with cluster.locked():
         is_running = any(folder.is_alive for folder in cluster.folders())

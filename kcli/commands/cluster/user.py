@@ -20,8 +20,10 @@ from kcli.report import Report
 def user(name: str, renew: bool, dry_run: bool, path: str | None) -> Report:
     """Add a user to a secured cluster, and write its client settings to DIR/NAME.properties."""
     if dry_run:
+        cluster = existing_cluster(path)
+        users.add_user(cluster, name, renew=renew, dry_run=True)
         change = f"give the user {name} a new password" if renew else f"add the user {name}"
-        return dry_runs.report([f"{change} in {existing_cluster(path).path}"])
+        return dry_runs.report([f"{change} in {cluster.path}"])
     cluster = cluster_to_change(path)
     with cluster.locked():
         properties = users.add_user(cluster, name, renew=renew)

@@ -106,7 +106,10 @@ def check_options(given: Given) -> None:
     given.forbid("last", "offset")
     offset = given.values("offset")
     if offset and not given.has("partition") and plan.is_offset_of_kafka(offset[0]):
-        raise Usage("The partition is required when offset is specified.")
+        everywhere = f"--from-offset {offset[0]}" if offset[0].isdigit() else f"--since {offset[0]}"
+        raise Usage(
+            "The partition is required when offset is specified.", f"Add -p N. For all partitions: {everywhere}"
+        )
     shared.check_output(given)
     for old, new in DEPRECATED.items():
         if given.has(new) and given.has(old):

@@ -162,6 +162,7 @@ def test_released_abbreviations_keep_their_meaning():
         ),
         ("lag billing audit --interval 500ms", "lag --group billing --group audit --interval 0.5"),
         ("clone prod -t orders", "cluster up --from prod --topic orders"),
+        ("consume orders --since 1h", "console-consumer --topic orders --since -1h"),
         ("reassign undo", "reassign-partitions rollback"),
         ("acls list -t orders", "acls --list --topic orders"),
         (
@@ -190,6 +191,9 @@ def test_an_old_spelling_works_with_a_notice():
     [
         ("topics delete orders pays", "'orders' is the value of --topic, which takes only one."),
         ("topics --delete --topic orders pays", "Try 'kcli topics --help'."),
+        ("topics delete ''", "Is it a variable that is not set?"),
+        ("topics -b a:1 undo", "undo comes first, before all options."),
+        ("consume orders -o 5", "Add -p N. For all partitions: --from-offset 5"),
         ("topics dlete orders", "Did you mean delete?"),
         (
             "topics create a -p 3",
