@@ -101,8 +101,8 @@ class Challenge:
     user: str
     token: bool
     answer: bytes
+    credential: Credential
     _algorithm: str
-    _credential: Credential
     _header: str  # of the client's first message, which the second one repeats
     _client_nonce: str
     _nonce: str  # the client's and the server's
@@ -112,13 +112,13 @@ class Challenge:
         """Check the client's second message, and return the final response. Raises LoginRefused."""
         without_proof, _, proof = _text(message).rpartition(",p=")
         parts, signed = _parts(without_proof), f"{self._signed},{without_proof}".encode()
-        signature = _mac(self._algorithm, self._credential.stored_key, signed)
+        signature = _mac(self._algorithm, self.credential.stored_key, signed)
         try:
             claimed = base64.b64decode(proof, validate=True)
         except ValueError:
             claimed = b""
         client_key = _xor(claimed, signature) if len(claimed) == len(signature) else b""
-        if not hmac.compare_digest(hashlib.new(self._algorithm, client_key).digest(), self._credential.stored_key):
+        if not hmac.compare_digest(hashlib.new(self._algorithm, client_key).digest(), self.credential.stored_key):
             raise LoginRefused(f"wrong name or password of {self.user!r}")
         if parts.get("r") == self._client_nonce + self._nonce:
             raise LoginRefused(
@@ -128,7 +128,7 @@ class Challenge:
         header = base64.b64encode(self._header.encode()).decode()
         if parts.get("c") != header or parts.get("r") != self._nonce:
             raise LoginRefused(f"the password of {self.user!r} is right, but its last message is for another log-in")
-        return b"v=" + base64.b64encode(_mac(self._algorithm, self._credential.server_key, signed))
+        return b"v=" + base64.b64encode(_mac(self._algorithm, self.credential.server_key, signed))
 
 
 def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Credential], nonce: str) -> Challenge:
@@ -147,7 +147,7 @@ def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Creden
     credential, full_nonce = find(user, token), parts["r"] + nonce
     answer = f"r={full_nonce},s={base64.b64encode(credential.salt).decode()},i={credential.iterations}"
     header, signed = f"{flag},{authzid},", f"{first},{answer}"
-    return Challenge(user, token, answer.encode(), algorithm, credential, header, parts["r"], full_nonce, signed)
+    return Challenge(user, token, answer.encode(), credential, algorithm, header, parts["r"], full_nonce, signed)
 
 
 def _mac(algorithm: str, key: bytes, text: bytes) -> bytes:

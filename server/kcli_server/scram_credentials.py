@@ -5,9 +5,11 @@ Source: KIP-48, KIP-84, KIP-900.
 
 import hashlib
 import hmac
+from functools import lru_cache, partial
 from string import ascii_lowercase, digits
 
 from kcli_security import scram
+from kcli_server.background.jobs import run_in_thread
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.requests import delegation_tokens as tokens
 from kcli_server.metadata import delegation_token_hmac
@@ -16,6 +18,8 @@ from kcli_server.security.sasl_mechanisms import AuthenticatedUser
 
 SALTS = (digits + ascii_lowercase).encode()
 NOBODY = UserScramCredentialRecord(salt=bytes(20), iterations=scram.MIN_ITERATIONS)
+QUEUE = "passwords"
+MAX_REMEMBERED_CREDENTIALS = 10_000
 
 
 class ScramCredentials:
@@ -41,6 +45,16 @@ class ScramCredentials:
         random_key = hashlib.new(scram.MECHANISMS[mechanism], self._broker.rng.uuid().bytes).digest()
         return scram.Credential(seed[: len(example.salt)], random_key, random_key, example.iterations)
 
+    async def refuse_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
+        """Raise LoginRefused if the password is empty, as when a variable was not set: anybody could log in with it.
+
+        Brokers only see salted passwords, so finding out takes as long as salting one. That is why it is done at a
+        user's log-in, and not when thousands of credentials are stored.
+        """
+        is_empty = partial(_has_empty_password, scram.MECHANISMS[mechanism], credential)
+        if await run_in_thread(self._broker.logs.workers, QUEUE, is_empty):
+            raise scram.LoginRefused("its password is empty: give the user a new one")
+
     def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
         """Who has logged in. Raises LoginRefused: the token was removed or has expired."""
         if not token:
@@ -49,3 +63,10 @@ class ScramCredentials:
         if record is None or record.expiration_timestamp <= self._broker.clock.timestamp_ms():
             raise scram.LoginRefused(f"the delegation token {name} has expired")
         return AuthenticatedUser(record.owner.partition(":")[2], expires_ms=record.expiration_timestamp, by_token=True)
+
+
+@lru_cache(maxsize=MAX_REMEMBERED_CREDENTIALS)
+def _has_empty_password(algorithm: str, credential: scram.Credential) -> bool:
+    salted = hashlib.pbkdf2_hmac(algorithm, b"", credential.salt, credential.iterations)
+    empty = scram.credential(algorithm, credential.salt, salted, credential.iterations)
+    return hmac.compare_digest(empty.stored_key, credential.stored_key)

@@ -12,7 +12,6 @@ from kcli_protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsResponse,
 )
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.requests import empty_passwords
 from kcli_server.metadata.controller import scram_credentials
 from kcli_server.request_context import RequestContext
 
@@ -22,9 +21,8 @@ USERS_A_TURN = 200
 async def handle(
     broker: Broker, ctx: RequestContext, request: AlterUserScramCredentialsRequest
 ) -> AlterUserScramCredentialsResponse:
-    without_password = await empty_passwords.users(broker.logs, request.upsertions)
     responses = await broker.controller.decide_in_turns(
-        partial(scram_credentials.alter_scram_credentials, request=some, without_password=without_password)
+        partial(scram_credentials.alter_scram_credentials, request=some)
         for some in scram_credentials.split_by_user(request, USERS_A_TURN)
     )
     return AlterUserScramCredentialsResponse(results=[row for response in responses for row in response.results])

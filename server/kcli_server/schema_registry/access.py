@@ -119,8 +119,9 @@ class RegistryAccess:
         return user
 
     async def _matches(self, mechanism: str, user: str, password: bytes) -> bool:
-        """An unknown user takes as long as a wrong password."""
-        credential = ScramCredentials(self._broker).credential(mechanism, user, token=False)
+        """An unknown user takes as long as a wrong password. Raises LoginRefused if the password is empty."""
+        credentials = ScramCredentials(self._broker)
+        credential = credentials.credential(mechanism, user, token=False)
         quick_hash, algorithm = hmac.digest(credential.salt, password, "sha256"), scram.MECHANISMS[mechanism]
         if hmac.compare_digest(self._logins.get(credential, b""), quick_hash):
             return True
@@ -129,6 +130,7 @@ class RegistryAccess:
         computed = scram.credential(algorithm, credential.salt, salted, credential.iterations)
         if not hmac.compare_digest(computed.stored_key, credential.stored_key):
             return False
+        await credentials.refuse_empty_password(mechanism, credential)
         if len(self._logins) >= MAX_REMEMBERED_LOGINS:
             self._logins.clear()
         self._logins[credential] = quick_hash

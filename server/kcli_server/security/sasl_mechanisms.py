@@ -81,6 +81,10 @@ class Passwords(Protocol):
         """The credential of a name. Unknown names have one, too: see `scram.challenge`."""
         ...
 
+    async def refuse_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
+        """Raise LoginRefused if this is the credential of an empty password."""
+        ...
+
     def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
         """The user who has logged in with this name. Raises LoginRefused: the password is no longer valid."""
         ...
@@ -92,13 +96,17 @@ class Scram:
         self._mechanism, self._passwords, self._nonce = mechanism, passwords, nonce
         self._challenge: scram.Challenge | None = None
 
-    def respond(self, message: bytes) -> Reply:
+    def respond(self, message: bytes) -> Reply | Awaitable[Reply]:
         if self._challenge is None:
             find = partial(self._passwords.credential, self._mechanism)
             self._challenge = scram.challenge(scram.MECHANISMS[self._mechanism], message, find, self._nonce)
             return self._challenge.answer
-        answer = self._challenge.verify(message)
-        return self._passwords.logged_in_user(self._challenge.user, self._challenge.token)._replace(last_answer=answer)
+        return self._finish(self._challenge, self._challenge.verify(message))
+
+    async def _finish(self, challenge: scram.Challenge, answer: bytes) -> AuthenticatedUser:
+        if not challenge.token:
+            await self._passwords.refuse_empty_password(self._mechanism, challenge.credential)
+        return self._passwords.logged_in_user(challenge.user, challenge.token)._replace(last_answer=answer)
 
 
 class KerberosAccess(NamedTuple):

@@ -204,13 +204,27 @@ def test_empty_passwords_are_refused(message: bytes, answer: str | None) -> None
     assert refused.value.answer == answer
 
 
+@pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])
+@pytest.mark.parametrize("password", ["", "\0"])
+async def test_nobody_logs_in_by_scram_with_an_empty_password(mechanism: str, password: str) -> None:
+    """The credential is stored, as in Apache Kafka. HMAC pads its key with zeros, so zeros are an empty key, too."""
+    world = World()
+    await world.start()
+    stored = await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [credential("eve", "", mechanism)]))
+    assert [row.error_code for row in stored.results] == [ErrorCode.NONE]
+    assert (await world.log_in("eve", password, mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
+    await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)]))
+    assert (await world.log_in("eve", "pw", mechanism)).error_code == ErrorCode.NONE
+    await world.node.stop()
+
+
 async def test_scram_changes_are_refused_one_by_one() -> None:
     world = World()
     await world.start()
     few, many = credential("few", "x", "SCRAM-SHA-256"), credential("many", "x", "SCRAM-SHA-256")
     few.iterations, many.iterations = 4095, 16385
     changes = [few, many, credential("two", "x", "SCRAM-SHA-256"), credential("two", "x", "SCRAM-SHA-512"),
-               credential("", "x", "SCRAM-SHA-256"), credential("unset", "", "SCRAM-SHA-512"),
+               credential("", "x", "SCRAM-SHA-256"),
                ScramCredentialUpsertion("odd", 9, 4096, b"s", b"p"),
                credential("good", "x", "SCRAM-SHA-256")]  # fmt: skip
     deletion = ScramCredentialDeletion("gone", 1)
@@ -221,7 +235,6 @@ async def test_scram_changes_are_refused_one_by_one() -> None:
         "many": ErrorCode.UNACCEPTABLE_CREDENTIAL,
         "two": ErrorCode.DUPLICATE_RESOURCE,
         "": ErrorCode.UNACCEPTABLE_CREDENTIAL,
-        "unset": ErrorCode.UNACCEPTABLE_CREDENTIAL,
         "odd": ErrorCode.UNSUPPORTED_SASL_MECHANISM,
         "good": ErrorCode.NONE,
     }

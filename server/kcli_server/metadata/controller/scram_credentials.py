@@ -4,7 +4,7 @@ Source: KIP-554, KIP-900; the error messages are Kafka's.
 """
 
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.alter_user_scram_credentials import (
@@ -41,12 +41,9 @@ def split_by_user(
 
 
 def alter_scram_credentials(
-    image: Image, request: AlterUserScramCredentialsRequest, without_password: Collection[str] = ()
+    image: Image, request: AlterUserScramCredentialsRequest
 ) -> ControllerResult[AlterUserScramCredentialsResponse]:
-    """Set and remove credentials; the changes of users succeed or fail independently.
-
-    without_password  users whose new password is empty: they are refused
-    """
+    """Set and remove credentials; the changes of users succeed or fail independently."""
     changes: list[Change] = [*request.deletions, *request.upsertions]
     name_counts, by_name = Counter(change.name for change in changes), {change.name: change for change in changes}
     records, results = list[Record](), list[AlterUserScramCredentialsResult]()
@@ -56,8 +53,6 @@ def alter_scram_credentials(
                 raise Rejected(
                     ErrorCode.DUPLICATE_RESOURCE, "A user credential cannot be altered twice in the same request"
                 )
-            if name in without_password:
-                raise Rejected(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Password must not be empty")
             records.append(_credential_record(image, by_name[name]))
             results.append(AlterUserScramCredentialsResult(name, ErrorCode.NONE, None))
         except Rejected as error:

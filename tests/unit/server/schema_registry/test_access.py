@@ -1,11 +1,17 @@
 """Who may use the schema registry of a cluster whose listeners require a log-in."""
 
 import base64
+import hashlib
 
 import pytest
 
+from kcli_protocol.messages.alter_user_scram_credentials import (
+    AlterUserScramCredentialsRequest,
+    ScramCredentialUpsertion,
+)
 from kcli_server.node import CannotStart
 from tests.sim.monitor import get
+from tests.support.login_node import ALTER_SCRAM
 from tests.support.one_node import OneNode
 
 PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="secret:1" user_bob="other";'
@@ -42,6 +48,16 @@ async def test_the_first_listener_with_a_login_protects_it() -> None:
     assert [await status(world, login) for login in (basic("bob:other"), bearer("bob"))] == [403, 403]
     for login in (None, basic("ann:other"), basic("ann:"), basic("nobody:other"), "Basic ?", "Bearer x", "Digest"):
         assert await status(world, login) == 401
+
+
+@pytest.mark.parametrize(("password", "expected_status"), [("pencil", 200), ("", 401)])
+async def test_a_scram_password_is_accepted_unless_it_is_empty(password: str, expected_status: int) -> None:
+    world = OneNode(properties=PROPERTIES.replace("OAUTHBEARER", "SCRAM-SHA-256"))
+    await world.start()
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 4096)
+    upsertion = ScramCredentialUpsertion("ann", 1, 4096, b"salt", salted)
+    await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [upsertion]))
+    assert await status(world, basic(f"ann:{password}")) == expected_status
 
 
 async def test_a_setting_names_another_listener() -> None:
