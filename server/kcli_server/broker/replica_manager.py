@@ -7,7 +7,7 @@ come.
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from uuid import UUID
 
@@ -111,6 +111,12 @@ class ReplicaManager:
         return self._lifecycle.broker_epoch
 
     # Queries
+
+    def replicas_of(self, topic: str | UUID) -> Mapping[int, Partition]:
+        """The replicas that this node has of a topic, by their partitions. `partition` says why one is missing."""
+        image = self._metadata.image
+        topic_image = image.topics.get(topic) if isinstance(topic, str) else image.topic_of(TopicId(topic))
+        return {} if topic_image is None else self.partitions.get(topic_image.topic_id, {})
 
     def partition(self, topic: str | UUID, index: int) -> Partition:
         """The replica on this node.

@@ -1,4 +1,4 @@
-"""Hooks by which fast paths replace normal work of replication; `kcli_server.fast_paths` has some.
+"""Hooks by which fast paths replace normal work of a broker; `kcli_server.fast_paths` has some.
 
 The defaults do nothing, so that the normal code does the work. A fast path has the same result, or leaves it to that
 code.
@@ -11,6 +11,7 @@ from typing import Protocol
 from kcli_protocol.ids import BrokerEpoch, NodeId
 from kcli_protocol.messages.fetch import FetchRequest
 from kcli_server.broker.partitions.partition import Partition
+from kcli_server.log.appendable_log import StageBatches
 from kcli_server.net.node_client import RepeatedRequest
 from kcli_server.replication.fetch_session_handler import FetchSessionHandler, Key
 from kcli_server.replication.fetch_sessions import FetchSession, SessionPartition
@@ -52,9 +53,12 @@ def _leave_to_fetcher(
 
 @dataclass(frozen=True, slots=True)
 class ReplicationHooks:
-    """
-    make_idle  leaves a partition out of a follower's fetches until something happens there; False: it does not
+    """The functions of the fast paths that are switched on.
+
+    make_idle      leaves a partition out of a follower's fetches until something happens there; False: it does not
+    stage_batches  checks and stages produced batches that have nothing special about them
     """
 
     make_idle: Callable[[Partition, NodeId, FetchSession, SessionPartition], bool] = _never_idle
     handle_responses: HandleFetchResponses = _leave_to_fetcher
+    stage_batches: StageBatches | None = None

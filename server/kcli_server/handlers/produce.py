@@ -52,6 +52,7 @@ from kcli_server.request_context import RequestContext
 ATTRIBUTES_AT = 22  # the low byte of a batch's attributes
 FIRST_ZSTD_VERSION = 7
 FIRST_ID_VERSION = 13
+NO_APPEND_TIME = -1
 # Errors whose response has the log start offset: it tells producers whether their records were deleted.
 WITH_LOG_START = (
     ErrorCode.INVALID_PRODUCER_EPOCH,
@@ -172,9 +173,26 @@ class Staging:
     def stage_all(self, topic: TopicProduceData) -> None:
         name = topic.topic_id if self.ctx.api_version >= FIRST_ID_VERSION else topic.name
         rows: list[PartitionProduceResponse] = []
+        is_plain = self.checks is None and self.ctx.api_version >= FIRST_ZSTD_VERSION
+        replicas = self.broker.replica_manager.replicas_of(name) if is_plain else {}
         for at, data in enumerate(topic.partition_data):
-            rows.append(self._row(rows, at, name, data))
+            rows.append(self._stage_plain(replicas.get(data.index), data) or self._row(rows, at, name, data))
         self.response.responses.append(TopicProduceResponse(topic.name, topic.topic_id, rows))  # type: ignore[attr-defined]
+
+    def _stage_plain(self, partition: Partition | None, data: PartitionProduceData) -> PartitionProduceResponse | None:
+        """Let the fast path stage a batch that has nothing special about it. None: it has done nothing."""
+        stage, records = self.broker.replication_hooks.stage_batches, data.records
+        if stage is None or partition is None or partition.topic in INTERNAL_TOPICS:
+            return None
+        if not isinstance(records, memoryview) or records.readonly:
+            return None
+        base_offsets = partition.stage_run(stage, records, ((0, 0, len(records)),), all_replicas=self.acks == ALL)
+        if not base_offsets:
+            return None
+        data.records, log = None, partition.log
+        row = PartitionProduceResponse(data.index, 0, base_offsets[0], NO_APPEND_TIME, log.log_start_offset)
+        self.staged.append(StagedBatch(row, partition, partition.leader_epoch, log.leo))
+        return row
 
     def _row(
         self,

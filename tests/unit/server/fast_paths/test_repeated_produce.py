@@ -1,4 +1,4 @@
-"""Produce requests that repeat earlier ones, compared with the normal path, which always handles the first."""
+"""Produce requests that repeat earlier ones, or have several partitions, compared with the normal path."""
 
 import asyncio
 from struct import pack
@@ -11,6 +11,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
+from kcli_protocol.records.batch import ZSTD
 from kcli_server.fast_paths.repeated_produce import RepeatedProduce
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.net.service import AfterWrite, Answer, Bytes, RepeatingService, Service
@@ -20,10 +21,16 @@ from tests.unit.server.handlers.worlds import memory, plane
 ALL = -1
 TWO = NodeId(2)
 TIMEOUT_MS = 1000
+WITHOUT_FAST_PATH = {"fast.paths.off": "produce"}
 
 
 def produce(data: bytes, version: int = 9, acks: int = 1, correlation_id: int = 7) -> memoryview:
-    rows = [PartitionProduceData(0, data)]
+    return produce_to_all([data], version, acks, correlation_id)
+
+
+def produce_to_all(batches: list[bytes], version: int, acks: int, correlation_id: int) -> memoryview:
+    """A request with a batch for each partition."""
+    rows = [PartitionProduceData(index, data) for index, data in enumerate(batches)]
     request = ProduceRequest(None, acks, TIMEOUT_MS, [TopicProduceData("a", topic_id("a"), rows)])
     header = RequestHeader(0, version, correlation_id, "a-client")
     return memoryview(bytearray(frames.request_frame(header, api.encode_request(0, version, request))[4:]))
@@ -61,7 +68,7 @@ def error(answer: list[bytes], version: int = 9) -> ErrorCode:
 @pytest.mark.parametrize("version", range(3, 14))
 @pytest.mark.parametrize("acks", [1, ALL])
 async def test_the_fast_path_answers_with_the_same_bytes(version: int, acks: int) -> None:
-    p, oracle = plane(a=1), plane(a=1)
+    p, oracle = plane(a=1), plane(a=1, properties=WITHOUT_FAST_PATH)
     service = p.connect()
     corrupt = p.batch(b"x")
     corrupt[-1] ^= 1
@@ -77,7 +84,7 @@ async def test_the_fast_path_answers_with_the_same_bytes(version: int, acks: int
 
 @pytest.mark.parametrize("acks", [1, ALL])
 async def test_what_came_together_is_answered_as_if_it_had_come_one_by_one(acks: int) -> None:
-    p, oracle = plane(a=1), plane(a=1)
+    p, oracle = plane(a=1), plane(a=1, properties=WITHOUT_FAST_PATH)
     service = p.connect()
     corrupt = p.batch(b"x")
     corrupt[-1] ^= 1
@@ -85,6 +92,28 @@ async def test_what_came_together_is_answered_as_if_it_had_come_one_by_one(acks:
     sent = [produce(bytes(data), 9, acks, number) for number, data in enumerate(batches)]
     expected = b"".join(send(oracle, oracle.connect(), frame) for frame in sent)
     assert send(p, service, sent[0]) + send(p, service, *sent[1:]) == expected
+
+
+@pytest.mark.parametrize("version", [6, 7, 13])
+@pytest.mark.parametrize("acks", [1, ALL])
+async def test_a_request_for_several_partitions_has_the_same_result(version: int, acks: int) -> None:
+    """The partitions get: the next batch, one with zstd, a corrupt one, a repeated one, a gap; the last is unknown."""
+    fast, oracle = plane(a=5), plane(a=5, properties=WITHOUT_FAST_PATH)
+
+    def batch(sequence: int, codec: int = 0) -> bytes:
+        return bytes(fast.batch(b"x", codec=codec, producer_id=7, producer_epoch=0, base_sequence=sequence))
+
+    for number in range(3):
+        corrupt = batch(number)[:-1] + b"?" if number == 1 else batch(number)
+        batches = [batch(number), batch(number, ZSTD), corrupt, batch(0), batch(2 * number), batch(number)]
+        responses = [send(p, p.connect(), produce_to_all(batches, version, acks, number)) for p in (fast, oracle)]
+        assert responses[0] == responses[1]
+    logs = [
+        [bytes(p.partition("a", index).read(0, 1 << 20, 3, minimum_one=True).data) for index in range(5)]
+        for p in (fast, oracle)
+    ]
+    assert logs[0] == logs[1]
+    assert [fast.partition("a", index).leo for index in range(5)] == [3, 3 if version > 6 else 0, 1, 1, 1]
 
 
 async def test_of_what_waits_together_what_is_replicated_in_time_is_acknowledged() -> None:
