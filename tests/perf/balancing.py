@@ -1,13 +1,13 @@
 """python -m tests.perf --only balance: the time and the quality of plans for made-up clusters.
 
-Kafka has no such planner, so the rows have no peer. The largest cluster is four times the one before, to show growth.
+Kafka has no such planner, so the rows have no peer.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from time import process_time
 
 from kcli.reassignments.plan.balancing import balance
-from tests.perf.bench import Bench, Row
+from tests.perf.bench import Bench, Row, Table
 from tests.support.uneven_clusters import GOAL, MIXED_DISKS_GOAL, balance_of, copied_share, uneven_cluster
 
 CLUSTERS = {
@@ -16,12 +16,22 @@ CLUSTERS = {
     "a fifth without regard to racks": {"partitions": 2_000, "misplaced": 0.2},
     "3 of 12 disks twice as large": {"partitions": 3_000, "brokers": 12, "large_disks": 3},
     "54 brokers grown to 60": {"partitions": 50_000, "brokers": 60, "empty_brokers": 6},
-    "54 brokers grown to 60, again": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6},
 }
+
+# Four times the largest of those, to show how the time grows.
+HUGE_CLUSTERS = {"54 brokers grown to 60": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6}}
 
 
 def plans(bench: Bench) -> Iterator[Row]:
-    for name, shape in CLUSTERS.items():
+    yield from _plans(bench, CLUSTERS)
+
+
+def huge_plans(bench: Bench) -> Iterator[Row]:
+    yield from _plans(bench, HUGE_CLUSTERS)
+
+
+def _plans(bench: Bench, clusters: Mapping[str, dict[str, float]]) -> Iterator[Row]:
+    for name, shape in clusters.items():
         partitions = max(1_000, round(shape["partitions"] * bench.scale))
         goal = MIXED_DISKS_GOAL if "large_disks" in shape else GOAL
         seconds, shares, misses = [], [], {}
@@ -32,5 +42,6 @@ def plans(bench: Bench) -> Iterator[Row]:
             seconds.append(process_time() - started)
             shares.append(copied_share(layout, moves))
             misses |= balance_of(layout.after(moves)).misses(goal)
-        note = f"copies {sum(shares) / len(shares):.1%}; " + (f"misses {misses}" if misses else "reaches all goals")
-        yield Row(f"balance {partitions:,} partitions, {name}", "s", (seconds, ()), note=note)
+        outcome = f"misses the goals for {', '.join(misses)}" if misses else "reaches all goals"
+        note = f"copies {sum(shares) / len(shares):.1%} of all bytes; {outcome}"
+        yield Row(f"{name}, {partitions:,} partitions", "s", (seconds, ()), note=note, table=Table.PLANNER)

@@ -4,8 +4,9 @@ A row of the table is two series of figures, one a round. Its ratio is that of t
 of the rounds' own ratios, which says how far the ratio is to be trusted.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
+from enum import StrEnum
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple, TypeVar
@@ -15,13 +16,38 @@ from tests.perf.stock import StockKafka
 from tests.support.broker import Broker
 from tests.support.nodes import Node
 
+K = TypeVar("K")
 T = TypeVar("T")
 AT_ONCE = {"log.segment.delete.delay.ms": "1000"}  # what a round wrote is gone before the next one
 Figures = tuple[Sequence[float], Sequence[float]]  # ours and Kafka's, one a round
 
 
+class Table(StrEnum):
+    """A table of docs/performance.md: the question that its rows answer, and the titles of its two sides."""
+
+    question: str
+    columns: tuple[str, ...]
+
+    def __new__(cls, name: str, question: str, *columns: str) -> "Table":
+        table = str.__new__(cls, name)
+        table._value_, table.question, table.columns = name, question, columns
+        return table
+
+    BROKER = "broker", "Our broker beside Kafka's, under the same client", "our broker", "Kafka's broker"
+    TOOLS = "tools", "Our tools beside Kafka's, on the same broker", "kcli", "Kafka's tool"
+    LIBRDKAFKA = "librdkafka", "Our tools beside librdkafka's, on the same broker", "kcli", "librdkafka"
+    BOTH = "both", "Each system's tools on its own brokers", "kcli and our broker", "Apache Kafka"
+    SQL = "sql", "SQL on a topic, beside DuckDB on a file", "kcli sql", "DuckDB"
+    PLANNER = "planner", "The planner of reassignments"
+
+
 class Row(NamedTuple):
-    """One line of the table; a figure for each round. `more_is_better`: a rate; else a time or a size."""
+    """One line of the results, with a figure for each round.
+
+    more_is_better  it is a rate, and not a time or a size
+    table           where docs/performance.md shows it, if at all
+    headline        the README shows it, too. So it does with every row of the page in which we are behind
+    """
 
     what: str
     unit: str
@@ -29,6 +55,8 @@ class Row(NamedTuple):
     more_is_better: bool = False
     memory: Figures | None = None  # MB, where it says something
     note: str = ""
+    table: Table | None = None
+    headline: bool = False
 
     @property
     def ratio(self) -> float:
@@ -60,16 +88,22 @@ class Row(NamedTuple):
 def in_turn(
     rounds: int, ours: Callable[[], T], theirs: Callable[[], T], *, written: int = 0
 ) -> tuple[list[T], list[T]]:
-    """Call both sides in turn, `rounds` times: what each call returned. Every comparison here goes through this.
+    """Call both sides in turn, `rounds` times: what each call returned.
 
     written  bytes that a call puts on the disk, where they are many: both then find the same state of the machine
     """
-    runs: tuple[list[T], list[T]] = ([], [])
+    runs = in_turns(rounds, {"ours": ours, "theirs": theirs}, written=written)
+    return runs["ours"], runs["theirs"]
+
+
+def in_turns(rounds: int, sides: Mapping[K, Callable[[], T]], *, written: int = 0) -> dict[K, list[T]]:
+    """The same as `in_turn`, for any number of sides."""
+    runs: dict[K, list[T]] = {key: [] for key in sides}
     for _ in range(rounds):
-        for call, figures in zip((ours, theirs), runs, strict=True):
+        for key, call in sides.items():
             if written:
                 level(written)
-            figures.append(call())
+            runs[key].append(call())
     return runs
 
 

@@ -16,27 +16,23 @@ from time import perf_counter
 
 import confluent_kafka
 
-from tests.perf import tools
-from tests.perf.bench import Bench, Row, each, in_turn
+from tests.perf.bench import Bench, Row, in_turn
 from tests.perf.measures import MB, process, produce, resident_mb
 from tests.perf.stock import StockKafka
-from tests.perf.throughput import BATCHES, RECORD_BYTES, speeds
-from tests.perf.tools import Command, Measurement
+from tests.perf.throughput import RECORD_BYTES
 from tests.perf.trio import NODES, WAIT_S, Trio
 from tests.support import kafka
 from tests.support.broker import Broker
 from tests.support.nodes import Node
 
 KCLI = str(Path(sys.executable).with_name("kcli"))
-Settings = Mapping[str, object]
 Numbers = Mapping[Trio, Iterator[int]]
 KINDS: tuple[type[Node], type[Node]] = (Broker, StockKafka)
 TOPICS, PARTITIONS = 1_000, 10
 KILLS = 5
 STEP_S = 0.002  # between two records of the writer that watches for gaps
 BEFORE_S, AFTER_S = 1.0, 2.0  # how long it writes before a node goes, and after the writes went on
-LIBRDKAFKA_RECORDS, RECORDS = 150_000, 1_000_000
-PACE, PACED_S = 20_000, 30  # records a second, and for how long
+LIBRDKAFKA_RECORDS = 150_000
 
 
 def trios(bench: Bench, stack: ExitStack) -> tuple[Trio, Trio]:
@@ -168,35 +164,6 @@ def librdkafka(bench: Bench) -> Iterator[Row]:
     written = records * RECORD_BYTES * NODES
     rows = in_turn(bench.rounds, *(partial(once, kind) for kind in KINDS), written=written)
     yield Row("librdkafka, rf 3, acks all, 16 KB batches", "MB/s", rows, True)
-
-
-def _produced(
-    bench: Bench, records: int, settings: Settings, throughput: int = -1
-) -> tuple[list[Measurement], list[Measurement]]:
-    """The tools of each system on a new cluster of its own: one partition, three replicas."""
-
-    def once(tool: Command, kind: type[Node]) -> Measurement:
-        with alone(bench, kind, "written", 1) as trio:
-            return tools.produce(tool, trio.bootstrap, "written", records, settings, throughput=throughput)
-
-    sides = zip((tools.ours, tools.theirs), KINDS, strict=True)
-    return in_turn(bench.rounds, *(partial(once, *side) for side in sides), written=records * RECORD_BYTES * NODES)
-
-
-def written(bench: Bench) -> Iterator[Row]:
-    for name, settings in BATCHES.items():
-        runs = _produced(bench, bench.records(RECORDS), {**settings, "acks": "all"})
-        yield speeds(f"rf 3, acks all, {name}", runs)
-
-
-def latency(bench: Bench) -> Iterator[Row]:
-    """Latency at a fixed rate; the note has the rate that each system reached."""
-    for acks in ("1", "all"):
-        runs = _produced(bench, bench.records(PACE * PACED_S), {"acks": acks}, PACE)
-        ours, theirs = map(median, each(runs, lambda run: run.records_per_s))
-        p99 = each(runs, lambda run: max(run.p99_ms, 1.0))  # the tools tell whole ms
-        note = f"{ours:,.0f} and {theirs:,.0f} records/s"
-        yield Row(f"p99 at {PACE:,} records/s, rf 3, acks {acks}", "ms", p99, note=note)
 
 
 # Many partitions

@@ -5,21 +5,21 @@ All connections are this process's, and send the same bytes to either system, ag
 """
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from struct import Struct
 from typing import NamedTuple, cast
 
 import uvloop
 
-from tests.perf.bench import Bench, Row, each
+from tests.perf.bench import Bench, Row, Table, each
 from tests.perf.bench_data_plane import batch_of, fetch_request, produce_request
 from tests.perf.measures import cpu_s, resident_mb
 from tests.support.clients import create_topic
 from tests.support.nodes import HOST, Node
 
 CLIENTS, EVERY_S = 1_000, 0.1
-SETTLE_S, MEASURED_S = 3.0, 10.0
+SETTLE_S, MEASURED_S = 3.0, 4.0
 SIZE = Struct(">i")
 
 
@@ -79,18 +79,27 @@ async def _crowded(node: Node, request: bytes, every_s: float) -> Cost:
     return cost
 
 
-def crowd(bench: Bench) -> Iterator[Row]:
-    name = create_topic(bench.ours.bootstrap)
-    create_topic(bench.theirs.bootstrap, name)
-    requests = {
-        "idle consumers": (fetch_request(name, 0, 1 << 20), 0.0),
-        "producers of 10 records/s": (produce_request(name, batch_of(100), 1), EVERY_S),
-    }
-    for who, (request, every_s) in requests.items():
-        ours, theirs = bench.both(lambda node, request=request, every_s=every_s: crowded(node, request, every_s))  # type: ignore[misc]
-        what = f"{CLIENTS:,} {who}"
-        answers = " and ".join(f"{side[-1].answers_per_s:,.0f}" for side in (ours, theirs))
-        # By the answer, since a busy machine may keep one side from answering all.
-        spent = each((ours, theirs), lambda cost: cost.cpu_s / (cost.answers_per_s * MEASURED_S) * 1e6)
-        yield Row(f"{what}: broker's CPU an answer", "us", spent, note=f"{answers} answers/s")
-        yield Row(f"{what}: memory", "MB", each((ours, theirs), lambda cost: cost.resident_mb))
+def consumers(bench: Bench) -> Iterator[Row]:
+    yield from _costs(bench, "idle consumers", lambda topic: fetch_request(topic, 0, 1 << 20), 0.0)
+
+
+def producers(bench: Bench) -> Iterator[Row]:
+    batch = batch_of(100)
+    yield from _costs(bench, "producers of 10 records/s", lambda topic: produce_request(topic, batch, 1), EVERY_S)
+
+
+def _costs(bench: Bench, clients: str, request_for: Callable[[str], bytes], every_s: float) -> Iterator[Row]:
+    topic = create_topic(bench.ours.bootstrap)
+    create_topic(bench.theirs.bootstrap, topic)
+    measure = partial(crowded, request=request_for(topic), every_s=every_s)
+
+    # Java compiles the code of these requests during the first run.
+    measure(bench.theirs)
+    runs = bench.both(measure)
+    what = f"{CLIENTS:,} {clients}"
+    note = " and ".join(f"{side[-1].answers_per_s:,.0f}" for side in runs) + " responses/s"
+
+    # Per response, since a busy machine may keep one side from answering all requests.
+    spent_us = each(runs, lambda cost: cost.cpu_s / (cost.answers_per_s * MEASURED_S) * 1e6)
+    yield Row(f"{what}: processor time per response", "µs", spent_us, note=note, table=Table.BROKER)
+    yield Row(f"{what}: memory", "MB", each(runs, lambda cost: cost.resident_mb))

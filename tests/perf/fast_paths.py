@@ -14,9 +14,9 @@ from time import perf_counter, sleep
 from typing import NamedTuple
 
 from tests.perf import tools
-from tests.perf.__main__ import say
 from tests.perf.bench import AT_ONCE
 from tests.perf.measures import fetch
+from tests.perf.parts import say
 from tests.perf.throughput import BATCHES, RECORD_BYTES, topic
 from tests.perf.trio import Trio
 from tests.support.broker import Broker

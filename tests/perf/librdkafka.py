@@ -5,34 +5,48 @@
 
 import re
 import shutil
-import sys
+import subprocess
 from collections.abc import Iterator, Mapping
 from functools import partial
 
 from tests.perf import tools
-from tests.perf.bench import Bench, Row, in_turn
+from tests.perf.bench import Bench, Row, Table, in_turn
 from tests.perf.measures import output
 from tests.perf.throughput import LARGE, RECORD_BYTES, speeds, topic
 from tests.perf.tools import Measurement
 
-PROGRAM, RECORDS = "rdkafka_performance", 2_000_000
-IN_FLIGHT = "max.in.flight.requests.per.connection"  # Kafka's default, and so ours, is 5; librdkafka's is 1,000,000
+PROGRAM, RECORDS = "rdkafka_performance", 1_200_000
+IN_FLIGHT = "max.in.flight.requests.per.connection"
+
+# Kafka's default, and so ours. librdkafka's is 1,000,000.
+DEFAULT_IN_FLIGHT = 5
 SMALL = {"acks": 1, "batch.size": 16_384, "linger.ms": 5}
 SETTINGS: Mapping[str, Mapping[str, object]] = {
-    "16 KB batches": SMALL,
-    "16 KB batches, both 5 in flight": SMALL | {IN_FLIGHT: 5},
-    "16 KB batches, both 100 in flight": SMALL | {IN_FLIGHT: 100},
-    "900 KB batches": LARGE,
+    "16 KB batches, 5 requests in flight": SMALL | {IN_FLIGHT: DEFAULT_IN_FLIGHT},
+    "16 KB batches, 100 requests in flight": SMALL | {IN_FLIGHT: 100},
+    "900 KB batches, 5 requests in flight": LARGE | {IN_FLIGHT: DEFAULT_IN_FLIGHT},
 }
 # Both check every CRC. By default librdkafka stops fetching for a second whenever its queue is full.
 READING = {"check.crcs": "true", "fetch.queue.backoff.ms": 1}
 _RATE = re.compile(r"^% (\d+) messages .* in \d+ms: (\d+) msgs/s", re.MULTILINE)
 
 
-def librdkafka(bench: Bench) -> Iterator[Row]:
+class Unavailable(Exception):
+    """librdkafka's tool is not installed."""
+
+
+def version() -> str:
+    """The version of librdkafka that its tool uses. Raises Unavailable if there is no such tool."""
     if shutil.which(PROGRAM) is None:
-        sys.stderr.write(f"{PROGRAM} is not on the PATH. Build it in librdkafka's source: ./configure && make\n")
-        return
+        raise Unavailable(
+            f"{PROGRAM} is not on the PATH. Build librdkafka's source (./configure && make), and add its examples/."
+        )
+    usage = subprocess.run([PROGRAM], capture_output=True, text=True, check=False).stderr
+    return str(re.findall(r"librdkafka version (\S+)", usage)[0])
+
+
+def librdkafka(bench: Bench) -> Iterator[Row]:
+    version()
     count, bootstrap = bench.records(RECORDS), bench.ours.bootstrap
 
     def ours(settings: Mapping[str, object]) -> tuple[Measurement, Measurement]:
@@ -49,9 +63,10 @@ def librdkafka(bench: Bench) -> Iterator[Row]:
     for what, settings in SETTINGS.items():
         sides = partial(ours, settings), partial(theirs, settings)
         our_runs, their_runs = in_turn(bench.rounds, *sides, written=count * RECORD_BYTES)
-        for at, action in enumerate(("produce",) if IN_FLIGHT in settings else ("produce", "consume")):
-            rates = [run[at] for run in our_runs], [run[at] for run in their_runs]
-            yield speeds(f"beside librdkafka: {action}, {what}", rates)
+        written, read = zip(zip(*our_runs, strict=True), zip(*their_runs, strict=True), strict=True)
+        yield speeds(f"written, {what}", written)._replace(table=Table.LIBRDKAFKA)
+        if settings[IN_FLIGHT] == DEFAULT_IN_FLIGHT:
+            yield speeds(f"read, {what.partition(',')[0]}", read)._replace(table=Table.LIBRDKAFKA)
 
 
 def _run(count: int, settings: Mapping[str, object], *arguments: str) -> Measurement:

@@ -1,11 +1,13 @@
 """Measurements for `python -m tests.perf`: processes with their memory, and clients of a broker."""
 
 import os
+import platform
+import re
 import subprocess
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import cycle, islice
-from mmap import MAP_ANONYMOUS, MAP_PRIVATE, PAGESIZE, mmap
+from mmap import MAP_ANONYMOUS, MAP_POPULATE, MAP_PRIVATE, PAGESIZE, mmap
 from pathlib import Path
 from resource import struct_rusage
 from time import perf_counter
@@ -22,11 +24,20 @@ MB = 1_000_000
 WAIT_S = 120
 MOST_OF_FREE = 0.5
 PROCESSES = 1_000 * MB  # what the processes of a turn take themselves
+RESET_PEAK_MEMORY = "5"
 
 
 class Ran(NamedTuple):
     seconds: float
     peak_mb: float
+
+
+def machine() -> str:
+    """The cores that this process may use, their model, and the memory."""
+    models = re.findall(r"^model name\s*: (.+)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
+    memory_gb = os.sysconf("SC_PHYS_PAGES") * PAGESIZE / 2**30
+    cores = len(os.sched_getaffinity(0))
+    return f"{cores} cores ({models[0] if models else platform.machine()}), {memory_gb:.0f} GB of memory, Linux"
 
 
 def calibration() -> float:
@@ -50,9 +61,10 @@ def level(size: int) -> None:
     os.sync()
     free = os.sysconf("SC_AVPHYS_PAGES") * PAGESIZE
     size_bytes = max(PAGESIZE, min(size + PROCESSES, int(free * MOST_OF_FREE)))
-    with mmap(-1, size_bytes, MAP_PRIVATE | MAP_ANONYMOUS) as memory:
-        for at in range(0, len(memory), PAGESIZE):
-            memory[at] = 1
+    mmap(-1, size_bytes, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE).close()
+
+    # Child processes would report this peak of memory as their own.
+    Path("/proc/self/clear_refs").write_text(RESET_PEAK_MEMORY)
 
 
 def process(command: Sequence[str], stdin: bytes = b"") -> Ran:

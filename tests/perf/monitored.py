@@ -15,9 +15,9 @@ from statistics import median
 from time import sleep
 from urllib.request import urlopen
 
-from tests.perf.__main__ import say
 from tests.perf.bench import AT_ONCE
 from tests.perf.fast_paths import AS_IT_IS, SETTLED_S, Cluster, Figures, fill, read, table, write
+from tests.perf.parts import say
 from tests.support.broker import Broker
 from tests.support.clients import create_topic
 from tests.support.waiting import free_port

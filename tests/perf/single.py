@@ -5,10 +5,9 @@ from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
-from tests.perf.bench import Bench, Row, each, in_turn, processes, rates
+from tests.perf.bench import Bench, Row, Table, each, in_turn, processes, rates
 from tests.perf.measures import MB, Ran, fetch, process, produce, resident_mb, start_up
-from tests.perf.stock import StockKafka
-from tests.support import kafka
+from tests.perf.stock import StockKafka, tool_command
 from tests.support.broker import Broker
 from tests.support.clients import create_topic, librdkafka_admin, rdkafka
 from tests.support.nodes import Node
@@ -27,8 +26,8 @@ def starting(bench: Bench) -> Iterator[Row]:
     for node in nodes:
         node.format()
     runs = in_turn(bench.rounds, *(partial(start_up, node) for node in nodes))
-    yield Row("broker start until it answers", "s", each(runs, lambda run: run.seconds))
-    yield Row("broker memory then", "MB", each(runs, lambda run: run.peak_mb))
+    yield Row("a node's start, until it answers", "s", each(runs, lambda run: run.seconds), table=Table.BROKER)
+    yield Row("a node's memory after its start", "MB", each(runs, lambda run: run.peak_mb), table=Table.BROKER)
 
 
 def topics(bench: Bench) -> Iterator[Row]:
@@ -42,7 +41,8 @@ def topics(bench: Bench) -> Iterator[Row]:
             _create_many(node, count - 1)
         for action in ("--list", "--describe"):
             args = ("--bootstrap-server", node.bootstrap, action)
-            yield _tools(bench, f"topics {action}, {count} topic{'s' * (count > 1)}", "topics", args)
+            row = _tools(bench, f"`topics {action}`, {count:,} topic{'s' * (count > 1)}", "topics", args)
+            yield row._replace(table=Table.TOOLS, headline=(action, count) == ("--list", 1))
 
 
 def _create_many(node: Node, count: int) -> None:
@@ -54,7 +54,7 @@ def _create_many(node: Node, count: int) -> None:
 
 def _tools(bench: Bench, what: str, name: str, args: tuple[str, ...], stdin: bytes = b"") -> Row:
     """Both systems' tool of this name, on our broker."""
-    ours, theirs = [KCLI, name, *args], kafka.tool_command(name, *args)
+    ours, theirs = [KCLI, name, *args], tool_command(name, *args)
     return processes(what, in_turn(bench.rounds, lambda: process(ours, stdin), lambda: process(theirs, stdin)))
 
 

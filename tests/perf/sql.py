@@ -1,22 +1,22 @@
-"""`kcli sql` over a topic of JSON records, beside DuckDB with the same records in a file (in the column "Kafka")."""
+"""`kcli sql` over a topic of JSON records, beside DuckDB with the same records in a file."""
 
 import sys
 from collections.abc import Iterator
 
-from tests.perf.bench import Bench, Row, in_turn, processes
+from tests.perf.bench import Bench, Row, Table, in_turn, processes
 from tests.perf.measures import process
 from tests.support.clients import create_topic
 
 RECORD = b'{"id":%d,"status":"s%d","amount":%d.5,"customer":{"name":"customer-%d","country":"DE"}}\n'
 QUERIES = {
-    "one field": "SELECT {value}status, count(*) FROM {table} GROUP BY 1",
-    "all fields": "COPY (SELECT {value}* FROM {table}) TO '{folder}/orders.parquet'",
+    "counted by one field": "SELECT {value}status, count(*) FROM {table} GROUP BY 1",
+    "all fields to Parquet": "COPY (SELECT {value}* FROM {table}) TO '{folder}/orders.parquet'",
 }
 DUCKDB = "import duckdb, sys; duckdb.execute(sys.argv[1]).fetchall()"
 
 
 def sql(bench: Bench) -> Iterator[Row]:
-    bootstrap, count, path = bench.ours.bootstrap, bench.records(5_000_000), bench.folder / "orders.json"
+    bootstrap, count, path = bench.ours.bootstrap, bench.records(3_000_000), bench.folder / "orders.json"
     with path.open("wb") as file:
         file.writelines(RECORD % (number, number % 5, number % 1000, number % 999) for number in range(count))
     kcli, topic = [sys.executable, "-m", "kcli"], create_topic(bootstrap)
@@ -45,6 +45,6 @@ def sql(bench: Bench) -> Iterator[Row]:
         ]
         theirs = [sys.executable, "-c", DUCKDB, query.format(value="", table=f"'{path}'", folder=bench.folder)]
         runs = in_turn(bench.rounds, lambda: process(ours), lambda: process(theirs))
-        return processes(f"sql, {name} of {count:,} records", runs)._replace(note="beside DuckDB on a file")
+        return processes(f"{count:,} JSON records, {name}", runs)._replace(table=Table.SQL)
 
     yield from (compare(name, query) for name, query in QUERIES.items())

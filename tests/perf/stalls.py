@@ -16,10 +16,6 @@ from typing import Any
 import confluent_kafka
 
 from kcli_protocol import api, frames
-from kcli_protocol.messages.alter_user_scram_credentials import (
-    AlterUserScramCredentialsRequest,
-    ScramCredentialUpsertion,
-)
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from kcli_protocol.messages.offset_commit import (
@@ -32,6 +28,7 @@ from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchR
 from tests.perf import thousands
 from tests.perf.asker import Asked, Asker
 from tests.perf.bench import AT_ONCE, Bench, Row, each, in_turn
+from tests.perf.credentials import write_credentials
 from tests.perf.measures import process
 from tests.perf.stock import StockKafka
 from tests.perf.trio import Trio
@@ -49,7 +46,7 @@ KINDS: tuple[type[Node], type[Node]] = (Broker, StockKafka)
 SEGMENT = 16 << 20
 LED = 2_000  # partitions
 LOOKED_UP = 60  # partitions
-METADATA, SCRAM_SHA_256 = 3, 1
+METADATA = 3
 NAMES_TOPICS = 8  # the last version of OffsetCommit and OffsetFetch that does so by name, for several groups
 WAIT_S = 240
 WARNINGS = 4  # librdkafka's log level
@@ -184,17 +181,8 @@ def _named(count: int, node: Node) -> Asked:
 
 
 def _credentials(count: int, node: Node) -> Asked:
-    """Each time the same ones, written anew."""
-    with Asking(node.bootstrap, wait_s=WAIT_S) as client, Asker(node) as asker:
-        started = perf_counter()
-        for start in range(0, count, 500):
-            rows = [
-                ScramCredentialUpsertion(f"user-{number}", SCRAM_SHA_256, 4096, bytes(20), bytes(32))
-                for number in range(start, start + 500)
-            ]
-            answer = client.ask(AlterUserScramCredentialsRequest(upsertions=rows))
-            assert not any(row.error_code for row in answer.results)
-        return Asked(perf_counter() - started, asker.longest_s * 1000)
+    with Asker(node) as asker:
+        return Asked(write_credentials(node, count), asker.longest_s * 1000)
 
 
 def _forgotten(count: int, node: Node) -> Asked:

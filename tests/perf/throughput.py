@@ -14,6 +14,7 @@ from tests.perf.bench import Bench, Row, each, in_turn, rates
 from tests.perf.measures import MB, Ran, cpu_s, resident_mb
 from tests.perf.measures import produce as librdkafka
 from tests.perf.tools import Command, Measurement
+from tests.perf.trio import Trio
 from tests.support.clients import create_topic, librdkafka_admin
 from tests.support.cluster import Cluster
 from tests.support.nodes import Node
@@ -28,7 +29,7 @@ Sides = tuple[tuple[Command, Node], tuple[Command, Node]]  # ours and theirs: wh
 
 
 @contextmanager
-def topic(node: Node | Cluster, partitions: int = 1, replicas: int = 1) -> Iterator[str]:
+def topic(node: Node | Cluster | Trio, partitions: int = 1, replicas: int = 1) -> Iterator[str]:
     """A topic that is deleted after its use."""
     name = create_topic(node.bootstrap, partitions=partitions, replicas=replicas)
     try:

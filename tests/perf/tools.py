@@ -1,27 +1,30 @@
 """producer-perf-test and consumer-perf-test of either system: the same options, and the same lines to be read.
 
-Java starts slow and gets fast: the first fifth of the records of a producer is a warm-up on both sides and does not
-count. The consumers have no warm-up; their rate counts from when the partitions are known, as the tool's own column
-does. MB are those of the tools, 2^20 bytes.
+Java starts slow and gets fast, so the first third of the records is a warm-up on both sides, and does not count. Only
+`consume` counts all records, from the moment when the partitions are known. MB are those of the tools, 2^20 bytes.
 """
 
 import re
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
 
 from tests.perf.measures import output
 from tests.perf.stock import tool_command
 
-WARMUP_SHARE = 5  # one in so many
+WARMUP_SHARE = 3  # one in so many
 COUNT_ONLY = ("--count-only",)  # of ours: the broker is measured, not the consumer
 Command = Callable[..., list[str]]
 _PRODUCED = re.compile(
     r"^(\d+) steady state records sent, ([\d.]+) records/sec \(([\d.]+) MB/sec\), .* (\d+) ms 99th", re.MULTILINE
 )
 _CONSUMED = re.compile(r"^\d{4}-.*$", re.MULTILINE)
-_FETCH_RATE, _RECORDS = 8, 4  # columns of the consumer's row
+
+# Columns of the consumer's rows.
+_TIME, _MEGABYTES, _RECORDS, _FETCH_RATE = 0, 2, 4, 8
+_DETAILED = ("--show-detailed-stats", "--reporting-interval", "10")
 
 
 class Measurement(NamedTuple):
@@ -70,15 +73,30 @@ def produce(
 
 def consume(tool: Command, bootstrap: str, topic: str, records: int, options: Sequence[str] = ()) -> Measurement:
     """Run a consumer-perf-test with its defaults and these further options."""
-    text, cpu_s = output(
-        tool(
-            "consumer-perf-test",
-            *("--bootstrap-server", bootstrap, "--topic", topic, "--num-records", str(records), "--hide-header"),
-            *options,
-        )
-    )
-    rows = _CONSUMED.findall(text)
-    assert rows, f"no row:\n{text[-2000:]}"
-    row = rows[-1].split(", ")
-    assert int(row[_RECORDS]) >= records, f"{row[_RECORDS]} of {records} records came:\n{text[-2000:]}"
+    rows, cpu_s = _consumed(tool, bootstrap, topic, records, options)
+    row = rows[-1]
+    assert int(row[_RECORDS]) >= records, f"{row[_RECORDS]} of {records} records came"
     return Measurement(float(row[_FETCH_RATE]), float(row[_FETCH_RATE + 1]), 0.0, cpu_s)
+
+
+def consume_steadily(tool: Command, bootstrap: str, topic: str, records: int) -> Measurement:
+    """Run a consumer-perf-test with its defaults, and take its rate from the reports after the warm-up."""
+    rows, cpu_s = _consumed(tool, bootstrap, topic, records, _DETAILED)
+    steady_rows = [row for row in rows if int(row[_RECORDS]) >= records // WARMUP_SHARE]
+    assert len(steady_rows) > 1, f"{records} records are too few for a steady state"
+    first, last = steady_rows[0], steady_rows[-1]
+    start, end = (datetime.strptime(row[_TIME], "%Y-%m-%d %H:%M:%S:%f").astimezone() for row in (first, last))
+    megabytes, count = (float(last[column]) - float(first[column]) for column in (_MEGABYTES, _RECORDS))
+    seconds = (end - start).total_seconds()
+    return Measurement(megabytes / seconds, count / seconds, 0.0, cpu_s)
+
+
+def _consumed(
+    tool: Command, bootstrap: str, topic: str, records: int, options: Sequence[str]
+) -> tuple[list[list[str]], float]:
+    """The rows that a consumer-perf-test has printed, and its processor time."""
+    source = ("--bootstrap-server", bootstrap, "--topic", topic, "--num-records", str(records))
+    text, cpu_s = output(tool("consumer-perf-test", *source, "--hide-header", *options))
+    rows = [line.split(", ") for line in _CONSUMED.findall(text)]
+    assert rows, f"no row:\n{text[-2000:]}"
+    return rows, cpu_s

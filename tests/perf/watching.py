@@ -28,8 +28,8 @@ from kcli.monitor.history import History
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import poll_once
 from kcli.monitor.poller import Poller
-from tests.perf.__main__ import say
 from tests.perf.measures import cpu_s
+from tests.perf.parts import say
 from tests.support.broker import ROOT
 from tests.support.browser import launch, open_tab
 from tests.support.clients import create_topic

@@ -1,0 +1,103 @@
+"""The parts of the benchmarks by their names, and how one is run."""
+
+import argparse
+import sys
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+
+from tests.perf import (
+    balancing,
+    cloning,
+    cluster,
+    compaction,
+    copying,
+    cores,
+    credentials,
+    crowd,
+    groups,
+    librdkafka,
+    manifests,
+    power,
+    reassign,
+    searching,
+    secured,
+    shares,
+    single,
+    slow_readers,
+    sql,
+    stalls,
+    steady,
+    throughput,
+    transactions,
+)
+from tests.perf.bench import Bench, Row, Section
+
+# In the order of their rows in docs/performance.md.
+OF_THE_PAGE: dict[str, Section] = {
+    "steady-single": steady.single,
+    "steady-cluster": steady.cluster,
+    "crowd-consumers": crowd.consumers,
+    "credentials": credentials.credentials,
+    "librdkafka": librdkafka.librdkafka,
+    "topics": single.topics,
+    "start": single.starting,
+    "sql": sql.sql,
+    "balance-plans": balancing.plans,
+}
+ALL: dict[str, Section] = OF_THE_PAGE | {
+    "clients": single.clients,
+    "console": single.console,
+    "search": searching.search,
+    "produce": throughput.produce,
+    "kafka": throughput.against_kafka,
+    "compression": throughput.compression,
+    "copy": copying.copy,
+    "partitions": throughput.partitions,
+    "secured": secured.secured,
+    "secured-cluster": secured.replicated,
+    "crowd-producers": crowd.producers,
+    "slow": slow_readers.slow_readers,
+    "cores": cores.cores,
+    "stalls": stalls.stalls,
+    "compaction": compaction.compaction,
+    "clone": cloning.cloning,
+    "cluster-start": cluster.starting,
+    "cluster-gaps": cluster.gaps,
+    "cluster-librdkafka": cluster.librdkafka,
+    "cluster-many": cluster.many,
+    "cluster-power": power.power,
+    "manifests": manifests.manifests,
+    "balance-huge": balancing.huge_plans,
+    "reassign-plan": reassign.planning,
+    "reassign-tools": reassign.tools,
+    "groups-consumers": groups.consumers,
+    "groups-commits": groups.commits,
+    "groups-tools": groups.tools,
+    "shares": shares.shares,
+    "transactions-single": transactions.single,
+    "transactions-cluster": transactions.cluster,
+}
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--rounds", type=int, default=3, help="How often each side is measured.")
+    parser.add_argument("--scale", type=float, default=1.0, help="Below 1: fewer records, and shorter runs.")
+    parser.add_argument("--folder", type=Path, help="For the data of both systems. Default: that for temporary files.")
+
+
+def measure(name: str, rounds: int, scale: float, data_folder: Path | None) -> list[Row]:
+    """Run a part, and print its rows as they come, each under the question that it answers."""
+    rows: list[Row] = []
+    with tempfile.TemporaryDirectory(prefix=f"kcli-perf-{name}-", dir=data_folder) as folder, ExitStack() as stack:
+        for row in ALL[name](Bench(stack, Path(folder), rounds, scale)):
+            if not rows or row.table != rows[-1].table:
+                say(f"\n{row.table.question if row.table else name}")
+            say(str(row))
+            rows.append(row)
+    return rows
+
+
+def say(line: str) -> None:
+    sys.stdout.write(line + "\n")
+    sys.stdout.flush()

@@ -1,0 +1,184 @@
+"""Rates and latencies in a steady state, on warm systems of one node and of three.
+
+Both systems run side by side, and each is measured with both systems' tools. That answers three questions: how our
+broker compares under the same client, how our tools compare on the same broker, and how both compare together.
+
+All producers have Kafka's defaults: acks=all, idempotence, batches of 16 KB.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial
+from typing import NamedTuple
+
+from tests.perf import tools
+from tests.perf.bench import Bench, Row, Table, each, in_turn, in_turns
+from tests.perf.measures import MB, WAIT_S, cpu_s, level, resident_mb
+from tests.perf.stock import StockKafka
+from tests.perf.throughput import speeds, topic
+from tests.perf.tools import Command, Measurement
+from tests.perf.trio import Trio
+from tests.support.broker import Broker
+from tests.support.nodes import Node
+from tests.support.waiting import until
+
+RUN_S = 6
+FIRST_RUN_BYTES = 100 * MB
+
+# What a run may write to all replicas together. With more, the disk would be measured.
+MAX_RUN_BYTES = 3_000 * MB
+PACE, PACED_S = 3_000, 9
+
+# A reader needs some intervals of its report, even at a small scale.
+MIN_READ_RECORDS = 200_000
+DEFAULTS: Mapping[str, object] = {"acks": "all"}
+QUICK_DELETION = {"log.segment.delete.delay.ms": "100", "log.initial.task.delay.ms": "100"}
+
+
+class Load(NamedTuple):
+    name: str
+    partitions: int
+    record_bytes: int
+
+
+ONE_PARTITION = Load("1 partition, 1 KB", 1, 1_000)
+MANY_PARTITIONS = Load("12 partitions, 200 bytes", 12, 200)
+
+
+class System:
+    """The running nodes of one kind. Its topics have a replica on each of them."""
+
+    def __init__(self, cluster: Node | Trio) -> None:
+        self._cluster, self.bootstrap = cluster, cluster.bootstrap
+        self.nodes: Sequence[Node] = cluster.nodes if isinstance(cluster, Trio) else [cluster]
+
+    @contextmanager
+    def topic(self, load: Load) -> Iterator[str]:
+        """A topic whose files are gone after its use, so that the next run need not wait for the disk."""
+        with topic(self._cluster, load.partitions, len(self.nodes)) as name:
+            if isinstance(self._cluster, Trio):
+                self._cluster.wait_in_sync(load.partitions, [name])
+            yield name
+        until(lambda: not any(any(node.data.glob(f"{name}-*")) for node in self.nodes), WAIT_S, f"the end of {name}")
+
+    def measure(self, run: Callable[[], Measurement]) -> Measurement:
+        """Run a tool, and add the processor time of the nodes to its result."""
+        start_s = sum(cpu_s(node.pid) for node in self.nodes)
+        return run()._replace(broker_s=sum(cpu_s(node.pid) for node in self.nodes) - start_s)
+
+
+class Writer:
+    """One tool that writes one load to one system. The rate of each run decides how many records the next one has."""
+
+    def __init__(self, bench: Bench, tool: Command, system: System, load: Load) -> None:
+        self._bench, self._tool, self._system, self._load = bench, tool, system, load
+        self._stored_bytes = load.record_bytes * len(system.nodes)
+        self._records = bench.records(FIRST_RUN_BYTES // self._stored_bytes)
+
+    def warm_up(self) -> None:
+        self._write()
+
+    def measure(self) -> Measurement:
+        level(self._records * self._stored_bytes)
+        return self._write()
+
+    def _write(self) -> Measurement:
+        system, payload = self._system, ("--record-size", str(self._load.record_bytes))
+        with system.topic(self._load) as name:
+            run = partial(tools.produce, self._tool, system.bootstrap, name, self._records, DEFAULTS, payload=payload)
+            result = system.measure(run)
+        self._records = self._bench.records(min(int(result.records_per_s * RUN_S), MAX_RUN_BYTES // self._stored_bytes))
+        return result
+
+
+class Pairing(NamedTuple):
+    """Which tool works with which system's brokers."""
+
+    tool: Command
+    kind: type[Node]
+
+
+ALL_OURS, ALL_KAFKAS = Pairing(tools.ours, Broker), Pairing(tools.theirs, StockKafka)
+OUR_BROKER, OUR_TOOL = Pairing(tools.theirs, Broker), Pairing(tools.ours, StockKafka)
+
+# Each of these is compared with Kafka's tool on Kafka's broker.
+QUESTIONS = {Table.BROKER: OUR_BROKER, Table.TOOLS: OUR_TOOL, Table.BOTH: ALL_OURS}
+Systems = Mapping[type[Node], System]
+
+
+def single(bench: Bench) -> Iterator[Row]:
+    systems = _start(bench, lambda kind: kind(bench.folder / kind.__name__, QUICK_DELETION))
+    yield from _written(bench, "one node", systems, {ONE_PARTITION: list(QUESTIONS), MANY_PARTITIONS: [Table.BROKER]})
+    yield from _read(bench, "one node", systems)
+    yield _latency(bench, "one node", systems)
+    ours, theirs = ([resident_mb(system.nodes[0].pid)] for system in systems.values())
+    yield Row("one node: memory after these runs", "MB", (ours, theirs), table=Table.BROKER, headline=True)
+
+
+def cluster(bench: Bench) -> Iterator[Row]:
+    systems = _start(bench, lambda kind: Trio(kind, bench.folder / kind.__name__, QUICK_DELETION))
+    tables = {ONE_PARTITION: [Table.BROKER, Table.BOTH], MANY_PARTITIONS: [Table.BROKER]}
+    yield from _written(bench, "three nodes", systems, tables)
+    yield _latency(bench, "three nodes", systems)
+
+
+def _start(bench: Bench, new_cluster: Callable[[type[Node]], Node | Trio]) -> Systems:
+    return {kind: System(bench.stack.enter_context(new_cluster(kind))) for kind in (Broker, StockKafka)}
+
+
+def _written(bench: Bench, size: str, systems: Systems, tables: Mapping[Load, Sequence[Table]]) -> Iterator[Row]:
+    """Warm the systems up with all loads, then measure each load for the questions of its tables."""
+    writers = {
+        (load, pairing): Writer(bench, pairing.tool, systems[pairing.kind], load)
+        for load in tables
+        for pairing in (*(QUESTIONS[table] for table in tables[load]), ALL_KAFKAS)
+    }
+
+    # The first runs are short. Kafka's tool then loads both systems for a whole run.
+    for writer in writers.values():
+        writer.warm_up()
+    for (_, pairing), writer in writers.items():
+        if pairing.tool is tools.theirs:
+            writer.warm_up()
+    runs = in_turns(bench.rounds, {key: writer.measure for key, writer in writers.items()})
+    for load in tables:
+        for table in tables[load]:
+            yield _rate(f"{size}: written, {load.name}", table, runs[load, QUESTIONS[table]], runs[load, ALL_KAFKAS])
+
+
+def _read(bench: Bench, size: str, systems: Systems) -> Iterator[Row]:
+    load = ONE_PARTITION
+    records = max(MIN_READ_RECORDS, bench.records(MAX_RUN_BYTES // load.record_bytes))
+    with systems[Broker].topic(load) as our_topic, systems[StockKafka].topic(load) as kafkas_topic:
+        topics = {Broker: our_topic, StockKafka: kafkas_topic}
+
+        def read(tool: Command, kind: type[Node]) -> Measurement:
+            system = systems[kind]
+            return system.measure(partial(tools.consume_steadily, tool, system.bootstrap, topics[kind], records))
+
+        for kind, system in systems.items():
+            tools.produce(tools.ours, system.bootstrap, topics[kind], records, DEFAULTS)
+            read(tools.ours, kind)
+        level(0)
+        pairings = (*QUESTIONS.values(), ALL_KAFKAS)
+        runs = in_turns(bench.rounds, {pairing: partial(read, *pairing) for pairing in pairings})
+    for table, pairing in QUESTIONS.items():
+        yield _rate(f"{size}: read, {load.name}", table, runs[pairing], runs[ALL_KAFKAS])
+
+
+def _rate(what: str, table: Table, ours: Sequence[Measurement], theirs: Sequence[Measurement]) -> Row:
+    return speeds(what, (ours, theirs))._replace(table=table, headline=table is not Table.TOOLS)
+
+
+def _latency(bench: Bench, size: str, systems: Systems) -> Row:
+    records = bench.records(PACE * PACED_S)
+
+    def paced(system: System) -> Measurement:
+        with system.topic(ONE_PARTITION) as name:
+            return tools.produce(tools.theirs, system.bootstrap, name, records, DEFAULTS, throughput=PACE)
+
+    runs = in_turn(bench.rounds, *(partial(paced, system) for system in systems.values()))
+
+    # Kafka's tool prints whole milliseconds.
+    p99_ms = each(runs, lambda run: max(run.p99_ms, 1.0))
+    return Row(f"{size}: 99th percentile at {PACE:,} records/s", "ms", p99_ms, table=Table.BROKER, headline=True)

@@ -1,0 +1,115 @@
+"""The results of one run of the benchmarks, and the Markdown that shows them."""
+
+import json
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from statistics import median
+from typing import Self
+
+from tests.perf.bench import Row, Table
+
+# A generated block begins with a comment that names it. The README has only one, which is named "begin".
+BLOCK = re.compile(r"(<!-- bench-page: (?!end )(\w+) -->\n).*?(<!-- bench-page: end -->)", re.DOTALL)
+HEADLINES = "begin"
+
+
+@dataclass
+class Run:
+    """`rows` has the results of each part, or None if it has not been measured."""
+
+    date: str
+    machine: str
+    software: str
+    rounds: int
+    scale: float
+    rows: dict[str, list[Row] | None]
+
+    @property
+    def missing(self) -> list[str]:
+        return [name for name, rows in self.rows.items() if rows is None]
+
+    def rows_of(self, table: Table) -> list[Row]:
+        return [row for rows in self.rows.values() for row in rows or () if row.table == table]
+
+    def to_json(self) -> str:
+        return json.dumps(asdict(self))
+
+    @classmethod
+    def from_json(cls, text: str) -> Self:
+        run = cls(**json.loads(text))
+        run.rows = {name: rows and [Row(*row) for row in rows] for name, rows in run.rows.items()}
+        return run
+
+
+def fill(page: str, texts: Mapping[str, str]) -> str:
+    """Replace the generated blocks of a page by the texts of their names."""
+    filled, count = BLOCK.subn(lambda block: f"{block[1]}\n{texts[block[2]]}\n\n{block[3]}", page)
+    assert count, "the page has no <!-- bench-page: NAME --> with its <!-- bench-page: end -->"
+    return filled
+
+
+def blocks(run: Run) -> dict[str, str]:
+    """The text of each generated block, by its name."""
+    tables = {table.value: _table(table, run.rows_of(table)) for table in Table}
+    return tables | {"run": _description(run), HEADLINES: _headlines(run)}
+
+
+def _description(run: Run) -> str:
+    options = f"--rounds {run.rounds}" + (f" --scale {run.scale:g}" if run.scale != 1 else "")
+    lines = [
+        f"- Date: {run.date}",
+        f"- Machine: {run.machine}",
+        f"- Software: {run.software}",
+        f'- Command: `make bench-page BENCH="{options}"`',
+    ]
+    if run.missing:
+        lines.append(f"- **Not measured, so their rows are missing: {', '.join(run.missing)}**")
+    return "\n".join(lines)
+
+
+def _table(table: Table, rows: Sequence[Row]) -> str:
+    if not rows:
+        return "Not measured in this run."
+    if table is Table.PLANNER:
+        return _markdown(("cluster", "time", "plan"), ((row.what, *_figures(row), row.note) for row in rows))
+    cells = ((row.what, *_figures(row), _ratio(row), _spread(row)) for row in rows)
+    return _markdown(("", *table.columns, "ratio", "ratios of the rounds"), cells)
+
+
+def _headlines(run: Run) -> str:
+    """The rows that are marked as headlines, and all in which we are behind."""
+    cells = []
+    for table in Table:
+        rows = [row for row in run.rows_of(table) if row.headline or _is_behind(row)]
+        if rows:
+            cells.append((f"**{table.question}**", "", "", ""))
+            cells += [(row.what, *_figures(row), _ratio(row)) for row in rows]
+    warning = f"\n\nNot measured: {', '.join(run.missing)}." if run.missing else ""
+    return _markdown(("", "ours", "theirs", "ratio"), cells) + warning
+
+
+def _is_behind(row: Row) -> bool:
+    return bool(row.figures[1]) and round(row.ratio, 2) < 1
+
+
+def _figures(row: Row) -> list[str]:
+    return [f"{_number(median(side))} {row.unit}" for side in row.figures if side]
+
+
+def _ratio(row: Row) -> str:
+    return f"**{_number(row.ratio)}x**" if _is_behind(row) else f"{_number(row.ratio)}x"
+
+
+def _spread(row: Row) -> str:
+    return " to ".join(map(_number, row.spread)) if len(row.figures[0]) > 1 else ""
+
+
+def _number(value: float) -> str:
+    """Two significant digits, or all that stand before the point."""
+    return f"{value:,.0f}" if round(value, 1) >= 10 else f"{value:#.2g}"
+
+
+def _markdown(titles: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [f"| {' | '.join(cells)} |" for cells in (titles, *rows)]
+    return "\n".join([lines[0], "|" + "---|" * len(titles), *lines[1:]])
