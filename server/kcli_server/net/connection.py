@@ -403,8 +403,8 @@ class Connection(asyncio.BufferedProtocol):
         """Make room in the buffer for the rest of an incomplete frame, or stop reading."""
         start, end, capacity = self._start, self._end, len(self._view)
         rest = end - start
-        if start and end == capacity < READ_MAX_BYTES:
-            self._resize(min(2 * capacity, READ_MAX_BYTES))  # a read filled it, so more will follow
+        if start and end == capacity < (busy_bytes := self._registry.limits.busy_buffer_bytes):
+            self._resize(min(2 * capacity, busy_bytes))  # a read filled it, so more will follow
         elif rest == 0:
             self._start = self._end = 0
             if capacity > READ_MAX_BYTES and self._registry.limits.queued_max_request_bytes >= 0 and not self._task:

@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 KIB = 1024
 READ_MIN_BYTES = 16 * KIB  # receive buffer of a quiet connection
 READ_MAX_BYTES = 256 * KIB  # receive buffer of a busy one; larger frames make it larger as long as they arrive
+# The same where settings do not limit the memory. Requests that are read together share their writes to the logs.
+READ_TOGETHER_BYTES = 1024 * KIB
 ANSWERED_AT_ONCE_BYTES = 1024 * KIB  # of answers are collected; then they are sent before further frames are served
 PORTION_BYTES = 64 * KIB  # of stored records are read at a time, so a client that reads slowly costs no more memory
 SMALL_PORTION_BYTES = 16 * KIB  # the same where sendfile(2) has filled the socket; less is not sent from files
@@ -35,3 +37,9 @@ class ConnectionLimits:
     max_connections_of_listener: Mapping[str, int] = field(default_factory=dict)
     max_connection_creation_rate: int = INT_MAX
     max_connection_creation_rate_of_listener: Mapping[str, int] = field(default_factory=dict)
+
+    @property
+    def busy_buffer_bytes(self) -> int:
+        """The size up to which the receive buffer grows for a client that sends faster than it is served."""
+        is_limited = self.queued_max_request_bytes >= 0 or self.socket_request_max_bytes < READ_TOGETHER_BYTES
+        return READ_MAX_BYTES if is_limited else READ_TOGETHER_BYTES

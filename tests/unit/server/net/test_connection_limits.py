@@ -8,7 +8,7 @@ from struct import pack
 import pytest
 
 from kcli_server.net import connection_limits
-from kcli_server.net.connection_limits import READ_MAX_BYTES, READ_MIN_BYTES, ConnectionLimits
+from kcli_server.net.connection_limits import READ_MAX_BYTES, READ_MIN_BYTES, READ_TOGETHER_BYTES, ConnectionLimits
 from kcli_server.net.service import Answer
 from tests.unit.server.net.wires import World, frame, run, turn
 
@@ -25,10 +25,18 @@ async def test_the_buffer_grows_with_a_large_frame_and_shrinks_later() -> None:
     assert len(wire.protocol.get_buffer(-1)) == READ_MIN_BYTES
 
 
-async def test_a_busy_connection_reads_more_at_a_time() -> None:
-    wire = World().connect()
+@pytest.mark.parametrize(
+    ("limits", "buffer_bytes"),
+    [
+        ({}, READ_TOGETHER_BYTES),
+        ({"queued_max_request_bytes": 10_000_000}, READ_MAX_BYTES),
+        ({"socket_request_max_bytes": 500_000}, READ_MAX_BYTES),
+    ],
+)
+async def test_a_busy_connection_reads_more_at_a_time(limits: dict[str, int], buffer_bytes: int) -> None:
+    wire = World(**limits).connect()
     wire.send(frame(b"x" * 1000) * 2_000)
-    assert len(wire.protocol.get_buffer(-1)) > READ_MAX_BYTES // 2
+    assert buffer_bytes // 2 < len(wire.protocol.get_buffer(-1)) <= buffer_bytes
     assert wire.sent == (b"X" * 1000 + b";") * 2_000
 
 
