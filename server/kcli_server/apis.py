@@ -200,6 +200,9 @@ class Route:
         key, version, header_version = self.api.key, self.version, self.response_header_version
         if key in (FETCH, SHARE_FETCH):  # their records are sent as they are in the log
             pieces = wire.encode_response_pieces(key, version, response)
+            # A response without records is one piece, which is cheaper to send than two.
+            if len(pieces) == 1:
+                return [response_frame(correlation_id, header_version, pieces[0])]
             return [response_head(correlation_id, header_version, sum(map(len, pieces))), *pieces]
         return [response_frame(correlation_id, header_version, wire.encode_response(key, version, response))]
 

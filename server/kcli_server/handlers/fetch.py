@@ -240,9 +240,7 @@ def _response(
     result.count()
     if result.throttled_bytes:
         broker.throttles.leader.record_bytes(result.throttled_bytes, broker.clock.now_ms())
-    leaders = {row.current_leader.leader_id for _, row in changed} - {NO_LEADER}
-    return FetchResponse(
-        session_id=plan.session_id,
-        responses=list(topics.values()),
-        node_endpoints=[NodeEndpoint(*end_point) for end_point in end_points(broker, ctx.listener, leaders)],
-    )
+    response = FetchResponse(session_id=plan.session_id, responses=list(topics.values()))
+    if leaders := {row.current_leader.leader_id for _, row in changed} - {NO_LEADER}:
+        response.node_endpoints = [NodeEndpoint(*end_point) for end_point in end_points(broker, ctx.listener, leaders)]
+    return response

@@ -383,7 +383,9 @@ class Connection(asyncio.BufferedProtocol):
             self._send(answered or [])
         if reason is not None:
             self.close(reason or None)
-        self.resume()
+        # Most clients send their next request only after this answer.
+        if self._end or self._paused or self._reserved:
+            self.resume()
 
     def _send(self, out: Bytes) -> None:
         if self._transport is not None:
