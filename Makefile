@@ -1,5 +1,5 @@
 # Two commands on a fresh machine: `make demo` shows the main job, `make test` the tests. What takes longer is asked for by name.
-.PHONY: demo test thorough quick pytest lint fmt sim sim-mutants chaos conformance browser hosts containers bench cluster rewrite docs pictures
+.PHONY: demo test thorough quick pytest lint fmt sim sim-mutants chaos conformance browser hosts containers bench bench-page cluster rewrite docs pictures
 # Python's own work takes up to 1.4 times as long in one built without --enable-optimizations, as pyenv does it: then it
 # is the system's, if that is there and new enough. 'make PYTHON=...' chooses another.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -54,5 +54,6 @@ browser: $(READY)      ; $(BIN)/pytest tests/browser --timeout 600 $(if $(KAFKA)
 hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers
 bench: $(READY)        ; $(BIN)/python -m tests.perf $(BENCH)
+bench-page: $(READY)   ; $(BIN)/python -m tests.perf.page $(BENCH)
 cluster: $(READY)      ; $(BIN)/kcli cluster up --brokers $(or $(BROKERS),1)
 rewrite: $(READY)      ; $(BIN)/pytest tests/golden tests/test_reference.py --rewrite && git diff --stat

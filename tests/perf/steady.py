@@ -79,8 +79,9 @@ class Writer:
         self._write()
 
     def measure(self) -> Measurement:
-        level(self._records * self._stored_bytes)
-        return self._write()
+        records = self._records
+        level(records * self._stored_bytes)
+        return tools.with_backlog(self._write(), records)
 
     def _write(self) -> Measurement:
         system, payload = self._system, ("--record-size", str(self._load.record_bytes))

@@ -18,7 +18,8 @@ WARMUP_SHARE = 3  # one in so many
 COUNT_ONLY = ("--count-only",)  # of ours: the broker is measured, not the consumer
 Command = Callable[..., list[str]]
 _PRODUCED = re.compile(
-    r"^(\d+) steady state records sent, ([\d.]+) records/sec \(([\d.]+) MB/sec\), .* (\d+) ms 99th", re.MULTILINE
+    r"^(\d+) steady state records sent, ([\d.]+) records/sec \(([\d.]+) MB/sec\), ([\d.]+) ms avg .* (\d+) ms 99th",
+    re.MULTILINE,
 )
 _CONSUMED = re.compile(r"^\d{4}-.*$", re.MULTILINE)
 
@@ -35,6 +36,7 @@ class Measurement(NamedTuple):
     p99_ms: float
     cpu_s: float
     broker_s: float = 0
+    mean_latency_ms: float = 0
 
 
 def ours(name: str, *args: str) -> list[str]:
@@ -68,7 +70,20 @@ def produce(
     match = _PRODUCED.search(text)
     assert match, f"no summary:\n{text[-2000:]}"
     assert int(match[1]) == records - warmup, f"{match[1]} of {records - warmup} records arrived:\n{text[-2000:]}"
-    return Measurement(float(match[3]), float(match[2]), float(match[4]), cpu_s)
+    return Measurement(float(match[3]), float(match[2]), float(match[5]), cpu_s, mean_latency_ms=float(match[4]))
+
+
+def with_backlog(result: Measurement, records: int) -> Measurement:
+    """The rates of a producer that has sent `records` as fast as it could, with all that the broker took meanwhile.
+
+    The tool's clock starts when it queues the first record after the warm-up. For the time of one latency, the broker
+    then still takes records of the warm-up, which the tool does not count: the slower a broker, the more it loses.
+    """
+    seconds = (records - records // WARMUP_SHARE) / result.records_per_s
+
+    # A run that is shorter than two latencies has had no steady state.
+    factor = seconds / max(seconds - result.mean_latency_ms / 1000, seconds / 2)
+    return result._replace(mb_per_s=result.mb_per_s * factor, records_per_s=result.records_per_s * factor)
 
 
 def consume(tool: Command, bootstrap: str, topic: str, records: int, options: Sequence[str] = ()) -> Measurement:
