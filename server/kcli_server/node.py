@@ -31,7 +31,7 @@ from kcli_server.broker.event_loop_delay import EventLoopDelay
 from kcli_server.broker.metadata_cache import MetadataCache
 from kcli_server.broker.settings.listener_security import ListenerSecurity
 from kcli_server.config import NodeConfig
-from kcli_server.fast_paths.replication_fast_paths import replication_hooks
+from kcli_server.fast_paths.enabled_hooks import enabled_hooks
 from kcli_server.listeners import Listeners
 from kcli_server.log.log_dir import LogDir
 from kcli_server.log.log_manager import LogManager, LogManagerSettings
@@ -137,7 +137,7 @@ class Node:
                 dispatch.answer_forwarded,
                 rng,
                 listener_security=listener_security,
-                replication_hooks=replication_hooks(config),
+                fast_path_hooks=enabled_hooks(config),
             )
             self._listeners = Listeners(config, network, listener_security, self.broker, most_connections)
             cleanup.pop_all()

@@ -35,7 +35,7 @@ from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.metadata_cache import MetadataCache
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.settings.listener_security import ListenerSecurity
-from kcli_server.fast_paths.replication_fast_paths import replication_hooks
+from kcli_server.fast_paths.enabled_hooks import enabled_hooks
 from kcli_server.log import meta_properties
 from kcli_server.log.log_manager import LogManager
 from kcli_server.metadata import metadata_records as r
@@ -132,7 +132,7 @@ class DataPlane:
             dispatch.answer_forwarded,
             rng,
             listener_security=security,
-            replication_hooks=replication_hooks(self.config),
+            fast_path_hooks=enabled_hooks(self.config),
         )
         self.client = ClientConnection("10.0.0.9", 5555, LISTENER)
         self.publish(

@@ -25,6 +25,7 @@ from kcli_server.broker.coordinators.txn_coordinator import TxnCoordinator
 from kcli_server.broker.coordinators.txn_marker_writer import TxnMarkerWriter
 from kcli_server.broker.coordinators.txn_verification import TxnVerification
 from kcli_server.broker.environment import BrokerEnvironment
+from kcli_server.broker.fast_path_hooks import FastPathHooks
 from kcli_server.broker.membership.broker_connections import BrokerConnections
 from kcli_server.broker.membership.broker_lifecycle import BrokerLifecycle
 from kcli_server.broker.membership.controller_channel import AnswerForwarded, ControllerChannel
@@ -33,7 +34,6 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.partitions.preferred_read_replica import ReadReplicaSelector
 from kcli_server.broker.partitions.rejected_batches import RejectedBatches
 from kcli_server.broker.replica_manager import ReplicaManager
-from kcli_server.broker.replication_hooks import ReplicationHooks
 from kcli_server.broker.request_metrics import RequestMetrics
 from kcli_server.broker.settings.authorizer import configured_authorizer
 from kcli_server.broker.settings.client_quotas import ClientQuotas
@@ -73,7 +73,7 @@ class Broker:
         rng: Rng,
         *,
         listener_security: ListenerSecurity,
-        replication_hooks: ReplicationHooks,
+        fast_path_hooks: FastPathHooks,
     ) -> None:
         """On the active controller, `answer_forwarded` answers a client's request that another broker forwarded."""
         self.config = config = environment.config
@@ -94,7 +94,7 @@ class Broker:
         self.loop_turns = LoopTurns()
         self.request_turns = LoopTurns()
         self._connect(environment, partial(answer_forwarded, self), listener_security.to_controllers)
-        self._make_replicas(environment, replication_hooks)
+        self._make_replicas(environment, fast_path_hooks)
         self._make_coordinators(environment)
         self._make_share_groups(environment)
         self.coordinators: dict[str, CoordinatorRuntime[Any]] = {  # by the topic that each writes to
@@ -118,10 +118,10 @@ class Broker:
         self.topic_creation = AutoTopicCreation(self.controller_channel, self.clock)
         self.internal_topics = InternalTopics(self.topic_creation, self.config)
 
-    def _make_replicas(self, environment: BrokerEnvironment, hooks: ReplicationHooks) -> None:
+    def _make_replicas(self, environment: BrokerEnvironment, hooks: FastPathHooks) -> None:
         self.staged_writes = StagedWrites()
         self.rejected_batches = RejectedBatches(self.clock)
-        self.replication_hooks = hooks
+        self.fast_path_hooks = hooks
         self.batch_checks = ProcessQueue(self.logs.workers, "check a batch")
         self.fetch_sessions = FetchSessions(self.config.number("max.incremental.fetch.session.cache.slots"))
         self.preferred_read_replica = ReadReplicaSelector(self.config, self.clock, environment.image).select

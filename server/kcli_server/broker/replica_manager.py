@@ -20,6 +20,7 @@ from kcli_server.broker.broker_topic_stats import BrokerTopicStats
 from kcli_server.broker.directories.assignments_manager import AssignmentsManager
 from kcli_server.broker.directories.replica_directories import ReplicaDirectories
 from kcli_server.broker.environment import BrokerEnvironment
+from kcli_server.broker.fast_path_hooks import FastPathHooks
 from kcli_server.broker.grouped_log_messages import GroupedLogMessages
 from kcli_server.broker.membership.broker_lifecycle import BrokerLifecycle
 from kcli_server.broker.membership.controller_channel import ControllerChannel
@@ -33,7 +34,6 @@ from kcli_server.broker.replication.replica_fetcher import (
     ReplicaFetcherSettings,
 )
 from kcli_server.broker.replication.replication_throttles import ReplicationThrottles
-from kcli_server.broker.replication_hooks import ReplicationHooks
 from kcli_server.broker.settings.dynamic_broker_config import DynamicBrokerConfig
 from kcli_server.broker.staged_writes import StagedWrites
 from kcli_server.log.log_dir import LogDir
@@ -63,7 +63,7 @@ class ReplicaManager:
         lifecycle: BrokerLifecycle,
         channel: ControllerChannel,
         staged_writes: StagedWrites,
-        hooks: ReplicationHooks,
+        hooks: FastPathHooks,
         role_changed: Callable[[Partition, bool], None],
     ) -> None:
         """`role_changed` is called when a partition leads or follows, or when its log has failed.

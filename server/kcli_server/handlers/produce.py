@@ -181,7 +181,7 @@ class Staging:
 
     def _stage_plain(self, partition: Partition | None, data: PartitionProduceData) -> PartitionProduceResponse | None:
         """Let the fast path stage a batch that has nothing special about it. None: it has done nothing."""
-        stage, records = self.broker.replication_hooks.stage_batches, data.records
+        stage, records = self.broker.fast_path_hooks.stage_batches, data.records
         if stage is None or partition is None or partition.topic in INTERNAL_TOPICS:
             return None
         if not isinstance(records, memoryview) or records.readonly:

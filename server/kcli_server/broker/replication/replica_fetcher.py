@@ -28,9 +28,9 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import BrokerEpoch, NodeId
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, PartitionData, ReplicaState
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+from kcli_server.broker.fast_path_hooks import FastPathHooks
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.replication.replication_throttles import ReplicationThrottles
-from kcli_server.broker.replication_hooks import ReplicationHooks
 from kcli_server.config import NodeConfig
 from kcli_server.net.node_client import NodeClient, NodeClientLimits, Unreachable
 from kcli_server.ports import Clock
@@ -80,7 +80,7 @@ class FetchingEnvironment:
     broker_epoch: Callable[[], BrokerEpoch]
     throttles: ReplicationThrottles
     clock: Clock
-    hooks: ReplicationHooks
+    hooks: FastPathHooks
 
 
 class ReplicaFetcherManager:

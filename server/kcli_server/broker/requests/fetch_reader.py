@@ -103,7 +103,7 @@ def read_partitions(
     """
     caches_reads = request.replica_id >= 0 and plan.session is not None
     throttle = _LeaderThrottle.of(broker, NodeId(request.replica_id)) if request.replica_id >= 0 else None
-    make_idle, session = broker.replication_hooks.make_idle, plan.session
+    make_idle, session = broker.fast_path_hooks.make_idle, plan.session
     skips_unchanged, now_ms = caches_reads and not plan.full, broker.clock.now_ms()
     for tracked in partitions:
         if skips_unchanged and tracked.cached_read is not None:

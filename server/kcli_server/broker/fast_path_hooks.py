@@ -52,7 +52,7 @@ def _leave_to_fetcher(
 
 
 @dataclass(frozen=True, slots=True)
-class ReplicationHooks:
+class FastPathHooks:
     """The functions of the fast paths that are switched on.
 
     make_idle      leaves a partition out of a follower's fetches until something happens there; False: it does not
