@@ -61,10 +61,28 @@ class StoredValues:
 
     def structure(self, path: Path) -> Structure:
         """json_group_structure needs memory for each row, so it gets only one example of each structure."""
-        examples = f"SELECT any_value(item) AS example FROM ({self._items(path)}) GROUP BY json_structure(item)"
-        (text,) = self._ask(f"SELECT json_group_structure(example) FROM ({examples})")
+        examples = (
+            self._scalar_examples(path)
+            or f"""
+            SELECT any_value(item) AS item FROM ({self._items(path)}) GROUP BY json_structure(item)
+        """
+        )
+        (text,) = self._ask(f"SELECT json_group_structure(item) FROM ({examples})")
         structure: Structure = UNKNOWN if text is None else orjson.loads(_cut_at_depth(text, MAX_DEPTH - len(path)))
         return structure
+
+    def _scalar_examples(self, path: Path) -> str | None:
+        """A query for a value of each type of a field, if it has no objects or arrays. That takes a third as long."""
+        if len(path) != 1 or not isinstance(field := path[0], str):
+            return None
+        by_type = f"""
+            SELECT json_type({self.document}, {_pointer(field)}) AS kind, any_value({self.document}) AS example
+            FROM {self._table} GROUP BY kind
+        """
+        kinds, examples = self._ask(f"SELECT list(kind), list(example->{_pointer(field)}) FROM ({by_type})")
+        if not kinds or {"OBJECT", "ARRAY"} & {*kinds}:
+            return None
+        return f"SELECT unnest([{', '.join(literal(example or 'null') for example in examples)}])::JSON AS item"
 
     def survey(self, path: Path) -> Survey:
         parts = f"regexp_extract(text, '^{NUMBER}$', ['whole', 'fraction', 'exponent'])"

@@ -1,6 +1,7 @@
 """Reads the records that one statement needs, and makes them its tables."""
 
 from collections.abc import Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from functools import cache, cached_property, partial
 from typing import NamedTuple
 
@@ -49,6 +50,15 @@ class ReadOptions(NamedTuple):
     yes: bool = False
 
 
+class Chunk(NamedTuple):
+    """Records of a topic, column by column. `records_so_far` counts those of all topics."""
+
+    topic: str
+    columns: Sequence[Sequence[object]]
+    records_so_far: int
+    is_last: bool = False
+
+
 class TopicReading:
     """The tables of one statement's topics: `read` fills them, and `drop` frees them."""
 
@@ -61,7 +71,7 @@ class TopicReading:
         self._decoder, self._bar = RecordDecoder(self._find_source, notation=Notation.NUMERIC), ReadProgressBar()
         self._census, self._has_only_doubles = SchemaCensus(), False
         self._tables = {topic: TopicTable(database, topic, needs.columns) for topic in needs.topics}
-        self._chunks = {
+        self._records = {
             topic: RecordColumns(table.columns, self._decoder, self._census) for topic, table in self._tables.items()
         }
 
@@ -76,12 +86,12 @@ class TopicReading:
             ranges = self._choose_ranges(source, admin)
             size = total(source.estimate(ranges).values())
             self._announce(ranges, size, may_stop=may_stop)
-            chunks = self._load_chunks(source.read(ranges, rate=self._options.rate))
+            chunks = self._read_chunks(source.read(ranges, rate=self._options.rate))
             if may_stop:
                 self._load_until_limit(chunks, size)
             else:
                 self._confirm(size)
-                list(chunks)
+                self._load_all(chunks)
         for line in dict.fromkeys([*self._publish(), *self._problems()]):
             self._bar.notice(line)
 
@@ -105,7 +115,7 @@ class TopicReading:
     def _declared(self, topic: str) -> dict[str, Declared]:
         return {
             part: self._schemas.declared(topic, part, named.values())
-            for part, named in self._chunks[topic].schemas.items()
+            for part, named in self._records[topic].schemas.items()
             if part in self._needs.columns and self._schemas is not None
         }
 
@@ -161,29 +171,41 @@ class TopicReading:
         self._bar.clear()
         range_options.confirm_size(size, yes=self._options.yes)
 
-    def _load_until_limit(self, chunks: Iterator[int], size: Estimate) -> None:
+    def _load_all(self, chunks: Iterator[Chunk]) -> None:
+        """DuckDB checks and stores each chunk in a thread, while the next one is fetched and decoded."""
+        with ThreadPoolExecutor(1) as thread:
+            storing: Future[None] | None = None
+            for chunk in chunks:
+                if storing is not None:
+                    storing.result()
+                storing = thread.submit(self._tables[chunk.topic].append, chunk.columns)
+            if storing is not None:
+                storing.result()
+
+    def _load_until_limit(self, chunks: Iterator[Chunk], size: Estimate) -> None:
         """Try the statement whenever the records have doubled. The user is asked if the first chunk is not enough."""
         next_try = 0
-        for count in chunks:
-            if count < next_try:
+        for chunk in chunks:
+            self._tables[chunk.topic].append(chunk.columns)
+            if chunk.is_last or chunk.records_so_far < next_try:
                 continue
             self._publish()
             if (self._count_rows() or 0) >= (self._needs.row_limit or 0):
                 return
             if not next_try:
                 self._confirm(size)
-            next_try = 2 * count
+            next_try = 2 * chunk.records_so_far
 
-    def _load_chunks(self, reader: RangeReader) -> Iterator[int]:
-        """Fill the tables; yields the number of records so far after each full chunk."""
+    def _read_chunks(self, reader: RangeReader) -> Iterator[Chunk]:
         count = 0
         for batch in reader:
-            chunk = self._chunks[batch.topic]
-            chunk.add(batch)
+            records = self._records[batch.topic]
+            records.add(batch)
             self._bar.update(reader.progress)
-            if chunk.count >= min(max(count, FIRST_CHUNK_RECORDS), MAX_CHUNK_RECORDS) or chunk.size >= MAX_CHUNK_BYTES:
-                count += chunk.count
-                self._tables[batch.topic].append(chunk.take())
-                yield count
-        for topic, chunk in self._chunks.items():
-            self._tables[topic].append(chunk.take())
+            enough = min(max(count, FIRST_CHUNK_RECORDS), MAX_CHUNK_RECORDS)
+            if records.count >= enough or records.size >= MAX_CHUNK_BYTES:
+                count += records.count
+                yield Chunk(batch.topic, records.take(), count)
+        for topic, records in self._records.items():
+            count += records.count
+            yield Chunk(topic, records.take(), count, is_last=True)

@@ -178,7 +178,8 @@ def _stored_part(part: str) -> str:
     return f"""
         CASE WHEN encode({decoded}) = {part} AND NOT contains({decoded}, chr(0)) THEN {decoded} END AS {part}_text,
         CASE WHEN {part}_text IS NULL THEN {part} END AS {part}_binary,
-        regexp_matches({part}_text, '^\\s*[[{{]') AND json_valid({part}_text) AS {part}_is_document
+        CASE WHEN starts_with({part}_text, '{{') THEN true ELSE regexp_matches({part}_text, '^\\s*[[{{]') END
+            AND json_valid({part}_text) AS {part}_is_document
     """
 
 
