@@ -9,21 +9,28 @@ PYTHON ?= $(or $(shell python3 -c '$(QUICK)' 2>/dev/null || /usr/bin/python3 -c 
 BIN := .venv/bin
 CODECS := server/kcli_protocol/precompiled_codecs.py
 DOCS_BIN := build/docs-venv/bin
-READY := $(BIN)/.installed $(CODECS)
+# The demo needs only kcli itself. The tools of the tests take longer to install than kcli does.
+ifeq ($(MAKECMDGOALS),demo)
+INSTALLED := $(BIN)/.installed-for-demo
+else
+INSTALLED := $(BIN)/.installed
+EXTRAS := [dev]
+endif
+READY := $(INSTALLED) $(CODECS)
 # Without bytecode, each worker and each process of a test would compile the tests and all changed sources again.
 unexport PYTHONDONTWRITEBYTECODE
 LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
 QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/chaos
 
-$(BIN)/.installed: pyproject.toml constraints.txt
+$(INSTALLED): pyproject.toml constraints.txt
 	$(PYTHON) -c 'import sys; sys.exit("kcli needs Python 3.11 or newer: make PYTHON=python3.12") if sys.version_info < (3, 11) else None'
 	test -x $(BIN)/python || $(PYTHON) -m venv .venv
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check -c constraints.txt -e '.[dev]'
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check -c constraints.txt -e '.$(EXTRAS)'
 	$(BIN)/python -m compileall -q kcli server  # with PYTHONDONTWRITEBYTECODE each start would compile all that it imports
-	touch $@
+	touch $(sort $@ $(BIN)/.installed-for-demo)
 
 $(CODECS): $(filter-out $(CODECS),$(wildcard server/kcli_protocol/*.py server/kcli_protocol/messages/*.py)) \
-  hatch_build.py kcli/client/admin/api_codecs.py kcli/client/pipeline/api_versions.py | $(BIN)/.installed
+  hatch_build.py kcli/client/admin/api_codecs.py kcli/client/pipeline/api_versions.py | $(INSTALLED)
 	$(BIN)/python hatch_build.py
 	$(BIN)/python -m compileall -q $@
 
