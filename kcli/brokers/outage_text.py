@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 
 from kcli.brokers.plan.outages import LOSES_RECORDS, OFFLINE, REFUSES_WRITES, AffectedPartition, Outage
-from kcli.errors import few_lines, few_of
+from kcli.errors import few_of
 from kcli.text.tables import table_lines
 from kcli.text.units import count_of
 
@@ -49,7 +49,7 @@ def text(outage: Outage, subject: str, silent: Collection[int]) -> str:
     else:
         lines = [f"No, {subject} cannot be stopped{' now' if outage.can_recover else ''}: {summary(outage)}."]
     if outage.partitions:
-        lines += ["", *few_lines(_table(outage.partitions), MAX_ROWS + 1), ""]
+        lines += ["", *_table(outage.partitions), ""]
     lines += [*_coordinator_lines(outage), *_quorum_lines(outage)]
     if silent:
         lines.append(f"Counted as down, because there is no answer from here: {node_names(silent, 'broker')}.")
@@ -61,7 +61,8 @@ def _table(partitions: Collection[AffectedPartition]) -> list[str]:
     for row in partitions:
         indexes[row.topic, row.effect, _cause(row)].append(row.partition)
     rows = [(topic, few_of(ids, ","), effect, cause) for (topic, effect, cause), ids in indexes.items()]
-    return table_lines(HEADINGS, rows)
+    more = [f"and {len(rows) - MAX_ROWS} more"] if rows[MAX_ROWS:] else []
+    return [*table_lines(HEADINGS, rows[:MAX_ROWS]), *more]
 
 
 def _cause(row: AffectedPartition) -> str:

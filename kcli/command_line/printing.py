@@ -1,10 +1,14 @@
 """Printing results: unchanged for programs, and without control sequences in names for terminals."""
 
+import os
 import sys
+from contextlib import suppress
 
 import click
 
 from kcli.report import printable
+
+USUAL_COLUMNS = 80
 
 
 def print_safely(text: str, *, nl: bool = True, err: bool = False) -> None:
@@ -19,10 +23,13 @@ def terminal_columns() -> int | None:
     """The width of the terminal that shows standard output; None if a program reads it, so that lines stay whole."""
     if not sys.stdout.isatty():
         return None
-    # This is slow to import.
-    import shutil
-
-    return shutil.get_terminal_size().columns
+    # As shutil.get_terminal_size, which is slow to import.
+    with suppress(KeyError, ValueError):
+        if (columns := int(os.environ["COLUMNS"])) > 0:
+            return columns
+    with suppress(OSError):
+        return os.get_terminal_size(sys.stdout.fileno()).columns or USUAL_COLUMNS
+    return USUAL_COLUMNS
 
 
 def _escape_line(line: str) -> str:

@@ -8,10 +8,11 @@ from typing import NamedTuple
 from kcli.reassignments.model import BrokerLoad, MovePreview
 from kcli.reassignments.plan.comparison import Balance, Comparison, Weight, total_weight
 from kcli.report import printable
-from kcli.text.tables import table_lines
+from kcli.text.tables import table_lines, table_width
 from kcli.text.units import count_of, format_duration, format_size
 
 COLUMNS = 80
+PICTURE_HEADINGS = ("BROKER", "", "DISK", "TRAFFIC", "LEADERS", "REPLICAS")
 NO_BREAK = "\N{NO-BREAK SPACE}"
 MAX_BAR_WIDTH = 12
 MAX_LABEL_WIDTH = 16
@@ -105,10 +106,9 @@ def _picture(comparison: Comparison) -> list[str]:
             (label, moment, *map(_bar_cell, own_levels, peaks, own_figures, [width] * 3), str(weight.replicas))
             for (label, moment, weight), own_levels, own_figures in zip(rows, levels, figures, strict=True)
         ]
-        lines = table_lines(("BROKER", "", "DISK", "TRAFFIC", "LEADERS", "REPLICAS"), cells)
-        if max(map(len, lines)) <= COLUMNS:
+        if table_width([PICTURE_HEADINGS, *cells]) <= COLUMNS:
             break
-    return lines
+    return table_lines(PICTURE_HEADINGS, cells)
 
 
 def _bar_cell(level: float, peak: float, figure: str, width: int) -> str:

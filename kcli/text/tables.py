@@ -1,37 +1,119 @@
-"""The tables that no tool of Kafka defines."""
+"""The tables that no tool of Kafka defines.
 
-from collections.abc import Container, Iterable, Sequence
+For a program, each row is one line. Within `on_terminal`, which surrounds a command whose output is a terminal, a table
+that is too wide gives way step by step: it loses its spare room and its optional columns, then long cells are wrapped,
+and at last each cell gets a line of its own.
+"""
+
+import re
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from itertools import zip_longest
 
 # This marks the active controller in a table of nodes.
 ACTIVE = "*"
 GAP = "  "
+# Cells up to this width are never wrapped.
+SHORT_CELL = 12
+# A narrower column wraps neither numbers nor the words of its heading, and other cells only to two lines.
+READABLE_WIDTH = 24
+# A line of a cell ends after a blank or a comma if it can, or else after a part of a name or a path.
+LINE_ENDS = (" ,", "-./_:")
+HEADING_WORD = re.compile(r"[^ .-]+[.-]?")
+
+Rows = Sequence[Sequence[str]]
+_terminal_columns = ContextVar[int | None]("terminal_columns", default=None)
+
+
+@contextmanager
+def on_terminal(columns: int | None) -> Iterator[None]:
+    """Lay out tables for a terminal of this width; None: with one line for each row, however long."""
+    token = _terminal_columns.set(columns)
+    try:
+        yield
+    finally:
+        _terminal_columns.reset(token)
+
+
+def is_on_terminal() -> bool:
+    """Whether people read the tables: then durations, sizes and rates have units."""
+    return _terminal_columns.get() is not None
 
 
 def table_lines(
-    headings: Sequence[str] | None, rows: Iterable[Sequence[str]], *, right: Container[int] = (), spacious: bool = False
+    headings: Sequence[str] | None,
+    rows: Iterable[Sequence[str]],
+    *,
+    right: Container[int] = (),
+    spacious: bool = False,
+    optional: Collection[int] = (),
+    continued: bool = False,
 ) -> list[str]:
     """The lines of a table without borders. Each column is as wide as its widest cell.
 
-    right     the numbers of the columns that are aligned to the right, counted from 0
-    spacious  each column is wider than its heading, by at least a gap
+    right      the numbers of the columns that are aligned to the right, counted from 0
+    spacious   each column is wider than its heading, by at least a gap
+    optional   the numbers of the columns that a narrow terminal may lack
+    continued  the headings were printed with earlier rows
     """
-    if headings is None:
-        return _padded_lines([*rows], right)
-    import tabulate  # takes 15 ms
+    table, columns = [*rows], _terminal_columns.get()
+    lines = _padded_lines(table, right) if headings is None else _tabulated_lines(headings, table, right, spacious)
+    if columns is None or all(_width(line) <= columns for line in lines):
+        return lines[1:] if continued else lines
+    return _fitted_lines(headings or (), table, right, optional, columns, continued=continued)
+
+
+def table_text(
+    headings: Sequence[str] | None,
+    rows: Iterable[Sequence[str]],
+    *,
+    right: Container[int] = (),
+    spacious: bool = False,
+    optional: Collection[int] = (),
+    continued: bool = False,
+) -> str:
+    """The same table as one text, with a line break after each line."""
+    lines = table_lines(headings, rows, right=right, spacious=spacious, optional=optional, continued=continued)
+    return "".join(f"{line}\n" for line in lines)
+
+
+def labelled_lines(label: str, text: str) -> list[str]:
+    """A text after its label. On a terminal it is wrapped, and continues below its own beginning."""
+    columns = _terminal_columns.get()
+    if columns is None or _width(label + text) <= columns:
+        return [label + text]
+    if columns - _width(label) < READABLE_WIDTH:
+        return [*_wrap(label.rstrip(" "), columns), *(GAP + line for line in _wrap(text, columns - len(GAP)))]
+    first_line, *other_lines = _wrap(text, columns - _width(label))
+    return [label + first_line, *(" " * _width(label) + line for line in other_lines)]
+
+
+def column_widths(rows: Iterable[Sequence[str]]) -> list[int]:
+    return [max(map(_width, column)) for column in zip_longest(*rows, fillvalue="")]
+
+
+def table_width(rows: Iterable[Sequence[str]]) -> int:
+    """The width of a table in which no cell is wrapped."""
+    widths = column_widths(rows)
+    return sum(widths) + len(GAP) * (len(widths) - 1)
+
+
+def _tabulated_lines(headings: Sequence[str], rows: Rows, right: Container[int], spacious: bool) -> list[str]:
+    # This takes 15 ms.
+    import tabulate
 
     alignment = ["right" if column in right else "left" for column in range(len(headings))]
-    table = [*rows]
     # The room after a heading is a setting of the whole process.
     default_padding, tabulate.MIN_PADDING = tabulate.MIN_PADDING, len(GAP) if spacious else 0
     try:
-        text = tabulate.tabulate(table, headings, "plain", disable_numparse=True, colalign=alignment if table else None)
+        text = tabulate.tabulate(rows, headings, "plain", disable_numparse=True, colalign=alignment if rows else None)
     finally:
         tabulate.MIN_PADDING = default_padding
     return [line.rstrip(" ") for line in text.split("\n")]
 
 
-def _padded_lines(rows: Sequence[Sequence[str]], right: Container[int]) -> list[str]:
+def _padded_lines(rows: Rows, right: Container[int]) -> list[str]:
     """Bare rows may be those of all partitions of a cluster, for which tabulate would take six times as long."""
     widths = column_widths(rows)
     return [
@@ -40,18 +122,87 @@ def _padded_lines(rows: Sequence[Sequence[str]], right: Container[int]) -> list[
     ]
 
 
-def table_text(
-    headings: Sequence[str] | None, rows: Iterable[Sequence[str]], *, right: Container[int] = (), spacious: bool = False
-) -> str:
-    """The same table as one text, with a line break after each line."""
-    return "".join(f"{line}\n" for line in table_lines(headings, rows, right=right, spacious=spacious))
+def _fitted_lines(
+    headings: Sequence[str],
+    rows: Rows,
+    right: Container[int],
+    optional: Collection[int],
+    columns: int,
+    *,
+    continued: bool,
+) -> list[str]:
+    """A table that is too wide as it is. The headings are empty if it has none."""
+    cell_widths = column_widths([[""] * len(headings), *rows])
+    kept = [column for column, width in enumerate(cell_widths) if column not in optional and (width or not rows)]
+    head, *body = ([row[column] if column < len(row) else "" for column in kept] for row in (headings, *rows))
+    to_right = {index for index, column in enumerate(kept) if column in right}
+    widths = _narrowed_widths(head, body, to_right, columns)
+    if widths is None:
+        return _cells_below_each_other(headings, rows or [[""] * len(headings)], columns)
+    shown = [head, *body] if headings and not continued else body
+    wrapped = (zip_longest(*map(_wrap, row, widths), fillvalue="") for row in shown)
+    return _padded_lines([line for row in wrapped for line in row], to_right)
 
 
-def column_widths(rows: Iterable[Sequence[str]]) -> list[int]:
-    return [max(map(_width, column)) for column in zip_longest(*rows, fillvalue="")]
+def _narrowed_widths(headings: Sequence[str], rows: Rows, right: Container[int], columns: int) -> list[int] | None:
+    """The widths of the columns if the widest ones give way; None if such a table cannot be read."""
+    cell_widths = column_widths([[""] * len(headings), *rows])
+    natural = [max(_width(heading), width) for heading, width in zip(headings, cell_widths, strict=True)]
+    minimum = [
+        max(
+            min(max(map(_width, HEADING_WORD.findall(heading)), default=1), READABLE_WIDTH),
+            min(width, READABLE_WIDTH if column in right else SHORT_CELL),
+        )
+        for column, (heading, width) in enumerate(zip(headings, cell_widths, strict=True))
+    ]
+    for limit in range(columns, 0, -1):
+        widths = [max(lowest, min(width, limit)) for lowest, width in zip(minimum, natural, strict=True)]
+        if sum(widths) + len(GAP) * (len(widths) - 1) <= columns:
+            is_readable = limit >= READABLE_WIDTH or all(
+                len(lines) <= 2 for row in rows for lines in map(_wrap, row, widths)
+            )
+            return widths if is_readable else None
+    return None
 
 
-def _pad(cell: str, width: int, *, to_right: bool) -> str:
+def _cells_below_each_other(headings: Sequence[str], rows: Rows, columns: int) -> list[str]:
+    """Each cell stands after its heading. Without headings, the first cell of a row heads the others."""
+    indent = min(max(map(_width, headings), default=0), columns // 3) + len(GAP)
+    lines: list[str] = []
+    for row in rows:
+        named_cells = (
+            zip(headings, row, strict=False) if headings else [(row[0], ""), *(("", cell) for cell in row[1:])]
+        )
+        for heading, cell in named_cells:
+            is_above = _width(heading) + len(GAP) > indent
+            labels, texts = _wrap(heading, columns), _wrap(cell, columns - indent)
+            beside = zip_longest([] if is_above else labels, texts, fillvalue="")
+            lines += labels if is_above and heading else []
+            lines += [line for label, text in beside if (line := (_pad(label, indent) + text).rstrip(" "))]
+        lines.append("")
+    return lines
+
+
+def _wrap(text: str, width: int) -> list[str]:
+    """Lines of at most this width. Only blanks at their ends are lost."""
+    lines, start = list[str](), 0
+    while True:
+        line = text[start : start + max(width, 1)]
+        while len(line) > 1 and _width(line) > width:
+            line = line[:-1]
+        if start + len(line) == len(text):
+            return [*lines, line]
+        if text[start + len(line)] == " ":
+            line += " "
+        ends = (max(map(line.rfind, characters)) + 1 for characters in LINE_ENDS)
+        end = next((end for end in ends if end > width // 3), len(line))
+        lines.append(line[:end].rstrip(" "))
+        start += end
+        if start == len(text):
+            return lines
+
+
+def _pad(cell: str, width: int, *, to_right: bool = False) -> str:
     padding = " " * (width - _width(cell))
     return padding + cell if to_right else cell + padding
 

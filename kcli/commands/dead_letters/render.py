@@ -8,6 +8,7 @@ from kcli.commands.dead_letters.plan import LetterGroup
 from kcli.errors import few_of
 from kcli.report import Report, printable
 from kcli.text.format_timestamps import format_utc
+from kcli.text.tables import labelled_lines
 from kcli.text.units import count_of
 
 MAX_SHOWN_GROUPS, MAX_SHOWN_CHARACTERS = 20, 200  # in the text
@@ -133,8 +134,9 @@ def _group_text(group: LetterGroup, example: Example) -> str:
         "  value": example.value,
     }
     origin, exception = cause.origin or "an unknown origin", cause.exception or "unknown reason"
-    lines = [f"{group.count} from {_shortened(origin)}: {_shortened(exception)}"]
-    lines += [f"  {name:<11}{_shortened(text)}" for name, text in rows.items() if text is not None]
+    lines = labelled_lines(f"{group.count} from ", f"{_shortened(origin)}: {_shortened(exception)}")
+    for name, text in rows.items():
+        lines += [] if text is None else labelled_lines(f"  {name:<11}", _shortened(text))
     return "".join(f"{line}\n" for line in lines)
 
 

@@ -14,7 +14,7 @@ from kcli.commands.hosts.model import (
     VoterChanges,
 )
 from kcli.errors import few_of
-from kcli.text.tables import ACTIVE, table_text
+from kcli.text.tables import ACTIVE, labelled_lines, table_text
 from kcli.text.units import format_duration, format_size
 
 HEADINGS = ("HOST", "NODE", "ROLES", "STATE", "LEADERS", "UNDER-REPL", "UPTIME", "FREE", "PID")
@@ -29,8 +29,9 @@ def checked(states: Mapping[str, HostState], findings: Mapping[str, HostFindings
     for name, host_findings in findings.items():
         summary = _summary(states[name]) if name in states else ""
         result = "wrong" if host_findings.wrong else "ok"
-        lines.append(f"{name:{width}}  {result:5}  {summary}".rstrip())
-        lines += [f"{'':{width}}  - {line}" for line in (*host_findings.wrong, *host_findings.notes)]
+        lines += [line.rstrip() for line in labelled_lines(f"{name:{width}}  {result:5}  ", summary)]
+        for finding in (*host_findings.wrong, *host_findings.notes):
+            lines += labelled_lines(f"{'':{width}}  - ", finding)
     return "\n".join(lines) + "\n"
 
 
@@ -63,7 +64,7 @@ def planned(changes: Mapping[str, HostChange], votes: VoterChanges) -> str:
     lines = []
     for name, change in changes.items():
         for index, step in enumerate(_steps(change) or ["nothing to change"]):
-            lines.append(f"{'' if index else name:{width}}  {step}")
+            lines += labelled_lines(f"{'' if index else name:{width}}  ", step)
     lines += [f"node {node} becomes a controller" for node in votes.joining]
     lines += [f"node {node} is no longer a controller" for node in votes.leaving]
     lines += [f"node {node} gets back its vote, which belongs to its old disk" for node in votes.replaced]
@@ -205,7 +206,8 @@ def status(rows: Sequence[HostNodeRow], bootstrap: str, summary: str) -> str:
             )
         )
     silent = "".join(dict.fromkeys(f"{row.host.name}: {row.failure}\n" for row in rows if row.failure))
-    return f"{table_text(HEADINGS, table)}\n{silent}{summary}brokers  {bootstrap}\n"
+    nodes = table_text(HEADINGS, table, optional={HEADINGS.index("PID")})
+    return f"{nodes}\n{silent}{summary}brokers  {bootstrap}\n"
 
 
 def status_data(rows: Sequence[HostNodeRow], bootstrap: str, unknown: Sequence[UnknownBroker]) -> object:
@@ -236,4 +238,5 @@ def _row_data(row: HostNodeRow) -> dict[str, Any]:
 def results(by_host: Mapping[str, str]) -> str:
     """A line for each host."""
     width = max(map(len, by_host), default=0)
-    return "".join(f"{name:{width}}  {result}\n" for name, result in by_host.items())
+    lines = (line for name, result in by_host.items() for line in labelled_lines(f"{name:{width}}  ", result))
+    return "".join(f"{line}\n" for line in lines)

@@ -2,13 +2,12 @@
 
 import sys
 from collections.abc import Iterator
-from functools import partial
 
 import click
 import duckdb
 
 from kcli.command_line.notices import warn
-from kcli.command_line.printing import print_safely, terminal_columns
+from kcli.command_line.printing import print_safely
 from kcli.commands.sql import render
 from kcli.commands.sql.database import Database
 from kcli.report import printable_json
@@ -41,7 +40,7 @@ def run_and_print(database: Database, statement: str, output: str) -> None:
             render.Column(name, kind in render.NUMBER_TYPES) for name, kind in zip(result.columns, types, strict=True)
         ]
         cells = [f"to_json(#{n})" if kind in NESTED_TYPES else f"#{n}" for n, kind in enumerate(types, start=1)]
-        write = render.csv_page if output == "csv" else partial(render.table_page, width=terminal_columns())
+        write = render.csv_page if output == "csv" else render.table_page
         for number, page in enumerate(_pages(result.project(", ".join(f"{cell}::VARCHAR" for cell in cells)))):
             print_safely(write(columns, page, with_heading=number == 0), nl=False)
 

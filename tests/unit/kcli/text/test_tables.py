@@ -1,6 +1,13 @@
 """The layout of kcli's own tables."""
 
-from kcli.text.tables import table_lines, table_text
+from collections.abc import Sequence
+from typing import Any
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from kcli.text.tables import column_widths, labelled_lines, on_terminal, table_lines, table_text
 
 
 def test_a_column_is_as_wide_as_its_widest_cell() -> None:
@@ -21,3 +28,65 @@ def test_rows_need_no_headings_and_may_be_short() -> None:
 
 def test_wide_characters_and_accents_keep_the_columns_straight() -> None:
     assert table_lines(None, [("注文", "1"), ("e\u0301", "2")]) == ["注文  1", "e\u0301     2"]
+
+
+HEADINGS = ("TOPIC", "UNDER-REPL", "PID", "WHY")
+ROWS = [("payments.authorized.europe", "12", "4711", "not in sync on brokers 1, 2"), ("a", "0", "7", "")]
+
+
+def fitted(columns: int, headings: Sequence[str] | None = HEADINGS, **layout: Any) -> list[str]:
+    with on_terminal(columns):
+        return table_lines(headings, ROWS, right={1, 2}, **layout)
+
+
+def test_a_table_that_fits_a_terminal_is_the_same_as_in_a_pipe() -> None:
+    assert fitted(80, spacious=True) == table_lines(HEADINGS, ROWS, right={1, 2}, spacious=True)
+
+
+def test_spare_room_and_optional_columns_go_first() -> None:
+    assert fitted(70, spacious=True, optional={2}) == [
+        "TOPIC                       UNDER-REPL  WHY",
+        "payments.authorized.europe          12  not in sync on brokers 1, 2",
+        "a                                    0",
+    ]
+
+
+def test_the_widest_cells_are_wrapped_between_words_or_parts_of_names() -> None:
+    assert fitted(60) == [
+        "TOPIC                 UNDER-REPL   PID  WHY",
+        "payments.authorized.          12  4711  not in sync on",
+        "europe                                  brokers 1, 2",
+        "a                              0     7",
+    ]
+
+
+def test_cells_are_below_each_other_if_the_columns_would_be_too_narrow() -> None:
+    assert fitted(40)[:5] == [
+        "TOPIC       payments.authorized.europe",
+        "UNDER-REPL  12",
+        "PID         4711",
+        "WHY         not in sync on brokers 1, 2",
+        "",
+    ]
+    assert fitted(30, None)[:4] == ["payments.authorized.europe", "  12", "  4711", "  not in sync on brokers 1, 2"]
+
+
+def test_a_text_continues_below_its_beginning_only_on_a_terminal() -> None:
+    text = "the disk of /var/lib/kafka has less than 1 GB free"
+    assert labelled_lines("h1  ", text) == [f"h1  {text}"]
+    with on_terminal(40):
+        assert labelled_lines("h1  ", text) == ["h1  the disk of /var/lib/kafka has less", "    than 1 GB free"]
+
+
+CELLS = st.text("ab1 ,.-/注", max_size=60)
+
+
+@settings(derandomize=True, max_examples=150, deadline=None)
+@given(st.integers(1, 6).flatmap(lambda count: st.lists(st.tuples(*[CELLS] * count), min_size=2, max_size=4)))
+@pytest.mark.parametrize("columns", [30, 80])
+def test_every_table_fits_and_loses_nothing(columns: int, rows: list[tuple[str, ...]]) -> None:
+    with on_terminal(columns):
+        lines = table_lines(None, rows, right={1})
+        lines_with_headings = table_lines(rows[0], rows[1:], right={1})
+    assert column_widths([line] for line in ["", *lines, *lines_with_headings])[0] <= columns
+    assert sorted("".join(lines).replace(" ", "")) == sorted("".join(map("".join, rows)).replace(" ", ""))

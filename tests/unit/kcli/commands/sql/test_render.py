@@ -7,22 +7,27 @@ import pytest
 from kcli.commands.sql import render
 from kcli.commands.sql.render import Column
 from kcli.report import printable_json
+from kcli.text.tables import on_terminal
 
 COLUMNS = [Column("offset", True), Column("value", False)]
 ROWS = [("7", '{"id":4711,"status":"paid","note":"by the door"}'), ("8", None)]
 
 
 def test_long_cells_are_wrapped_on_a_terminal():
-    assert render.table_page(COLUMNS, ROWS, with_heading=True, width=40).splitlines() == [
-        "  offset  value",
-        '       7  {"id":4711,"status":"paid",',
-        '          "note":"by the door"}',
-        "       8  NULL",
+    with on_terminal(40):
+        page = render.table_page(COLUMNS, ROWS, with_heading=True)
+    assert page.splitlines() == [
+        "offset  value",
+        '     7  {"id":4711,"status":"paid",',
+        '        "note":"by the door"}',
+        "     8  NULL",
     ]
 
 
 def test_cells_are_below_each_other_if_the_columns_do_not_fit():
-    assert render.table_page(COLUMNS, ROWS, with_heading=True, width=30).splitlines() == [
+    with on_terminal(30):
+        page = render.table_page(COLUMNS, ROWS, with_heading=True)
+    assert page.splitlines() == [
         "offset  7",
         'value   {"id":4711,',
         '        "status":"paid",',
