@@ -5,7 +5,8 @@ import importlib
 import os
 import sys
 from collections.abc import Sequence
-from typing import Any
+from contextlib import AbstractContextManager, nullcontext
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -14,6 +15,9 @@ from kcli.client.transport import request_trace
 from kcli.command_line.conventions import ALIASES
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
 from kcli.text import spelling
+
+if TYPE_CHECKING:
+    from click.shell_completion import CompletionItem
 
 # What each command does, in a line that fits into a terminal of 80 columns. The most used sections come first.
 SECTIONS = {
@@ -26,7 +30,7 @@ SECTIONS = {
         "schemas": "List, show, compare, check, register schemas.",
         "dead-letters": "Show why records have failed; send them back.",
         "get-offsets": "Show first, last or timed offsets of partitions.",
-        "delete-records": "Delete the records before an offset.",
+        "delete-records": "Delete the records before an offset or a time.",
     },
     "Groups": {
         "consumer-groups": "List, describe, reset, copy, delete groups.",
@@ -46,7 +50,7 @@ SECTIONS = {
         "configs": "Describe and change settings and users.",
         "manifest": "The cluster as a file: export, diff, apply, undo.",
         "acls": "List, add, remove ACLs; check who may do what.",
-        "reassign-partitions": "Move partitions (short: reassign).",
+        "reassign-partitions": "Move partitions between brokers; balance them.",
         "leader-election": "Elect leaders of partitions.",
         "log-dirs": "Show the log directories of the brokers.",
         "transactions": "List, describe, abort transactions.",
@@ -88,6 +92,19 @@ SECTIONS = {
     },
 }
 COMMANDS = {name: summary for section in SECTIONS.values() for name, summary in section.items()}
+# These are described by `kcli --help`, which only names the others.
+DAILY = (
+    "topics",
+    "produce",
+    "consume",
+    "consumer-groups",
+    "lag",
+    "configs",
+    "reassign",
+    "doctor",
+    "cluster",
+    "context",
+)
 
 HIDDEN = ("docker-wrapper",)  # not in the help: only scripts call it
 
@@ -130,10 +147,29 @@ class Commands(click.Group):
             raise Usage(f"kcli has no command '{typed}'.", _suggest_command(name, args[1:]))
         return super().resolve_command(ctx, args)
 
-    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        for title, commands in SECTIONS.items():
-            with formatter.section(title):
-                formatter.write_dl([(name.ljust(max(map(len, COMMANDS))), text) for name, text in commands.items()])
+    def get_help(self, ctx: click.Context) -> str:
+        # Most calls need no help.
+        from kcli.command_line import help_text
+
+        return help_text.program_overview(str(self.help), COMMANDS, DAILY)
+
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":
+        """The names come from the table, because click would import every command for its description."""
+        from click.shell_completion import CompletionItem
+
+        summaries = {**COMMANDS, **{alias: f"The same as {command}." for alias, command in ALIASES.items()}}
+        names = [
+            CompletionItem(name, help=summaries[name]) for name in sorted(summaries) if name.startswith(incomplete)
+        ]
+        return names + click.Command.shell_complete(self, ctx, incomplete)
+
+
+def _show_all_commands(ctx: click.Context, param: click.Parameter, value: bool) -> None:
+    if value:
+        from kcli.command_line import help_text
+
+        click.echo(help_text.program_help(ctx, SECTIONS))
+        ctx.exit()
 
 
 def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> None:
@@ -145,12 +181,15 @@ def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> No
 @click.group(
     cls=Commands,
     # color: otherwise click removes from a pipe what looks like a colour, even if it is part of a name.
-    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110, "color": True},
+    context_settings={"help_option_names": ["-h", "--help"], "color": True},
     epilog="Every command has examples: kcli topics --help. The cluster is the first of --bootstrap-server, --context, "
     "$KCLI_BOOTSTRAP_SERVER or $KCLI_CONTEXT, the current context, localhost:9092; its login is used, too.",
 )
 @click.option(
     "--version", is_flag=True, is_eager=True, expose_value=False, callback=_show_version, help="Show the version."
+)
+@click.option(
+    "--help-all", is_flag=True, expose_value=False, callback=_show_all_commands, help="Describe all commands and exit."
 )
 @click.option("--debug", is_flag=True, expose_value=False, help="Show where a failure occurred.")
 def cli() -> None:
@@ -178,7 +217,8 @@ def run(args: Sequence[str], obj: Any = None) -> int:
 def _run_and_report(args: Sequence[str], obj: Any) -> int:
     debug = "--debug" in args
     try:
-        code = _invoke(_normalize(args), obj)
+        with _fitted_tables():
+            code = _invoke(_normalize(args), obj)
         _flush_output()
     except Failure as failure:
         return _report(failure, debug)
@@ -209,6 +249,16 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
         _discard_output()
         return _report(Failure(f"Cannot write: {error.strerror}", None), debug)
     return code
+
+
+def _fitted_tables() -> AbstractContextManager[None]:
+    """Let kcli's own tables fit the terminal, if the output is one."""
+    if not sys.stdout.isatty():
+        return nullcontext()
+    from kcli.command_line.printing import terminal_columns
+    from kcli.text import tables
+
+    return tables.on_terminal(terminal_columns())
 
 
 def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Failure | None:
@@ -281,8 +331,11 @@ def _discard_output() -> None:
 def _invoke(args: list[str], obj: Any) -> int:
     # Not click's main(): it ends with 1 when a pipe is closed.
     if "_KCLI_COMPLETE" in os.environ:
-        _complete_scripts_as_commands()
-        cli.main(args=args, prog_name="kcli", complete_var="_KCLI_COMPLETE", obj=obj)  # prints completions, and exits
+        # Only a shell's completion needs this.
+        from kcli.command_line import completion
+
+        click.echo(completion.answer_shell(cli, obj))
+        return SUCCESS
     try:
         with cli.make_context("kcli", args, obj=obj) as context:
             from kcli.command_line import protection  # not for --help
@@ -292,15 +345,6 @@ def _invoke(args: list[str], obj: Any) -> int:
     except click.exceptions.Exit as exit_request:
         return exit_request.exit_code
     return code if isinstance(code, int) else SUCCESS
-
-
-def _complete_scripts_as_commands() -> None:
-    """Complete the line `kafka-topics.sh --li` as `kcli kafka-topics.sh --li`."""
-    line = os.environ.get("COMP_WORDS", "")
-    if line.split()[:1] and line.split()[0].rpartition("/")[2].startswith(("kafka-", "connect-")):
-        os.environ["COMP_WORDS"] = f"kcli {line}"
-        if not os.environ["_KCLI_COMPLETE"].startswith("fish"):  # fish passes the word itself, other shells its index
-            os.environ["COMP_CWORD"] = str(int(os.environ["COMP_CWORD"]) + 1)
 
 
 def _report(failure: Failure, debug: bool) -> int:

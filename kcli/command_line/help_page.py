@@ -2,26 +2,21 @@
 
 import inspect
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from enum import Enum
-from typing import NamedTuple, Protocol, runtime_checkable
+from typing import NamedTuple
 
 import click
+
+from kcli.command_line import conventions, short_forms
 
 CONNECTION_OPTIONS = ("bootstrap-server", "bootstrap-controller", "context", "command-config", "command-property")
 GENERAL_OPTIONS = ("explain", "debug", "version", "help", "help-all")
 # A command with no more options of its own than this has only main options.
 FEW_OPTIONS = 10
+# How the usage line calls the value of a main option, if not by the option's name.
+MAIN_OPTION_NAMES = {"files": "FILE", "from-context": "CONTEXT"}
 OPTION_IN_EXAMPLE = re.compile(r"(?<!\S)--?[A-Za-z][\w.-]*")
-
-
-@runtime_checkable
-class Declaration(Protocol):
-    """What the commands of `jopt_simple` declare beyond those of click."""
-
-    actions: dict[str, str]
-    examples: str
-    connects: bool
 
 
 class Kind(Enum):
@@ -66,19 +61,17 @@ class HelpPage(NamedTuple):
 def help_page(ctx: click.Context) -> HelpPage:
     """The help of the context's command. Its main options are those that it requires or that its examples use."""
     command = ctx.command
-    assert isinstance(command, Declaration), ctx.command_path
-    examples = [_example(line) for line in command.examples.strip().splitlines()]
-    declared = [param for param in command.get_params(ctx) if isinstance(param, click.Option) and not param.hidden]
+    examples = [_example(line) for line in getattr(command, "examples", "").strip().splitlines()]
     used = {word for example in examples for word in OPTION_IN_EXAMPLE.findall(example.command)}
-    kinds = [_kind(option, command, used) for option in declared]
-    if kinds.count(Kind.MAIN) + kinds.count(Kind.RARE) <= FEW_OPTIONS:
-        kinds = [Kind.MAIN if kind is Kind.RARE else kind for kind in kinds]
+    options = [option._replace(kind=Kind.MAIN) if _is_used(option, used) else option for option in _options(ctx)]
+    if sum(option.kind in (Kind.MAIN, Kind.RARE) for option in options) <= FEW_OPTIONS:
+        options = [option._replace(kind=Kind.MAIN) if option.kind is Kind.RARE else option for option in options]
     return HelpPage(
-        usage=_usage(command, ctx),
+        usage=_usage(ctx),
         paragraphs=[" ".join(text.split()) for text in inspect.cleandoc(command.help or "").split("\n\n")],
         examples=examples,
         subcommands=subcommands(ctx),
-        options=[_option_help(option, kind) for option, kind in zip(declared, kinds, strict=True)],
+        options=options,
     )
 
 
@@ -95,11 +88,38 @@ def summary(command: click.Command) -> str:
     return command.get_short_help_str(limit=1000)
 
 
-def _usage(command: Declaration, ctx: click.Context) -> str:
-    arguments = [piece for param in ctx.command.params for piece in param.get_usage_pieces(ctx)]
+def actions(ctx: click.Context) -> list[str]:
+    """The actions of the context's command, each of which is a flag or a plain word."""
+    return [*getattr(ctx.command, "actions", ()), *conventions.ACTION_FLAGS.get(short_forms.command_name(ctx), ())]
+
+
+def main_option(ctx: click.Context) -> click.Option | None:
+    """The option of the context's command whose value may be a plain word."""
+    return options_by_spelling(ctx).get(conventions.MAIN_OPTIONS.get(short_forms.command_name(ctx), ""))
+
+
+def options_by_spelling(ctx: click.Context) -> dict[str, click.Option]:
+    """The options of the context's command by the spellings that they declare, and by those of the conventions."""
+    options = [param for param in ctx.command.get_params(ctx) if isinstance(param, click.Option) and not param.hidden]
+    declared = {spelling: option for option in options for spelling in option.opts}
+    by_spelling = dict(declared)
+    for short in conventions.SHORT_OPTIONS:
+        name = short_forms.short_option(short, declared)
+        # In a tool with abbreviations, a letter that begins the name of only one option stands for that one.
+        begun = [other for other in declared if other.startswith(f"-{short}")]
+        if name and not (getattr(ctx.command, "abbreviations", False) and len(begun) == 1 and name not in begun):
+            by_spelling.setdefault(short, declared[name])
+    return by_spelling
+
+
+def _usage(ctx: click.Context) -> str:
     if isinstance(ctx.command, click.Group):
         return f"{ctx.command_path} COMMAND [OPTIONS]"
-    return " ".join([ctx.command_path, *(["ACTION"] if command.actions else []), *arguments, "[OPTIONS]"])
+    words = [piece for param in ctx.command.params for piece in param.get_usage_pieces(ctx)]
+    if option := main_option(ctx):
+        name = MAIN_OPTION_NAMES.get(_long_name(option)) or _long_name(option).upper()
+        words.append(f"[{name}...]" if option.multiple else f"[{name}]")
+    return " ".join([ctx.command_path, *(["ACTION"] if actions(ctx)[1:] else []), *words, "[OPTIONS]"])
 
 
 def _example(line: str) -> Example:
@@ -107,22 +127,36 @@ def _example(line: str) -> Example:
     return Example(command.rstrip(), comment)
 
 
-def _kind(option: click.Option, command: Declaration, used: set[str]) -> Kind:
-    name = max(option.opts, key=len).lstrip("-")
-    if name in command.actions:
+def _options(ctx: click.Context) -> Iterator[OptionHelp]:
+    by_spelling = options_by_spelling(ctx)
+    for option in dict.fromkeys(by_spelling.values()):
+        spellings = [spelling for spelling, other in by_spelling.items() if other is option]
+        spellings.sort(key=lambda spelling: spelling.startswith("--"))
+        sentences = [*(option.help or "").split(), *_limits(option.type), *(["Required."] if option.required else [])]
+        spelled = (*spellings, *option.secondary_opts)
+        yield OptionHelp(spelled, _placeholder(option), " ".join(sentences), _kind(option, ctx))
+        if "--output" in option.opts and short_forms.prints_json(option) and conventions.JSON not in by_spelling:
+            yield OptionHelp((conventions.JSON,), "", "The same as --output json.", Kind.MAIN)
+
+
+def _kind(option: click.Option, ctx: click.Context) -> Kind:
+    name = _long_name(option)
+    if name in actions(ctx):
         return Kind.ACTION
     # `context set` stores these options, and `schemas` has versions of subjects.
-    if name in CONNECTION_OPTIONS and command.connects:
+    if name in CONNECTION_OPTIONS and getattr(ctx.command, "connects", False):
         return Kind.CONNECTION
     if name in GENERAL_OPTIONS and not option.expose_value:
         return Kind.GENERAL
-    return Kind.MAIN if option.required or used & {*option.opts, *option.secondary_opts} else Kind.RARE
+    return Kind.MAIN if option.required or option is main_option(ctx) else Kind.RARE
 
 
-def _option_help(option: click.Option, kind: Kind) -> OptionHelp:
-    spellings = sorted([*option.opts, *option.secondary_opts], key=lambda spelling: spelling.startswith("--"))
-    sentences = [*(option.help or "").split(), *_limits(option.type), *(["Required."] if option.required else [])]
-    return OptionHelp(tuple(spellings), _placeholder(option), " ".join(sentences), kind)
+def _is_used(option: OptionHelp, used: set[str]) -> bool:
+    return option.kind is Kind.RARE and not used.isdisjoint(option.spellings)
+
+
+def _long_name(option: click.Option) -> str:
+    return max(option.opts, key=len).lstrip("-")
 
 
 def _placeholder(option: click.Option) -> str:

@@ -1,13 +1,15 @@
 """The layout of a command's help: `--help` describes the main options, and `--help-all` every one."""
 
 import shutil
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import click
 
+from kcli.command_line.conventions import ALIASES
 from kcli.command_line.help_page import Example, HelpPage, Kind, OptionHelp, help_page, summary
 from kcli.text.wrapping import wrap_command, wrap_sentence
 
+PROGRAM_USAGE = "Usage: kcli COMMAND [OPTIONS]"
 INDENT = "  "
 MIN_COLUMNS, MAX_COLUMNS = 50, 110
 # A longer name of an option gets a line of its own, above its description.
@@ -19,6 +21,41 @@ MAIN_CONNECTION_OPTIONS = ("--bootstrap-server", "--context", "--command-config"
 def help_columns() -> int:
     """The width of the help: that of the terminal, or 80 for a pipe."""
     return max(MIN_COLUMNS, min(shutil.get_terminal_size().columns, MAX_COLUMNS))
+
+
+def program_overview(summary_text: str, summaries: Mapping[str, str], daily: Sequence[str]) -> str:
+    """The help of `kcli` for one screen: the daily commands with their summaries, and the names of the others."""
+    columns = help_columns()
+    described = [ALIASES.get(name, name) for name in daily]
+    others = ", ".join(name for name in summaries if name not in described)
+    lines = [
+        *wrap_sentence(f"{PROGRAM_USAGE}    {summary_text}", columns),
+        "",
+        *definition_lines([(name, summaries[ALIASES.get(name, name)]) for name in daily], columns),
+        "",
+        *wrap_sentence(f"Also: {others}", columns),
+        *wrap_sentence("Examples: kcli COMMAND --help. All commands described: kcli --help-all.", columns),
+    ]
+    return "\n".join(lines)
+
+
+def program_help(ctx: click.Context, sections: Mapping[str, Mapping[str, str]]) -> str:
+    """The complete help of `kcli`. Each section has the summaries of its commands."""
+    columns = help_columns()
+    aliases = [(alias, f"The same as {command}.") for alias, command in ALIASES.items()]
+    options = [record for param in ctx.command.get_params(ctx) if (record := param.get_help_record(ctx))]
+    definitions = {**{title: [*rows.items()] for title, rows in sections.items()}, "Short names": aliases}
+    definitions["Options"] = options
+    width = max(len(name) for rows in definitions.values() for name, _ in rows)
+    blocks = [
+        [PROGRAM_USAGE, str(ctx.command.help)],
+        *(
+            _section(title, definition_lines([(name.ljust(width), text) for name, text in rows], columns))
+            for title, rows in definitions.items()
+        ),
+        wrap_sentence(str(ctx.command.epilog), columns),
+    ]
+    return "\n\n".join(map("\n".join, blocks))
 
 
 def command_help(ctx: click.Context, *, complete: bool) -> str:

@@ -95,7 +95,7 @@ class PathType(click.types.StringParamType):
 
 
 _PATH_TYPES = {FOLDER: PathType("dir")} | dict.fromkeys(
-    (FILE, f"{FILE},...", "PLAN", "server.properties"), PathType("file")
+    (FILE, f"{FILE},...", f"{FILE}...", "PLAN", "server.properties"), PathType("file")
 )
 
 
@@ -185,9 +185,6 @@ class KafkaCommand(click.Command):
         self.params += [_debug_option(), _help_all_option()]
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        # During a shell's completion the line is not finished.
-        if ctx.resilient_parsing:
-            return super().parse_args(ctx, args)
         given = Given()
         try:
             if self.purpose and not args:
@@ -216,16 +213,6 @@ class KafkaCommand(click.Command):
             return super().invoke(ctx)
         except Failure as failure:
             raise self._complete_failure(ctx, failure, ctx.params.get("output", "text")) from failure
-
-    def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":
-        # Only a shell's completion needs this.
-        from click.shell_completion import CompletionItem
-
-        options = super().shell_complete(ctx, incomplete)
-        if any(ctx.params.get(name) for name in self.actions):
-            return options
-        actions = [(name, text) for name, text in self.actions.items() if name.startswith(incomplete)]
-        return [CompletionItem(name, help=text) for name, text in actions] + options
 
     def get_help(self, ctx: click.Context) -> str:
         return _help_text(ctx, complete=False)
@@ -406,19 +393,6 @@ class ToolWithSubcommands(Tool):
             return super().make_context(info_name, args, parent, **extra)
         return subcommand.make_context(f"{info_name} {args.pop(0)}", args, parent, **extra)
 
-    def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":
-        # Only a shell's completion needs this.
-        from click.shell_completion import CompletionItem
-
-        items = super().shell_complete(ctx, incomplete)
-        if any(ctx.params.get(name) for name in self.actions):
-            return items
-        return items + [
-            CompletionItem(name, help=subcommand.get_short_help_str())
-            for name, subcommand in self.subcommands.items()
-            if name.startswith(incomplete)
-        ]
-
 
 class ToolGroup(KafkaCommand, click.Group):
     """A command whose actions are commands of their own (`storage format`)."""
@@ -428,7 +402,7 @@ class ToolGroup(KafkaCommand, click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        if not ctx.resilient_parsing and self.get_command(ctx, args[0]) is None:
+        if self.get_command(ctx, args[0]) is None:
             known = self.list_commands(ctx)
             advice = spelling.did_you_mean(args[0], known) or f"Choose from {', '.join(known)}."
             raise Usage(f"{ctx.command_path} has no command '{args[0]}'", advice)
@@ -502,7 +476,7 @@ def _version_option(version: str) -> click.Option:
         is_eager=True,
         expose_value=False,
         callback=show,
-        help="Show Kafka's version and exit.",
+        help="Show the version of Kafka that kcli follows, and exit.",
     )
 
 

@@ -12,9 +12,7 @@ A body with many options gets them as one NamedTuple (`gathered`). The names tha
 `connecting` and `gathering` can be imported from here.
 """
 
-import contextlib
 import functools
-import io
 import sys
 import time
 from collections.abc import Callable, Iterable
@@ -22,7 +20,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kcli.client.admin import Admin
 from kcli.command_line.connecting import (
     BOOTSTRAP_HELP,
     Body,
@@ -48,7 +45,7 @@ from kcli.command_line.jopt_simple import (
     long_name,
 )
 from kcli.command_line.printing import print_safely
-from kcli.errors import FAILED, SUCCESS, Failure, Setup
+from kcli.errors import FAILED, SUCCESS, Setup
 from kcli.report import Report, printable_json
 
 if TYPE_CHECKING:
@@ -88,7 +85,6 @@ __all__ = [
     "yes",
 ]
 
-COMPLETION_TIMEOUT_MS = 1000
 # The key in click's context for the reports that are returned instead of printed.
 REPORTS = "kcli.reports"
 
@@ -125,7 +121,7 @@ def output(body: Callable[..., Report]) -> Body:
         return report.exit_code or (FAILED if report.failures or report.failed else SUCCESS)
 
     choice = click.Choice(["text", "json", "yaml"])
-    option = click.option("--output", type=choice, default="text", help="text is what Kafka prints. Default: text.")
+    option = click.option("--output", type=choice, default="text", help="The format of the result. Default: text.")
     return option(print_report)
 
 
@@ -155,28 +151,19 @@ def _serialize(data: object, output: str) -> str:
     return orjson.dumps(data, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE).decode()
 
 
-def topic_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """Complete the name of a topic, if a broker answers quickly."""
-    return _complete_name(ctx, incomplete, lambda admin: [topic.name for topic in admin.list_topics()])
+def topic_names(ctx: click.Context, param: click.Parameter, incomplete: str, prefix: str | None = None) -> list[str]:
+    """Complete the name of a topic. With a `prefix` such as "to", it is one of the cluster of --to-context."""
+    # Only a shell's completion needs this.
+    from kcli.command_line import completed_names
+
+    return completed_names.complete(ctx, incomplete, completed_names.topics, prefix)
 
 
-def group_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """Complete the name of a group, if the brokers answer quickly."""
-    return _complete_name(ctx, incomplete, lambda admin: [group.id for group in admin.list_groups()])
+def group_names(ctx: click.Context, param: click.Parameter, incomplete: str, prefix: str | None = None) -> list[str]:
+    """Complete the name of a group, as `topic_names` does."""
+    from kcli.command_line import completed_names
 
-
-def _complete_name(ctx: click.Context, incomplete: str, list_names: Callable[[Admin], Iterable[str]]) -> list[str]:
-    # Some options take a list.
-    before, comma, prefix = incomplete.rpartition(",")
-    overrides = [*(ctx.params.get("command_property") or ()), f"request.timeout.ms={COMPLETION_TIMEOUT_MS}"]
-    try:
-        # Warnings would garble the prompt.
-        with ctx.scope(cleanup=False), contextlib.redirect_stderr(io.StringIO()):
-            connection = connect_to(ctx.params.get("bootstrap_server"), ctx.params.get("command_config"), overrides)
-            with open_admin(connection) as admin:
-                return [f"{before}{comma}{name}" for name in list_names(admin) if name.startswith(prefix)]
-    except Failure:
-        return []
+    return completed_names.complete(ctx, incomplete, completed_names.groups, prefix)
 
 
 def deprecation_notice(old: str, new: str) -> str:

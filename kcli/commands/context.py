@@ -54,7 +54,7 @@ def list_() -> Report:
 
 
 @command.command("set", connects=False, check=lambda given: given.exclude(MARK_OPTIONS), examples=SET_EXAMPLES)
-@click.argument("name")
+@click.argument("name", shell_complete=contexts.complete_name)
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help="The brokers of the cluster.")
 @click.option("--command-config", metavar="FILE", help="Client properties file with the login of the cluster.")
 @click.option("--schema-registry", metavar="URL", help="The schema registry of the cluster; an empty text removes it.")

@@ -61,6 +61,7 @@ def check_options(given: Given) -> None:
 @click.option(
     "--topic-partitions",
     metavar="RULE,...",
+    shell_complete=options.topic_names,
     help="Rules [REGEX][:N | :N-M | :N- | :-M] instead of both; M is excluded. A rule without REGEX is for all topics.",
 )
 @click.option(

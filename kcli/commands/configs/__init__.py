@@ -55,6 +55,16 @@ class _Tool(options.ToolWithSubcommands):
             raise
 
 
+def _entity_types(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    return [name for name in plan.TYPES if name.startswith(incomplete)]
+
+
+def _entity_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete the name of a topic or group, after its --entity-type."""
+    complete = {("topics",): options.topic_names, ("groups",): options.group_names}.get(ctx.params["entity_type"])
+    return complete(ctx, param, incomplete) if complete else []
+
+
 def check_options(given: Given) -> None:
     """Kafka's rules of usage, in its order; --bootstrap-server has a default here."""
     if given.has("describe"):
@@ -80,9 +90,19 @@ def check_options(given: Given) -> None:
     purpose="This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
     "client-metrics or group",
 )
-@click.option("--entity-type", metavar="TYPE", multiple=True, help=f"The kind of entity: {', '.join(plan.TYPES)}.")
 @click.option(
-    "--entity-name", metavar="NAME", multiple=True, help="The name of the entity. Default of --describe: all."
+    "--entity-type",
+    metavar="TYPE",
+    multiple=True,
+    shell_complete=_entity_types,
+    help=f"The kind of entity: {', '.join(plan.TYPES)}.",
+)
+@click.option(
+    "--entity-name",
+    metavar="NAME",
+    multiple=True,
+    shell_complete=_entity_names,
+    help="The name of the entity. Default of --describe: all.",
 )
 @click.option("--entity-default", is_flag=True, help="The defaults for entities without settings of their own.")
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="A topic.")

@@ -159,7 +159,9 @@ def _group(request: ConsumerRequest) -> str | None:
     purpose="This tool helps to read data from Kafka topics and outputs it to standard output.",
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to read.")
-@click.option("--include", metavar="REGEX", help="The topics to read, including new ones.")
+@click.option(
+    "--include", metavar="REGEX", shell_complete=options.topic_names, help="The topics to read, including new ones."
+)
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @click.option("--partition", type=INT, metavar="N", help="The only partition to read. Default: all.")
 @click.option(

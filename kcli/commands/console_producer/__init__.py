@@ -21,6 +21,7 @@ from kcli.errors import Setup, Usage
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import FormatOptions
 from kcli.records.plan import console as plan
+from kcli.records.registry.completed_subjects import subjects_or_files
 from kcli.report import Report
 
 if TYPE_CHECKING:
@@ -159,6 +160,7 @@ def check_options(given: Given) -> None:
 @click.option(
     "--schema",
     metavar="SCHEMA",
+    shell_complete=subjects_or_files,
     help="Values are typed as JSON, and encoded with this schema of the registry: SUBJECT, SUBJECT@VERSION, an id, or "
     "'topic' for TOPIC-value.",
 )

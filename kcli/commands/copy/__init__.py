@@ -93,7 +93,12 @@ def check_options(given: Given) -> None:
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
 @click.argument("sources", metavar="TOPIC...", nargs=-1, shell_complete=options.topic_names)
 @click.option("--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="The same as TOPIC.")
-@click.option("--to-topic", metavar="NAME", help="The target topic. Default: the source's name.")
+@click.option(
+    "--to-topic",
+    metavar="NAME",
+    shell_complete=partial(options.topic_names, prefix="to"),
+    help="The target topic. Default: the source's name.",
+)
 @click.option("--to-prefix", metavar="PREFIX", help="Copy each topic to the one with this prefix before its name.")
 @second_cluster.cluster_options("to", "target")
 @click.option("--create", is_flag=True, help="Create missing targets with the source's partitions and settings.")

@@ -73,7 +73,13 @@ _selecting = options.together(
         multiple=True,
         help="Only letters with this text in their exception, message or stage, in any case; repeatable.",
     ),
-    click.option("--origin", metavar="TOPIC", multiple=True, help="Only letters from this topic; repeatable."),
+    click.option(
+        "--origin",
+        metavar="TOPIC",
+        multiple=True,
+        shell_complete=options.topic_names,
+        help="Only letters from this topic; repeatable.",
+    ),
     click.option(
         "--letter",
         metavar="PARTITION/OFFSET",

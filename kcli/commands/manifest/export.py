@@ -55,9 +55,23 @@ def check_options(given: options.Given) -> None:
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
-@click.option("--topic", "topics", multiple=True, metavar="PATTERN", help="Only these topics; * stands for any text.")
+@click.option(
+    "--topic",
+    "topics",
+    multiple=True,
+    metavar="PATTERN",
+    shell_complete=options.topic_names,
+    help="Only these topics; * stands for any text.",
+)
 @click.option("--user", "users", multiple=True, metavar="PATTERN", help="Only ACLs, passwords, quotas of these users.")
-@click.option("--group", "groups", multiple=True, metavar="PATTERN", help="Only the settings of these groups.")
+@click.option(
+    "--group",
+    "groups",
+    multiple=True,
+    metavar="PATTERN",
+    shell_complete=options.group_names,
+    help="Only the settings of these groups.",
+)
 @click.option("--with-brokers", is_flag=True, help="Also the dynamic settings of brokers, and feature levels.")
 @click.option("--update", metavar="FILE", help="Change this manifest to what the cluster has; its comments stay.")
 @options.connection

@@ -58,7 +58,13 @@ def check_options(given: Given) -> None:
 @click.option(
     "--broker-list", "--bootstrap-server", "bootstrap_server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP
 )
-@click.option("--topics-include", metavar="REGEX", default=".*", help="Only topics that match. Default: all.")
+@click.option(
+    "--topics-include",
+    metavar="REGEX",
+    default=".*",
+    shell_complete=options.topic_names,
+    help="Only topics that match. Default: all.",
+)
 @click.option(
     "--time",
     "since",

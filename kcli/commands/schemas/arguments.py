@@ -14,6 +14,7 @@ from kcli.commands.schemas import plan
 from kcli.errors import Failure, Setup, Usage
 from kcli.records.registry import AVRO, LATEST, Reference, RegistryRefused, Schema, SchemaVersion
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
+from kcli.records.registry.completed_subjects import subject_names
 from kcli.records.registry.discovery import readable_registry, require_registry
 from kcli.records.registry.folder import FolderReader
 from kcli.records.registry.subjects import context_of, qualified
@@ -63,7 +64,7 @@ def _with_registry(body: Callable[..., object], find: Callable[[Connection], Rea
 
 
 def subject(*, required: bool = True) -> options.Decorator:
-    return click.argument("subject", required=required, callback=_check_subject)
+    return click.argument("subject", required=required, callback=_check_subject, shell_complete=subject_names)
 
 
 def _check_subject(ctx: click.Context, param: click.Parameter, name: str | None) -> str | None:
@@ -104,6 +105,7 @@ def schema_file(*, required: bool = True) -> options.Decorator:
             click.option(
                 "--reference",
                 metavar="NAME=SUBJECT[@N]",
+                shell_complete=subject_names,
                 multiple=True,
                 help="A schema that FILE uses under NAME: an Avro type, an import, a $ref; repeatable. "
                 "Default: those of the subject's latest version that FILE names.",

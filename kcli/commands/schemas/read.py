@@ -12,6 +12,7 @@ from kcli.commands.schemas.arguments import Readable, SchemaFile, explaining
 from kcli.errors import Setup, Usage
 from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryRefused, Schema
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
+from kcli.records.registry.completed_subjects import subject_names
 from kcli.records.registry.references import referenced_schemas
 from kcli.records.registry.subjects import split
 from kcli.report import Report
@@ -22,7 +23,7 @@ MANY_SUBJECTS = 500
 
 
 @click.command("list", cls=options.Tool, examples="kcli schemas list\nkcli schemas list orders --deleted")
-@click.argument("pattern", required=False)
+@click.argument("pattern", required=False, shell_complete=subject_names)
 @click.option("--deleted", is_flag=True, help="Also list subjects that were deleted, but not permanently.")
 @click.option("--names", is_flag=True, help="Only the names: quick, however many subjects there are.")
 @arguments.registry_or_folder

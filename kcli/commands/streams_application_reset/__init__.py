@@ -60,7 +60,12 @@ def check_options(given: Given) -> None:
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
-@click.option("--application-id", metavar="ID", help="The application.id, which is also the name of its group.")
+@click.option(
+    "--application-id",
+    metavar="ID",
+    shell_complete=options.group_names,
+    help="The application.id, which is also the name of its group.",
+)
 @click.option(
     "--input-topics",
     metavar="TOPIC,...",

@@ -8,6 +8,7 @@ import click
 from kcli.client.connection import Connection, registry_settings
 from kcli.command_line.options import Decorator, together
 from kcli.errors import Usage
+from kcli.records.registry.completed_subjects import subjects_or_files
 from kcli.records.serialization import KEY, VALUE, formats
 from kcli.records.serialization.formats import Format
 
@@ -38,10 +39,10 @@ def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
     names, others = click.Choice(formats.NAMES), ", ".join(formats.NAMES[1:])
     return together(
         click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),
-        click.option("--value-schema", metavar="SCHEMA", help=value_schema),
+        click.option("--value-schema", metavar="SCHEMA", shell_complete=subjects_or_files, help=value_schema),
         click.option("--value-type", metavar="MESSAGE", help="The Protobuf message of the values. Default: the first."),
         click.option("--key-format", type=names, metavar="FORMAT", help="As --value-format, for keys."),
-        click.option("--key-schema", metavar="SCHEMA", help=key_schema),
+        click.option("--key-schema", metavar="SCHEMA", shell_complete=subjects_or_files, help=key_schema),
         click.option("--key-type", metavar="MESSAGE", help="As --value-type, for keys."),
     )
 

@@ -10,6 +10,7 @@ from kcli.command_line.options import INT, LONG, Decorator, Given, setting_names
 from kcli.errors import Usage
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import FormatOptions
+from kcli.records.registry.completed_subjects import subjects_or_files
 from kcli.records.render import console as render
 
 FOREVER = 1 << 62
@@ -91,7 +92,7 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
             ".json), SUBJECT, SUBJECT@VERSION, an id, or 'topic' for TOPIC-value.",
             key_schema="As --value-schema, for keys.",
         ),
-        click.option("--schema", metavar="SCHEMA", help="As --value-schema."),
+        click.option("--schema", metavar="SCHEMA", shell_complete=subjects_or_files, help="As --value-schema."),
     )
 
 

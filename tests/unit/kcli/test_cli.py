@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -12,10 +11,8 @@ from typing import Any
 
 import click
 import pytest
-from click.shell_completion import ShellComplete
 
 from kcli import KAFKA_VERSION, __version__, cli
-from kcli.client.model.groups import GroupListing
 from kcli.command_line import old_names
 from kcli_protocol.messages.metadata import MetadataResponse
 from tests.support.scripted import SILENCE, ScriptedBroker
@@ -47,38 +44,16 @@ def kcli(*args: str, **rest: Any) -> "subprocess.Popen[str]":
     return subprocess.Popen([sys.executable, "-m", "kcli", *args], cwd=ROOT, text=True, **pipes)
 
 
-def test_every_command_has_examples(tmp_path: Path) -> None:
-    for name in cli.COMMANDS:
-        out, err, code = run([name, "--help"], None, tmp_path)
-        assert (err, code) == ("", 0)
-        assert f"  kcli {name}" in out.partition("Examples:")[2], name
-
-
 def test_the_readme_lists_every_command_once() -> None:
     table = (ROOT / "docs/reference/overview.md").read_text().partition("| command |")[2].partition("\n\n")[0]
     named = re.findall(r"`([a-z0-9-]+)`", "".join(line.split("|")[1] for line in table.splitlines()[2:]))
     assert sorted(cli.ALIASES.get(name, name) for name in named) == sorted(cli.COMMANDS)
 
 
-def test_every_help_lists_all_options(tmp_path: Path) -> None:
-    for path, command in every_tool():
-        out, _, _ = run([*path.split(), "--help-all"], None, tmp_path)
-        named = set(out.replace(",", " ").split())
-        options = [param for param in command.params if isinstance(param, click.Option)]
-        assert all(spelling in named for option in options for spelling in option.opts), path
-        assert all(option.help for option in options), path
-
-
 def test_no_two_options_of_a_command_set_the_same_parameter() -> None:
     for path, command in every_tool():
         names = [parameter.name for parameter in command.get_params(click.Context(command))]
         assert sorted(names) == sorted(set(names)), path
-
-
-def test_the_programs_help_lists_every_command(tmp_path: Path) -> None:
-    out, err, code = run(["--help"], None, tmp_path)
-    assert all(f"\n  {name} " in out for name in cli.COMMANDS)
-    assert (err, code) == ("", 0)
 
 
 def test_help_of_one_command_imports_no_other(tmp_path: Path) -> None:
@@ -128,7 +103,7 @@ def test_a_list_of_topics_loads_little() -> None:
 def test_without_a_command_the_help_is_printed(tmp_path: Path) -> None:
     out, err, code = run([], None, tmp_path)
     assert (out, code) == ("", 1)
-    assert "Topics and records:" in err
+    assert err == run(["--help"], None, tmp_path)[0]
 
 
 def test_the_version_matches_the_distribution() -> None:
@@ -217,42 +192,6 @@ def test_a_refused_connection_comes_with_advice(tmp_path: Path) -> None:
         f"No broker answers at {host}:{port}",
         "Start one with 'kcli cluster up', or name yours with --bootstrap-server HOST:PORT.",
     ]
-
-
-@pytest.mark.parametrize(
-    ("line", "word", "expected"),
-    [
-        ("kcli top", 1, "plain,topics"),
-        ("kcli topics desc", 2, "plain,describe"),
-        ("kcli topics --describe --output js", 4, "plain,json"),
-        ("kcli topics --describe --under-r", 3, "plain,--under-replicated-partitions"),
-    ],
-)
-def test_a_line_is_completed(line: str, word: int, expected: str) -> None:
-    asked = os.environ | {"_KCLI_COMPLETE": "bash_complete", "COMP_WORDS": line, "COMP_CWORD": str(word)}
-    assert kcli(env=asked).communicate() == (f"{expected}\n", "")
-
-
-@pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_kafkas_script_names_are_completed(shell: str) -> None:
-    line = {"COMP_WORDS": "bin/kafka-topics.sh --under-r", "COMP_CWORD": "--under-r" if shell == "fish" else "1"}
-    out, err = kcli(env=os.environ | line | {"_KCLI_COMPLETE": f"{shell}_complete"}).communicate()
-    assert ("--under-replicated-partitions" in out, err) == (True, "")
-
-
-@pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_each_shell_has_its_completion_script(shell: str, tmp_path: Path) -> None:
-    out, err, code = run(["completion", shell], None, tmp_path)
-    assert (f"_KCLI_COMPLETE={shell}_complete" in out, err, code) == (True, "", 0)
-
-
-@pytest.mark.skipif(shutil.which("zsh") is None, reason="zsh is not installed")
-def test_the_zsh_script_enables_completion(tmp_path: Path) -> None:
-    script, _, _ = run(["completion", "zsh"], None, tmp_path)
-    (tmp_path / ".zshrc").write_text(f"{script}\n")
-    asked = ["zsh", "-ic", "echo $_comps[kcli] $_comps[kafka-topics.sh]"]
-    ended = subprocess.run(asked, env=os.environ | {"HOME": str(tmp_path)}, capture_output=True, text=True)
-    assert (ended.stdout, ended.stderr) == ("_kcli_completion _kcli_completion\n", "")
 
 
 NO_PRINCIPAL = "Error while executing ACL command: expected a string in format principalType:principalName but got ann"
@@ -406,53 +345,6 @@ def test_a_mistyped_security_setting_prevents_the_connection(tmp_path: Path, nam
     _, err, code = run(["topics", "--list", "--command-property", f"{name}=SSL"], World(), tmp_path)
     assert err.startswith(f"Unknown setting {name}: ")
     assert code == 1
-
-
-@pytest.mark.parametrize(
-    ("line", "found"),
-    [
-        ("topics --list --command-config ", ["file "]),
-        ("reassign apply pl", ["file pl"]),
-        ("server-start ", ["file "]),
-        ("cluster up --dir ", ["dir "]),
-        ("topics --context d", ["plain dev"]),
-        ("context use ", ["plain dev"]),
-        ("topics des", ["plain describe"]),
-        ("help top", ["plain topics"]),
-        ("topics --context dev --topic or", ["plain orders"]),
-        ("topics --context nowhere --topic or", []),
-        ("lag --group pay", ["plain payments"]),
-        ("dump-log --files 000", ["file 000"]),
-        ("kafka-topics.sh --topic or", ["plain orders"]),
-        ("log-dirs --topic-list pays,or", ["plain pays,orders"]),
-        ("topics --create --config retention.", ["plain retention.bytes", "plain retention.ms"]),
-        ("configs --alter --topic a --add-config a=1,retention.m", ["plain a=1,retention.ms"]),
-        ("configs --alter --entity-type users --add-config prod", ["plain producer_byte_rate"]),
-        ("configs --alter --broker 0 --delete-config log.retention.h", ["plain log.retention.hours"]),
-        ("console-consumer --formatter-property print.k", ["plain print.key"]),
-        ("console-producer --reader-property parse.k", ["plain parse.key"]),
-        ("topics --command-property sasl.mech", ["plain sasl.mechanism"]),
-    ],
-)
-def test_only_valid_words_are_completed(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: str, found: list[str]
-) -> None:
-    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
-    run(["context", "set", "dev", "--bootstrap-server", "dev:1"], None, tmp_path)
-    world = World()
-    world.add("orders", [])
-    world.groups["payments"] = GroupListing("payments", "Classic", "consumer", "Empty")
-    asked = ShellComplete(cli.cli, {"obj": lambda connection: world}, "kcli", "_KCLI_COMPLETE")
-    *words, incomplete = line.split(" ")
-    assert [f"{completion.type} {completion.value}" for completion in asked.get_completions(words, incomplete)] == found
-
-
-def test_descriptions_are_complete_in_a_narrow_terminal(tmp_path: Path) -> None:
-    """Click cuts them with dots."""
-    for path, command in every_tool():
-        if isinstance(command, click.Group) or hasattr(command, "parts"):
-            out, _, _ = run([*path.split(), "--help"], None, tmp_path)
-            assert "..." not in out.partition("\nCommands:")[2].partition("\n\n")[0], path
 
 
 def test_old_names_lead_to_existing_commands() -> None:

@@ -36,10 +36,17 @@ _source_options = options.together(
     click.option("--from-config", metavar="FILE", help="Client properties for the source, with its login."),
 )
 _selection_options = options.together(
-    click.option("--topic", metavar="NAME", multiple=True, help="A topic to clone; repeatable."),
+    click.option(
+        "--topic",
+        metavar="NAME",
+        multiple=True,
+        shell_complete=functools.partial(options.topic_names, prefix="from"),
+        help="A topic to clone; repeatable.",
+    ),
     click.option(
         "--group",
         metavar="NAME",
+        shell_complete=functools.partial(options.group_names, prefix="from"),
         multiple=True,
         help="Copy the committed offsets of this group; without --topic, also its topics. Repeatable.",
     ),

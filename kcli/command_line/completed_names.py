@@ -1,0 +1,57 @@
+"""The names in a cluster, for a shell's completion. A cluster that does not answer quickly has none."""
+
+import contextlib
+import io
+from collections.abc import Callable, Iterable
+
+import click
+
+from kcli.client.connection import Connection, target
+from kcli.command_line.connecting import connect_to, open_admin
+from kcli.errors import Failure
+
+TIMEOUT_MS = 1000
+TIMEOUTS = ("request.timeout.ms", "default.api.timeout.ms", "http.connect.timeout.ms", "http.read.timeout.ms")
+Names = Callable[[Connection], Iterable[str]]
+
+
+def topics(connection: Connection) -> list[str]:
+    with open_admin(connection) as admin:
+        return [topic.name for topic in admin.list_topics()]
+
+
+def groups(connection: Connection) -> list[str]:
+    with open_admin(connection) as admin:
+        return [group.id for group in admin.list_groups()]
+
+
+def complete(ctx: click.Context, incomplete: str, list_names: Names, prefix: str | None = None) -> list[str]:
+    """The names that begin like this; of a list with commas, the last name is completed.
+
+    prefix  that of the options which name a second cluster, as in --to-context: it is asked if the line has them
+    """
+    before, comma, beginning = incomplete.rpartition(",")
+    try:
+        # Warnings would garble the prompt.
+        with ctx.scope(cleanup=False), contextlib.redirect_stderr(io.StringIO()):
+            connection = _connection(ctx, prefix)
+            names = list_names(connection._replace(settings={**connection.settings, **_timeouts()}))
+    except Failure:
+        return []
+    return [f"{before}{comma}{name}" for name in sorted(names) if name.startswith(beginning)]
+
+
+def _timeouts() -> dict[str, str]:
+    return dict.fromkeys(TIMEOUTS, str(TIMEOUT_MS))
+
+
+def _connection(ctx: click.Context, prefix: str | None) -> Connection:
+    typed = ctx.params
+    context, address, config = (typed.get(f"{prefix}_{name}") for name in ("context", "bootstrap_server", "config"))
+    if prefix is None or not (context or address or config):
+        overrides = typed.get("command_property") or ()
+        return connect_to(typed.get("bootstrap_server"), typed.get("command_config"), overrides)
+    # `--from` takes an address, too. No context has a colon in its name.
+    if context and ":" in context:
+        context, address = None, context
+    return target.connection(address, config, (), context)

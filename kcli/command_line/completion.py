@@ -1,0 +1,156 @@
+"""What a shell offers for the word at the cursor.
+
+click reads the shell's question and writes the answer. The line is read here, because click knows neither Kafka's
+syntax nor the short forms. Each option or argument completes its own values, by its `shell_complete`.
+"""
+
+import os
+from collections.abc import Iterable, Sequence
+from typing import Any, NamedTuple
+
+import click
+from click.shell_completion import CompletionItem, get_completion_class
+
+from kcli.command_line import conventions, help_page, short_forms
+from kcli.command_line.jopt_simple import OptionalValue, long_name
+from kcli.errors import Usage
+
+VARIABLE = "_KCLI_COMPLETE"
+
+
+class Line(NamedTuple):
+    """An unfinished command line.
+
+    ctx      of its command or sub-command, with the values of the options
+    options  the long names of its options, and its action
+    words    its other plain words
+    pending  the option at its end, if that lacks its value
+    """
+
+    ctx: click.Context
+    options: list[str]
+    words: list[str]
+    pending: click.Option | None
+
+
+def answer_shell(program: click.Group, obj: Any) -> str:
+    """The answer to the question of a completion script, which stands in the environment. Raises Usage."""
+    shell, _, instruction = os.environ[VARIABLE].partition("_")
+    protocol_class = get_completion_class(shell)
+    if protocol_class is None or instruction not in ("source", "complete"):
+        raise Usage(f"${VARIABLE} is only for the scripts of 'kcli completion'", f"Remove it: unset {VARIABLE}")
+    protocol = protocol_class(program, {}, "kcli", VARIABLE)
+    if instruction == "source":
+        return protocol.source()
+    args, incomplete = protocol.get_completion_args()
+    called = os.environ["COMP_WORDS"].split()[:1]
+    if called and called[0].rpartition("/")[2].startswith(("kafka-", "connect-")):
+        args = [*called, *args]
+    # A shell passes the words as they were typed.
+    expanded = [os.path.expanduser(os.path.expandvars(word)) for word in args]
+    return "\n".join(map(protocol.format_completion, completions(program, expanded, incomplete, obj)))
+
+
+def completions(program: click.Group, args: Sequence[str], incomplete: str, obj: Any = None) -> list[CompletionItem]:
+    """The words that can follow `args` and begin with `incomplete`. `obj` is that of `cli.run`."""
+    root = click.Context(program, info_name="kcli", obj=obj, resilient_parsing=True, **program.context_settings)
+    start = next((index for index, word in enumerate(args) if word != "help" and not word.startswith("-")), None)
+    if start is None:
+        return program.shell_complete(root, incomplete)
+    name, command, rest = program.resolve_command(root, list(args[start:]))
+    if name is None or command is None:
+        return []
+    line = _read_line(click.Context(command, root, name, resilient_parsing=True), rest)
+    # Others choose the names of groups and subjects, and a line break in one would end the answer's line.
+    return [item for item in _next_words(line, incomplete) if item.value.isprintable()]
+
+
+def _read_line(ctx: click.Context, args: Sequence[str]) -> Line:
+    """Words that the command does not know are skipped."""
+    by_spelling, subcommands = help_page.options_by_spelling(ctx), help_page.subcommands(ctx)
+    aliases = conventions.SUBCOMMAND_ALIASES.get(short_forms.command_name(ctx), {})
+    values: list[tuple[click.Option, str | None]] = []
+    words, rest, pending = list[str](), list(args), None
+    while rest:
+        token = rest.pop(0)
+        spelled, equals, value = token.partition("=")
+        has_action = any(long_name(option) in help_page.actions(ctx) for option, _ in values)
+        if token == "--":
+            words, rest = words + rest, []
+        elif option := by_spelling.get(spelled):
+            is_bare = isinstance(option, OptionalValue) and bool(rest) and rest[0].startswith("-")
+            if option.is_flag or option.count or (is_bare and not equals):
+                values.append((option, None))
+            elif equals or rest:
+                values.append((option, value if equals else rest.pop(0)))
+            else:
+                pending = option
+        elif token in help_page.actions(ctx) and not has_action:
+            values.append((by_spelling[f"--{token}"], None))
+        elif (name := aliases.get(token, token)) in subcommands and not has_action:
+            inner = click.Context(subcommands[name], ctx.find_root(), f"{ctx.info_name} {name}", resilient_parsing=True)
+            return _read_line(inner, [*args[: len(args) - len(rest) - 1], *rest])
+        elif not token.startswith("-"):
+            words.append(token)
+    if main_option := help_page.main_option(ctx):
+        values, words = values + [(main_option, word) for word in words], []
+    tokens = [f"--{long_name(option)}={value}" for option, value in values if value is not None]
+    tokens += [f"--{long_name(option)}" for option, _ in values if option.is_flag]
+    with ctx.scope(cleanup=False):
+        click.Command.parse_args(ctx.command, ctx, [*tokens, "--", *words])
+    return Line(ctx, [long_name(option) for option, _ in values], words, pending)
+
+
+def _next_words(line: Line, incomplete: str) -> list[CompletionItem]:
+    ctx = line.ctx
+    if line.pending and not (isinstance(line.pending, OptionalValue) and incomplete.startswith("-")):
+        return line.pending.shell_complete(ctx, incomplete)
+    if not incomplete.startswith("-"):
+        return _plain_words(line, incomplete)
+    spelled, equals, value = incomplete.partition("=")
+    if not equals:
+        return _matching(_unused_options(line), incomplete)
+    option = help_page.options_by_spelling(ctx).get(spelled)
+    return [
+        CompletionItem(f"{spelled}={item.value}") if item.type == "plain" else item
+        for item in (option.shell_complete(ctx, value) if option else ())
+    ]
+
+
+def _plain_words(line: Line, incomplete: str) -> list[CompletionItem]:
+    """Actions and sub-commands while the line has none, and the values of the next argument."""
+    ctx, by_spelling = line.ctx, help_page.options_by_spelling(line.ctx)
+    actions = [] if set(line.options) & set(help_page.actions(ctx)) else help_page.actions(ctx)
+    described = [(action, by_spelling[f"--{action}"].help) for action in actions]
+    if isinstance(ctx.command, click.Group) or not (line.options or line.words):
+        described += [(name, help_page.summary(inner)) for name, inner in help_page.subcommands(ctx).items()]
+    parameter = None if actions else _next_parameter(line)
+    return _matching(described, incomplete) + (parameter.shell_complete(ctx, incomplete) if parameter else [])
+
+
+def _next_parameter(line: Line) -> click.Parameter | None:
+    """The argument or main option whose value the next plain word would be."""
+    arguments = [param for param in line.ctx.command.params if isinstance(param, click.Argument)]
+    for position, argument in enumerate(arguments):
+        if position == len(line.words) or argument.nargs < 0:
+            return argument
+    main_option = help_page.main_option(line.ctx)
+    return main_option if main_option and _may_follow(line, main_option) else None
+
+
+def _unused_options(line: Line) -> list[tuple[str, str | None]]:
+    by_spelling = help_page.options_by_spelling(line.ctx)
+    return [
+        (spelling, option.description)
+        for option in help_page.help_page(line.ctx).options
+        for spelling in option.spellings
+        if spelling not in by_spelling or _may_follow(line, by_spelling[spelling])
+    ]
+
+
+def _may_follow(line: Line, option: click.Option) -> bool:
+    return option.multiple or long_name(option) not in line.options
+
+
+def _matching(described: Iterable[tuple[str, str | None]], incomplete: str) -> list[CompletionItem]:
+    return [CompletionItem(word, help=text) for word, text in described if word.startswith(incomplete)]

@@ -1,0 +1,34 @@
+"""The subjects of a cluster's registry, for a shell's completion."""
+
+from typing import TYPE_CHECKING
+
+import click
+
+from kcli.client.connection import Connection
+from kcli.client.connection.registry_settings import URL
+
+if TYPE_CHECKING:
+    from click.shell_completion import CompletionItem
+
+
+def subject_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete a subject, if the registry answers quickly. In NAME=SUBJECT, the name stays."""
+    # Only a shell's completion needs these.
+    from kcli.command_line import completed_names
+    from kcli.records.registry.discovery import readable_registry
+
+    def subjects(connection: Connection) -> list[str]:
+        address = {URL: url} if (url := ctx.params.get("schema_registry")) else {}
+        return readable_registry(connection._replace(settings={**connection.settings, **address})).subjects()
+
+    name, equals, beginning = incomplete.rpartition("=")
+    if "=" in (param.metavar or "") and not equals:
+        return []
+    return [f"{name}{equals}{subject}" for subject in completed_names.complete(ctx, beginning, subjects)]
+
+
+def subjects_or_files(ctx: click.Context, param: click.Parameter, incomplete: str) -> "list[CompletionItem]":
+    """Complete a schema: a subject, or the name of a file."""
+    from click.shell_completion import CompletionItem
+
+    return [*map(CompletionItem, subject_names(ctx, param, incomplete)), CompletionItem(incomplete, type="file")]

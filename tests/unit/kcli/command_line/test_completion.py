@@ -1,0 +1,181 @@
+"""What shells offer at the Tab key."""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import click
+import pytest
+
+from kcli import cli
+from kcli.client.model.groups import GroupListing
+from kcli.command_line.completion import completions
+from tests.support.reference import command_contexts
+from tests.support.world import World, run
+
+
+def cluster_with(*topics: str, groups: tuple[str, ...] = ()) -> World:
+    world = World()
+    for topic in topics:
+        world.add(topic, [])
+    world.groups.update({group: GroupListing(group, "Classic", "consumer", "Empty") for group in groups})
+    return world
+
+
+@pytest.fixture
+def offered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """The words for the end of a line. The current context is dev; prod has other topics and groups."""
+    for variable in ("XDG_CONFIG_HOME", "XDG_STATE_HOME"):
+        monkeypatch.setenv(variable, str(tmp_path))
+    for name in ("dev", "prod"):
+        run(["context", "set", name, "--bootstrap-server", f"{name}:1"], None, tmp_path)
+    clusters = {
+        "dev": cluster_with("orders", groups=("payments", "pay\nrm")),
+        "prod": cluster_with("origins", groups=("payroll",)),
+    }
+
+    def offer(line: str) -> list[str]:
+        *words, incomplete = line.split(" ")
+        items = completions(cli.cli, words, incomplete, lambda connection: clusters[connection.bootstrap[0][0]])
+        return [item.value if item.type == "plain" else f"<{item.type}>" for item in items]
+
+    return offer
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ("top", "topics"),
+        ("help top", "topics"),
+        ("cl", "client-metrics clone cluster"),
+        ("nonsense ", ""),
+        ("topics des", "describe"),
+        ("topics u", "undo"),
+        ("acls re", "remove"),
+        ("dead-letters ", "replay orders"),
+        ("cluster sta", "status start"),
+        ("topics --describe --under-r", "--under-replicated-partitions"),
+        ("topics list --js", "--json"),
+        ("topics describe -t orders --topic", "--topic-id --topics-with-overrides"),
+        ("topics --describe --output js", "json"),
+        ("topics --list --command-config ", "<file>"),
+        ("reassign apply pl", "<file>"),
+        ("manifest apply a.yaml ", "<file>"),
+        ("server-start ", "<file>"),
+        ("dump-log 000", "<file>"),
+        ("cluster up --dir ", "<dir>"),
+        ("topics --context d", "dev"),
+        ("context use ", "dev prod"),
+        ("context set p", "prod"),
+        ("clone p", "prod"),
+        ("topics --topic or", "orders"),
+        ("topics --topic=or", "--topic=orders"),
+        ("topics describe ", "orders"),
+        ("topics --describe or", "orders"),
+        ("topics describe orders ", ""),
+        ("kafka-topics.sh --topic or", "orders"),
+        ("consume or", "orders"),
+        ("consume -o -5 or", "orders"),
+        ("produce -t ", "orders"),
+        ("consume orders -g ", "payments"),
+        ("lag ", "payments"),
+        ("consumer-groups describe ", "payments"),
+        ("consumer-groups --describe --state --group ", "payments"),
+        ("configs --describe --entity-type groups --entity-name ", "payments"),
+        ("dead-letters orders replay --origin ", "orders"),
+        ("log-dirs --topic-list pays,or", "pays,orders"),
+        ("topics --context prod --topic or", "origins"),
+        ("consume -b prod:1 or", "origins"),
+        ("transactions -b prod:1 describe-producers or", "origins"),
+        ("topics --context nowhere --topic or", ""),
+        ("copy orders --to-topic or", "orders"),
+        ("copy orders --to-context prod --to-topic or", "origins"),
+        ("cluster up --from prod --topic ", "origins"),
+        ("clone prod -g ", "payroll"),
+        ("topics --create --config retention.", "retention.bytes retention.ms"),
+        ("configs --alter --topic a --add-config a=1,retention.m", "a=1,retention.ms"),
+        ("configs --alter --entity-type users --add-config prod", "producer_byte_rate"),
+        ("configs --alter --broker 0 --delete-config log.retention.h", "log.retention.hours"),
+        ("console-consumer --formatter-property print.k", "print.key"),
+        ("console-producer --reader-property parse.k", "parse.key"),
+        ("topics --command-property sasl.mech", "sasl.mechanism"),
+    ],
+)
+def test_only_valid_words_are_offered(offered, line: str, words: str) -> None:
+    assert offered(line) == words.split()
+
+
+@pytest.mark.parametrize(("line", "tool"), [("topics undo ", "topics"), ("reassign undo 2", "reassign")])
+def test_the_entries_of_a_journal_are_offered_newest_first(offered, tmp_path: Path, line: str, tool: str) -> None:
+    folder = tmp_path / "kcli-kafka" / "journal" / tool
+    folder.mkdir(parents=True)
+    for entry in ("20261222-101500", "20261223-090000"):
+        (folder / f"{entry}.json").write_text("{}")
+    assert offered(line) == ["20261223-090000", "20261222-101500"]
+
+
+NAMED_THING = re.compile(r"(?<![a-z])(topics?|groups?|subject|schema|context|entry)(?![a-z])", re.IGNORECASE)
+# These only have such a word in their names.
+NO_NAMES = re.compile(r"--(group-(type|protocol|instance-id|remote-assignor)|topic-id|schema-registry)|^partition ")
+
+
+def test_every_option_and_argument_that_names_something_is_completed() -> None:
+    missing = [
+        f"{name}: {description}"
+        for name, context in command_contexts()
+        for param in context.command.params
+        if NAMED_THING.search(description := f"{max(param.opts, key=len)} {param.metavar}")
+        and param.type is click.STRING
+        and not (NO_NAMES.search(description) or param._custom_shell_complete)
+    ]
+    assert missing == []
+
+
+@pytest.mark.parametrize(
+    ("shell", "word", "answer"),
+    [
+        ("bash", "1", "plain,--topic-id\n"),
+        ("zsh", "1", "plain\n--topic-id\n"),
+        ("fish", "--topic-i", "plain,--topic-id\t"),
+    ],
+)
+def test_each_shell_is_answered_in_its_form(tmp_path: Path, monkeypatch, shell: str, word: str, answer: str) -> None:
+    monkeypatch.setenv("_KCLI_COMPLETE", f"{shell}_complete")
+    monkeypatch.setenv("COMP_WORDS", "bin/kafka-topics.sh --topic-i")
+    monkeypatch.setenv("COMP_CWORD", word)
+    out, err, code = run([], None, tmp_path)
+    assert (out[: len(answer)], err, code) == (answer, "", 0)
+
+
+def in_shell(shell: str, commands: str, home: Path) -> str:
+    """The output of a shell that has read the completion script. The contexts have names that need care."""
+    if shutil.which(shell) is None:
+        pytest.skip(f"{shell} is not installed")
+    for name in ("a b", "x,y"):
+        run(["context", "set", name, "--bootstrap-server", "dev:1"], None, home)
+    script, _, _ = run(["completion", shell], None, home)
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    variables = os.environ | {"HOME": str(home), "XDG_CONFIG_HOME": str(home), "XDG_DATA_HOME": str(home), "PATH": path}
+    no_files = {"bash": "--norc", "zsh": "-f", "fish": "--no-config"}[shell]
+    ended = subprocess.run([shell, no_files, "-c", script + commands], env=variables, capture_output=True, text=True)
+    assert ended.stderr == ""
+    return ended.stdout
+
+
+def test_bash_joins_the_words_that_it_has_broken_and_quotes_names(tmp_path: Path) -> None:
+    line, words = "kcli topics -b dev:1 --context=a", "kcli topics -b dev : 1 --context = a"
+    variables = f"COMP_LINE={shlex.quote(line)} COMP_POINT={len(line)} COMP_WORDS=({words}) COMP_CWORD=8"
+    assert in_shell("bash", f'{variables}; _kcli_completion kcli a; echo "${{COMPREPLY[@]}}"', tmp_path) == "a\\ b\n"
+
+
+def test_fish_keeps_commas(tmp_path: Path) -> None:
+    assert in_shell("fish", "complete -C 'kcli context use '", tmp_path) == "a b\nx,y\n"
+
+
+def test_the_zsh_script_enables_completion(tmp_path: Path) -> None:
+    out = in_shell("zsh", "echo $_comps[kcli] $_comps[kafka-topics.sh]", tmp_path)
+    assert out == "_kcli_completion _kcli_completion\n"

@@ -1,0 +1,81 @@
+"""The help of the program and of every command, on a terminal of 80 columns and 24 lines."""
+
+import re
+from pathlib import Path
+
+import click
+import pytest
+
+from kcli import cli
+from kcli.command_line import conventions, help_page, help_text
+from tests.support.reference import command_contexts
+from tests.support.world import run
+
+CONTEXTS = dict(command_contexts())
+
+
+@pytest.fixture(autouse=True)
+def narrow_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+
+
+def words_of(text: str) -> set[str]:
+    return set(re.split(r"[\s,/]+", text))
+
+
+def test_the_programs_help_fits_a_screen_and_names_every_command(tmp_path: Path) -> None:
+    out, err, code = run(["--help"], None, tmp_path)
+    assert (err, code) == ("", 0)
+    assert len(out.splitlines()) <= 24
+    assert max(map(len, out.splitlines())) <= 80
+    assert {conventions.ALIASES.get(word, word) for word in words_of(out)} >= set(cli.COMMANDS)
+
+
+def test_help_all_describes_every_command_and_short_name(tmp_path: Path) -> None:
+    out, err, code = run(["--help-all"], None, tmp_path)
+    assert (err, code) == ("", 0)
+    assert set(re.findall(r"^  (\w\S+)  +\w", out, re.MULTILINE)) == {*cli.COMMANDS, *conventions.ALIASES}
+    assert max(map(len, out.splitlines())) <= 80
+
+
+def test_a_commands_help_begins_with_examples_and_has_the_connection_in_one_line(tmp_path: Path) -> None:
+    out, err, code = run(["topics", "--help"], None, tmp_path)
+    assert (err, code) == ("", 0)
+    assert out.splitlines()[:4] == [
+        "Usage: kcli topics ACTION [TOPIC] [OPTIONS]",
+        "List, describe, create, alter, delete topics.",
+        "",
+        "Examples:",
+    ]
+    assert "\n  -t, --topic REGEX " in out
+    assert out.splitlines()[-2:] == [
+        "Connection: -b/--bootstrap-server, --context, --command-config",
+        "--help-all describes all options.",
+    ]
+
+
+def test_every_command_has_examples_and_describes_its_options() -> None:
+    pages = {name: help_page.help_page(context) for name, context in CONTEXTS.items()}
+    assert [name for name, page in pages.items() if not page.examples] == []
+    assert [name for name, page in pages.items() if not all(option.description for option in page.options)] == []
+
+
+def test_the_help_names_all_options_of_a_commands_own_and_help_all_every_one() -> None:
+    common = {f"--{name}" for name in (*help_page.CONNECTION_OPTIONS, *help_page.GENERAL_OPTIONS)}
+    for name, context in CONTEXTS.items():
+        options = [param for param in context.command.params if isinstance(param, click.Option) and not param.hidden]
+        short, complete = (words_of(help_text.command_help(context, complete=flag)) for flag in (False, True))
+        assert [option.opts for option in options if (short | common).isdisjoint(option.opts)] == [], name
+        assert [option.opts for option in options if not complete.issuperset(option.opts)] == [], name
+
+
+@pytest.mark.parametrize("complete", [False, True])
+def test_every_help_fits_80_columns(complete: bool) -> None:
+    texts = (help_text.command_help(context, complete=complete) for context in CONTEXTS.values())
+    assert [line for text in texts for line in text.splitlines() if len(line) > 80] == []
+
+
+@pytest.mark.parametrize("line", ["features --he", "storage format --hel", "cluster up -h"])
+def test_an_abbreviation_of_help_is_not_ambiguous(tmp_path: Path, line: str) -> None:
+    *command, _ = line.split()
+    assert run(line.split(), None, tmp_path) == run([*command, "--help"], None, tmp_path)
