@@ -5,7 +5,6 @@ import importlib
 import os
 import sys
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -217,8 +216,7 @@ def run(args: Sequence[str], obj: Any = None) -> int:
 def _run_and_report(args: Sequence[str], obj: Any) -> int:
     debug = "--debug" in args
     try:
-        with _fitted_tables():
-            code = _invoke(_normalize(args), obj)
+        code = _invoke(_normalize(args), obj)
         _flush_output()
     except Failure as failure:
         return _report(failure, debug)
@@ -249,16 +247,6 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
         _discard_output()
         return _report(Failure(f"Cannot write: {error.strerror}", None), debug)
     return code
-
-
-def _fitted_tables() -> AbstractContextManager[None]:
-    """Let kcli's own tables fit the terminal, if the output is one."""
-    if not sys.stdout.isatty():
-        return nullcontext()
-    from kcli.command_line.printing import terminal_columns
-    from kcli.text import tables
-
-    return tables.on_terminal(terminal_columns())
 
 
 def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Failure | None:

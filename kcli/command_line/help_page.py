@@ -14,6 +14,8 @@ CONNECTION_OPTIONS = ("bootstrap-server", "bootstrap-controller", "context", "co
 GENERAL_OPTIONS = ("explain", "debug", "version", "help", "help-all")
 # A command with no more options of its own than this has only main options.
 FEW_OPTIONS = 10
+# A longer list of choices stands in the description of its option.
+MAX_CHOICES_WIDTH = 48
 # How the usage line calls the value of a main option, if not by the option's name.
 MAIN_OPTION_NAMES = {"files": "FILE", "from-context": "CONTEXT"}
 OPTION_IN_EXAMPLE = re.compile(r"(?<!\S)--?[A-Za-z][\w.-]*")
@@ -132,7 +134,7 @@ def _options(ctx: click.Context) -> Iterator[OptionHelp]:
     for option in dict.fromkeys(by_spelling.values()):
         spellings = [spelling for spelling, other in by_spelling.items() if other is option]
         spellings.sort(key=lambda spelling: spelling.startswith("--"))
-        sentences = [*(option.help or "").split(), *_limits(option.type), *(["Required."] if option.required else [])]
+        sentences = [*(option.help or "").split(), *_limits(option), *(["Required."] if option.required else [])]
         spelled = (*spellings, *option.secondary_opts)
         yield OptionHelp(spelled, _placeholder(option), " ".join(sentences), _kind(option, ctx))
         if "--output" in option.opts and short_forms.prints_json(option) and conventions.JSON not in by_spelling:
@@ -165,11 +167,19 @@ def _placeholder(option: click.Option) -> str:
     if option.metavar:
         return option.metavar
     if isinstance(option.type, click.Choice):
-        return "|".join(map(str, option.type.choices))
+        return "CHOICE" if _has_many_choices(option.type) else "|".join(map(str, option.type.choices))
     return "TEXT" if option.type is click.STRING else "N"
 
 
-def _limits(value_type: object) -> list[str]:
+def _has_many_choices(value_type: "click.Choice[str]") -> bool:
+    return len("|".join(map(str, value_type.choices))) > MAX_CHOICES_WIDTH
+
+
+def _limits(option: click.Option) -> list[str]:
+    """The sentences about which values an option takes, beyond what its placeholder says."""
+    value_type = option.type
+    if isinstance(value_type, click.Choice) and not option.metavar and _has_many_choices(value_type):
+        return [f"One of {', '.join(map(str, value_type.choices))}."]
     if not isinstance(value_type, click.IntRange | click.FloatRange):
         return []
     lower = f"{'Above' if value_type.min_open else 'At least'} {value_type.min}."

@@ -16,6 +16,7 @@ import click
 from kcli import KAFKA_VERSION
 from kcli.client.connection import contexts, properties
 from kcli.command_line import conventions, suggestions
+from kcli.command_line.printing import table_layout
 from kcli.errors import Failure, Setup, Usage
 from kcli.text import spelling
 
@@ -209,10 +210,12 @@ class KafkaCommand(click.Command):
         return rest
 
     def invoke(self, ctx: click.Context) -> Any:
+        output = ctx.params.get("output", "text")
         try:
-            return super().invoke(ctx)
+            with table_layout(output):
+                return super().invoke(ctx)
         except Failure as failure:
-            raise self._complete_failure(ctx, failure, ctx.params.get("output", "text")) from failure
+            raise self._complete_failure(ctx, failure, output) from failure
 
     def get_help(self, ctx: click.Context) -> str:
         return _help_text(ctx, complete=False)

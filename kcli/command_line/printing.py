@@ -2,7 +2,7 @@
 
 import os
 import sys
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 
 import click
 
@@ -30,6 +30,16 @@ def terminal_columns() -> int | None:
     with suppress(OSError):
         return os.get_terminal_size(sys.stdout.fileno()).columns or USUAL_COLUMNS
     return USUAL_COLUMNS
+
+
+def table_layout(output: str) -> AbstractContextManager[None]:
+    """Within this, kcli's own tables fit the terminal, if one shows the text of a command with this --output."""
+    if not sys.stdout.isatty():
+        return nullcontext()
+    # A script does not wait for this import.
+    from kcli.text import tables
+
+    return tables.on_terminal(terminal_columns() if output == "text" else None)
 
 
 def _escape_line(line: str) -> str:

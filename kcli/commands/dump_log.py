@@ -19,7 +19,7 @@ from kcli.text import quantities
 
 EXAMPLES = """
     kcli dump-log --files orders-0/00000000000000000000.log --print-data-log
-    kcli dump-log --files orders-0/00000000000000000000.index,orders-0/00000000000000000000.timeindex
+    kcli dump-log --files 00000000000000000000.index,00000000000000000000.timeindex
     kcli dump-log --files __consumer_offsets-7/00000000000000000000.log --offsets-decoder
     kcli dump-log --files __cluster_metadata-0/00000000000000000000.log --cluster-metadata-decoder
     kcli dump-log --files orders-0/00000000000000000000.log --output json | jq .value

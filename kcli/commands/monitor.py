@@ -10,9 +10,11 @@ from kcli.client.connection import Connection, contexts, target
 from kcli.command_line import options, suggestions
 from kcli.command_line.jopt_simple import CONTEXT
 from kcli.command_line.options import Given
+from kcli.command_line.printing import terminal_columns
 from kcli.command_line.seconds import Seconds
 from kcli.errors import Usage
 from kcli.report import Report
+from kcli.text.tables import on_terminal
 
 if TYPE_CHECKING:
     from kcli.monitor.monitored_cluster import MonitoredCluster
@@ -129,7 +131,9 @@ def command(
     if terminal:
         from kcli.monitor import terminal as screen  # imports a library for terminals, which is slow
 
-        screen.show(clusters[0], interval or DEFAULT_INTERVAL_S)
+        # The view follows the size of its window, with one line for each row.
+        with on_terminal(None):
+            screen.show(clusters[0], interval or DEFAULT_INTERVAL_S)
         return Report("", None)
     from kcli.monitor import server  # imports a web framework
 
@@ -167,6 +171,6 @@ def _current_state(cluster: "MonitoredCluster", interval: float) -> Report:
     doctor_result = doctor_loop.run_checks(snapshot)
     cluster_options = cluster.with_working_address(snapshot).cluster_options
     return Report(
-        text.state_text(state, doctor_result, cluster_options),
+        text.state_text(state, doctor_result, cluster_options, terminal_columns()),
         json_output.whole_state(state, doctor_result, cluster_options),
     )

@@ -34,7 +34,7 @@ def command() -> None:
     """Format the log directories of a server, or show their state."""
 
 
-@command.command()
+@command.command(examples="kcli storage info -c server.properties")
 @click.option("--config", "-c", metavar="FILE", required=True, help="The server's properties.")
 @options.output
 def info(config: str) -> Report:

@@ -17,24 +17,27 @@ from kcli.text.units import format_size
 MAX_GROUPS = 10
 
 
-def state_text(state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str]) -> str:
+def state_text(
+    state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str], columns: int | None = None
+) -> str:
     """The most serious problem with its commands, the numbers, the groups that lag the most, and other problems.
 
     doctor_result  None: the checks have not ended yet
+    columns        the width of the terminal; None: lines stay whole
     """
     findings = doctor_result.findings if doctor_result else ()
     problems = health_summary.problems(findings)
     if problems:
-        headline = doctor.finding_lines(problems[0], cluster_options)
+        headline = doctor.finding_lines(problems[0], cluster_options, columns)
     else:
         headline = [health_summary.summary(state, doctor_result and findings)]
     others = [finding for finding in findings if finding not in problems[:1]]
-    details = [line for finding in others for line in doctor.finding_lines(finding, cluster_options)]
+    details = [line for finding in others for line in doctor.finding_lines(finding, cluster_options, columns)]
     lagging = [group for group in state.groups if group.lag or not group.is_complete][:MAX_GROUPS]
     parts = [
         headline,
         _numbers(state),
-        groups_table(lagging).splitlines() if lagging else [],
+        groups_table(lagging, Window(columns, None) if columns else None).splitlines() if lagging else [],
         details,
     ]
     return "\n\n".join("\n".join(part) for part in parts if part) + "\n"

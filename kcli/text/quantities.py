@@ -43,6 +43,11 @@ SIZE_SETTINGS = (
     *("buffer.size", "batch.size", "buffer.memory", "max.request.size", "max.receive.size"),
 )
 
+# Values are shown in the first of these units that divides them. A larger count is no easier to read than none.
+SHOWN_DURATION_UNITS = {unit: MILLISECONDS[unit] for unit in ("d", "h", "m", "s")}
+SHOWN_SIZE_UNITS = {unit: BYTES[unit] for unit in ("TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB")}
+MAX_SHOWN_COUNT = 100_000
+
 
 def parse_duration_ms(text: str) -> int:
     """The milliseconds of a duration. Raises ValueError if it is none, or has a fraction of a millisecond.
@@ -115,3 +120,28 @@ def explain_setting_units(settings: Mapping[str, str]) -> str | None:
             if name.endswith(tuple(DURATION_SETTINGS)):
                 return f"Write {name} as {DURATION_EXAMPLES}."
     return None
+
+
+def setting_with_unit(name: str, value: str) -> str:
+    """The value of a numeric setting with a unit, such as 7d for retention.ms; `plain_setting` reads it again.
+
+    Nothing is rounded. Other settings, and values that are not positive, stay as they are.
+    """
+    number = re.fullmatch(r"([1-9][0-9]{0,18})(\.0)?", value)
+    if not number:
+        return value
+    if name.endswith(SIZE_SETTINGS):
+        per_second = "/s" if name.endswith(("second", "rate")) else ""
+        return (in_exact_unit(int(number[1]), SHOWN_SIZE_UNITS) or f"{number[1]}B") + per_second
+    for suffix, unit_ms in DURATION_SETTINGS.items():
+        if name.endswith(suffix):
+            duration_ms = int(number[1]) * unit_ms
+            return in_exact_unit(duration_ms, SHOWN_DURATION_UNITS) or f"{duration_ms}ms"
+    return value
+
+
+def in_exact_unit(number: int, units: Mapping[str, int]) -> str | None:
+    """A number in the first unit that divides it; None if there is no such unit."""
+    fitting = (unit for unit, size in units.items() if 0 < number < MAX_SHOWN_COUNT * size and number % size == 0)
+    unit = next(fitting, None)
+    return None if unit is None else f"{number // units[unit]}{unit}"

@@ -15,12 +15,12 @@ def wrap_sentence(line: str, columns: int | None, indent: str = "") -> list[str]
 
 
 def wrap_command(command: str, columns: int | None, indent: str = "") -> list[str]:
-    """A shell command after `indent`, continued by backslashes. It breaks only before an option."""
+    """A shell command after `indent`, continued by backslashes. It breaks before an option or a pipe."""
     if columns is None or len(indent + command) <= columns:
         return [indent + command]
     pieces: list[str] = []
     for word in SHELL_WORD.findall(command):
-        if pieces and not word.startswith("--"):
+        if pieces and not word.startswith(("--", "|")):
             pieces[-1] += f" {word}"
         else:
             pieces.append(word)

@@ -493,10 +493,19 @@ def output_of(args: Sequence[str], world: Any, home: Path) -> str:
     return ENTRY.sub("ENTRY", "\n".join(lines + ([f"exit {code}"] if code else [])))
 
 
-def run(args: Sequence[str], world: Any, home: Path) -> tuple[str, str, int]:
-    """Run one kcli command line on `world`: standard output, standard error, exit code."""
-    out, err = io.StringIO(), io.StringIO()
+class _TerminalText(io.StringIO):
+    def isatty(self) -> bool:
+        return True
+
+
+def run(args: Sequence[str], world: Any, home: Path, *, columns: int | None = None) -> tuple[str, str, int]:
+    """Run one kcli command line on `world`: standard output, standard error, exit code.
+
+    With `columns`, standard output is a terminal of this width.
+    """
+    out, err = io.StringIO() if columns is None else _TerminalText(), io.StringIO()
     environment = {"XDG_CONFIG_HOME": str(home), "XDG_STATE_HOME": str(home), "KCLI_BOOTSTRAP_SERVER": ""}
+    environment |= {} if columns is None else {"COLUMNS": str(columns)}
     home.mkdir(exist_ok=True)
     now_ms = getattr(world, "now_ms", None)
 

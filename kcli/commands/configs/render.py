@@ -6,7 +6,8 @@ from kcli.client.model import Setting
 from kcli.client.model.quotas import CLIENT, IP, USER, Entity, Scram
 from kcli.commands.configs.entities import ConfigEntities, SettingDifference, SettingsEdit
 from kcli.text import java
-from kcli.text.tables import table_text
+from kcli.text.quantities import setting_with_unit
+from kcli.text.tables import is_on_terminal, table_text
 from kcli.text.units import format_duration
 from kcli.topics.plan.retention import RetentionLimits
 
@@ -97,25 +98,27 @@ def changes(edit: SettingsEdit) -> list[str]:
 def _before(edit: SettingsEdit, name: str) -> str:
     if name not in edit.former:
         return "(hidden)"
-    return _shown(edit.former[name]) if edit.former[name] is not None else _not_set(edit, name)
+    return _shown(name, edit.former[name]) if edit.former[name] is not None else _not_set(edit, name)
 
 
 def _after(edit: SettingsEdit, name: str) -> str:
-    return _shown(edit.new[name]) if edit.new[name] is not None else _not_set(edit, name)
+    return _shown(name, edit.new[name]) if edit.new[name] is not None else _not_set(edit, name)
 
 
 def _not_set(edit: SettingsEdit, name: str) -> str:
     default = edit.defaults.get(name)
     if default is None:
-        return _shown(None)
+        return _shown(name, None)
     is_time = name.endswith(".ms") and str(default).isdecimal()
-    return f"not set ({format_duration(int(default) / 1000) if is_time else _shown(default)})"
+    return f"not set ({format_duration(int(default) / 1000) if is_time else _shown(name, default)})"
 
 
 def history(former: Mapping[str, object], new: Mapping[str, object]) -> str:
     """The values of an entry in the journal. Older entries lack the new values."""
     return ", ".join(
-        f"{name} {_shown(value)} -> {_shown(new[name])}" if name in new else f"{name} was {_shown(value)}"
+        f"{name} {_shown(name, value)} -> {_shown(name, new[name])}"
+        if name in new
+        else f"{name} was {_shown(name, value)}"
         for name, value in former.items()
     )
 
@@ -150,7 +153,7 @@ def differences(left: str, right: str, rows: Sequence[SettingDifference]) -> str
     """A table of the settings that differ."""
     if not rows:
         return f"{left} and {right} have the same settings.\n"
-    table = [(row.name, _shown(row.left), _shown(row.right)) for row in rows]
+    table = [(row.name, _shown(row.name, row.left), _shown(row.name, row.right)) for row in rows]
     return table_text(("SETTING", left, right), table, spacious=True)
 
 
@@ -158,7 +161,11 @@ def _value(value: str | None) -> str:
     return "null" if value is None else value
 
 
-def _shown(value: object) -> str:
+def _shown(name: str, value: object) -> str:
     if value is None:
         return "not set"
-    return java.number(value) if isinstance(value, float) else str(value) or '""'
+    text = java.number(value) if isinstance(value, float) else str(value) or '""'
+    if not is_on_terminal():
+        return text
+    # Java writes a quota of ten million as 1.0E7.
+    return setting_with_unit(name, f"{value:.1f}" if isinstance(value, float) and value.is_integer() else text)

@@ -6,7 +6,8 @@ from typing import Any
 
 from kcli.commands.perf.plan import UNCERTAIN
 from kcli.perf.render import decimal
-from kcli.text.tables import table_text
+from kcli.text.quantities import setting_with_unit
+from kcli.text.tables import is_on_terminal, on_terminal, table_text
 from kcli.text.wrapping import wrap_sentence
 
 WIDTH, HEIGHT = 60, 12
@@ -33,7 +34,8 @@ def comparison(
     columns: int | None = None,
 ) -> str:
     """The table of `kcli perf compare`. If it is wider than `columns`, long names and verdicts go into notes."""
-    text = _comparison_tables(rows, differences, names)
+    with on_terminal(None):
+        text = _comparison_tables(rows, differences, names)
     notes = list(cautions)
     if columns is not None and max(map(len, text.splitlines())) > columns:
         short_rows = [(*row[:-1], "?" if row[-1] == UNCERTAIN else row[-1]) for row in rows]
@@ -71,7 +73,7 @@ def sweep(rows: Sequence[Mapping[str, Any]]) -> str:
         (
             row["compression"],
             row["acks"],
-            f"{row['batch_size']:,}",
+            setting_with_unit("batch.size", str(row["batch_size"])) if is_on_terminal() else f"{row['batch_size']:,}",
             number(row["records_per_s"]),
             number(row["mb_per_s"]),
             *(number(row["latency_ms"][name]) for name in ("avg", "p50", "p99", "max")),

@@ -2,16 +2,19 @@
 
 import math
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from functools import lru_cache
 
 from kcli.manifests.model import ID, PARTITIONS, REPLICAS
-from kcli.text.quantities import BYTES, MILLISECONDS, parse_duration_ms, parse_rate, plain_setting
+from kcli.text.quantities import (
+    SHOWN_DURATION_UNITS,
+    SHOWN_SIZE_UNITS,
+    in_exact_unit,
+    parse_duration_ms,
+    parse_rate,
+    plain_setting,
+)
 
-DURATION_UNITS = {unit: MILLISECONDS[unit] for unit in ("d", "h", "m", "s")}
-SIZE_UNITS = {unit: BYTES[unit] for unit in ("TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB")}
-# A larger number with a unit is no easier to read than the plain one.
-MAX_SHORT = 100_000
 UNLIMITED_WORDS = ("forever", "unlimited")
 UNLIMITED = "-1"
 INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
@@ -97,17 +100,10 @@ def short_value(field: str, value: str) -> str:
     if value == UNLIMITED and field.endswith(("retention.ms", "retention.bytes")):
         return UNLIMITED_WORDS[0] if field.endswith(".ms") else UNLIMITED_WORDS[1]
     if field.endswith(".ms"):
-        return _with_unit(int(value), DURATION_UNITS)
+        return in_exact_unit(int(value), SHOWN_DURATION_UNITS) or str(int(value))
     return short_size(value) if field.endswith(".bytes") else value
 
 
 def short_size(value: str) -> str:
     """A number of bytes with a unit, if one fits exactly."""
-    return _with_unit(int(value), SIZE_UNITS) if INTEGER.fullmatch(value) else value
-
-
-def _with_unit(number: int, units: Mapping[str, int]) -> str:
-    """A number in the first unit that divides it."""
-    fitting = (unit for unit, size in units.items() if 0 < number < MAX_SHORT * size and number % size == 0)
-    unit = next(fitting, None)
-    return str(number) if unit is None else f"{number // units[unit]}{unit}"
+    return (in_exact_unit(int(value), SHOWN_SIZE_UNITS) or str(int(value))) if INTEGER.fullmatch(value) else value

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from kcli.manifests.notation.values import exact_setting
 from kcli.monitor.forms.command import byte_count, milliseconds
 from kcli.text.parse_timestamps import parse_timestamp
-from kcli.text.quantities import parse_duration_ms, parse_rate, plain_record_rate, plain_setting
+from kcli.text.quantities import parse_duration_ms, parse_rate, plain_record_rate, plain_setting, setting_with_unit
 from kcli.text.typed_timestamp import TypedTimestamp
 
 SECOND, MINUTE, HOUR, DAY = 1000, 60_000, 3_600_000, 86_400_000
@@ -73,3 +73,21 @@ def test_a_rate_of_records_may_count_thousands_and_millions() -> None:
         "1500000",
         "0.5",
     ]
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "shown"),
+    [
+        ("retention.ms", "604800000", "7d"),
+        ("log.retention.hours", "36", "36h"),
+        ("linger.ms", "1500", "1500ms"),
+        ("segment.bytes", "1073741824", "1GiB"),
+        ("max.message.bytes", "1048588", "1048588B"),
+        ("producer_byte_rate", "5000000", "5MB/s"),
+        ("retention.ms", "-1", "-1"),
+        ("min.insync.replicas", "1024", "1024"),
+    ],
+)
+def test_a_setting_is_shown_with_a_unit_that_can_be_typed_again(name, value, shown):
+    assert setting_with_unit(name, value) == shown
+    assert plain_setting(name, shown) == value
