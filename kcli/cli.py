@@ -100,6 +100,7 @@ DAILY = (
     "lag",
     "configs",
     "reassign",
+    "undo",
     "doctor",
     "cluster",
     "context",

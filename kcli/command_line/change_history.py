@@ -4,7 +4,7 @@ Without an id `undo` reverts the last change, once. Repeating it does nothing: t
 restore a reverted one, the user names its entry.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple, Protocol, TypeVar
 
 import click
@@ -32,10 +32,18 @@ def unreadable_entries(damaged: Sequence[Failure]) -> tuple[str, ...]:
     return tuple(line for failure in damaged for line in failure.lines)
 
 
-# A body with these gets `entry`, `dry_run` and `yes`.
-undo_parameters = options.together(
-    click.argument("entry", metavar="[ID]", required=False), options.dry_run, options.yes
-)
+def undo_parameters(list_ids: Callable[[], Iterable[str]]) -> options.Decorator:
+    """The body gets `entry`, `dry_run` and `yes`. A shell completes the ids of `list_ids`, in their order."""
+
+    def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+        try:
+            return [entry for entry in dict.fromkeys(list_ids()) if entry.startswith(incomplete)]
+        except Failure:
+            # A message would garble the prompt, and the command itself reports a journal that cannot be read.
+            return []
+
+    entry_argument = click.argument("entry", metavar="[ID]", required=False, shell_complete=complete)
+    return options.together(entry_argument, options.dry_run, options.yes)
 
 
 def undo_command(
@@ -46,7 +54,7 @@ def undo_command(
     def declare(undo: options.Body) -> click.Command:
         line = f"kcli {journal.command} {undo.__name__}"
         examples = f"{line}\n{line} 20261222-101500 --dry-run\n{more_examples}"
-        return click.command(cls=cls, examples=examples)(undo_parameters(undo))
+        return click.command(cls=cls, examples=examples)(undo_parameters(lambda: reversed(journal.ids()))(undo))
 
     return declare
 
@@ -92,12 +100,21 @@ def history_command(
     @options.output
     def history() -> Report:
         changes, damaged = journal.entries()
-        text = "".join(f"{line_of(change)}\n" for change in changes)
+        text = "".join(f"{line}\n" for change in changes for line in _fitted_lines(line_of(change)))
         action = {"action": "history"} if names_action else {}
         data = {**action, field: [data_of(change) for change in changes]}
         return Report(text or empty_text, data, unreadable_entries(damaged))
 
     return history
+
+
+def _fitted_lines(line: str) -> list[str]:
+    """On a terminal, the line of an entry continues below the text after its id."""
+    # Every call of a tool with a journal imports this module.
+    from kcli.text.tables import labelled_lines
+
+    entry_id, gap, text = line.partition("  ")
+    return labelled_lines(entry_id + gap, text)
 
 
 class HistoryState(NamedTuple):

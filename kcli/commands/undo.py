@@ -21,7 +21,7 @@ PASSED_ON = ("bootstrap-server", "command-config", "output")
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
-@change_history.undo_parameters
+@change_history.undo_parameters(lambda: [entry_id for _, entry_id in all_changes.entry_ids()])
 @options.connection(opened=False)
 @options.output
 def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool) -> Report:

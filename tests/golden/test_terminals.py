@@ -10,7 +10,18 @@ from tests.support import datadriven
 from tests.support.world import Script, run
 
 COLUMNS = 80
-FOLDERS = ("brokers", "configs", "context", "doctor", "history", "lag", "log_dirs", "manifest", "monitor", "reassign")
+FOLDERS = (
+    "brokers",
+    "configs",
+    "context",
+    "conventions",
+    "doctor",
+    "lag",
+    "log_dirs",
+    "manifest",
+    "monitor",
+    "reassign",
+)
 # These texts are about Kafka's own tool, whose output stays as it is.
 KAFKAS_TEXTS = ("errors.txt", "tool.txt")
 TEXTS = [

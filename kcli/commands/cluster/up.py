@@ -32,6 +32,7 @@ EXAMPLES = """
     kcli cluster up --port 19092 --dir /tmp/other
     kcli cluster up --manifest kafka.yaml
     kcli cluster up --from prod --topic orders --since -2h --group billing
+    kcli clone prod -t orders --last 1000 --dir /tmp/clone
 """
 
 USUAL_PORT = -1  # --schema-registry without a value

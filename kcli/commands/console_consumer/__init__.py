@@ -42,15 +42,12 @@ CLIENT_ID = "console-consumer"
 EXAMPLES = """
     kcli consume orders --last 5
     kcli consume orders -g billing
-    kcli console-consumer --topic orders --from-beginning --max-messages 5
-    kcli console-consumer --topic orders --from-beginning --until latest --output json
-    kcli console-consumer --topic orders --offset -10 --formatter-property print.key=true
-    kcli console-consumer --topic orders --since -1h --until now
-    kcli console-consumer --topic orders --since -1d --until latest --grep 4711
-    kcli console-consumer --topic orders --offset -5 --format '%T %p/%o %k %h %s\\n'
-    kcli console-consumer --topic orders --offset -5 --value-schema order.proto --value-type shop.Order
-    kcli console-consumer --topic orders --partition 0 --offset 1000 --max-messages 1
-    kcli console-consumer --topic orders --partition 0 --from-offset 1000 --until-offset 1010
+    kcli consume orders --since -1d --until latest --grep 4711
+    kcli consume orders --from-beginning --until latest --json
+    kcli consume orders -p 0 -o 1000 --max 1
+    kcli consume orders --last 5 --format '%T %p/%o %k %h %s\\n'
+    kcli consume orders --last 5 --value-schema order.proto
+    kcli console-consumer --topic orders --formatter-property print.key=true
 """
 DEPRECATED = {
     "property": "formatter-property",

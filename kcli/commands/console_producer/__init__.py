@@ -31,13 +31,11 @@ CLIENT_ID = "console-producer"
 LINE_READERS = ("org.apache.kafka.tools.LineMessageReader", "LineMessageReader")
 EXAMPLES = """
     echo hello | kcli produce orders --key k --header env=prod
-    seq 1 1000 | kcli console-producer --topic numbers
+    seq 1 1000 | kcli produce numbers --compression-codec zstd
+    kcli produce orders --schema orders-value < orders.jsonl   # with a schema
+    kcli produce copy --input json < printed.jsonl             # whole records
+    kcli produce orders --command-property transactional.id=load < orders.txt
     kcli console-producer --topic orders --reader-property parse.key=true --reader-property key.separator=: < orders.txt
-    kcli console-producer --topic orders --compression-codec zstd --request-required-acks 1
-    kcli console-producer --topic orders --schema orders-value < orders.jsonl   # Avro, Protobuf or JSON Schema
-    kcli console-producer --topic copy --input json < printed.jsonl
-    kcli console-producer --topic events --reader-property parse.headers=true   # h1:v1,h2:v2<TAB>value
-    kcli console-producer --topic orders --command-property transactional.id=load < orders.txt   # all or nothing
 """
 DEPRECATED = {
     "property": "reader-property",

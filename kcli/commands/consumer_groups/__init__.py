@@ -22,15 +22,16 @@ from kcli.groups.plan.resets import SCENARIOS
 from kcli.report import Report
 
 EXAMPLES = """
-    kcli consumer-groups --list --state --type
-    kcli consumer-groups --describe --group orders-app
+    kcli consumer-groups list --state --type
+    kcli consumer-groups describe billing
     kcli consumer-groups --describe --all-groups --members --verbose
-    kcli consumer-groups --reset-offsets --group orders-app --topic orders --to-earliest --execute
-    kcli consumer-groups --reset-offsets --group orders-app --all-topics --by-duration PT6H --dry-run
-    kcli consumer-groups --reset-offsets --group orders-app --all-topics --to-current --export --dry-run > offsets.csv
+    kcli consumer-groups reset-offsets billing -t orders --to-earliest --execute
+    kcli consumer-groups reset-offsets billing -t orders:4 --shift-by 1
+    kcli consumer-groups reset-offsets billing --all-topics --by-duration 6h
+    kcli consumer-groups reset-offsets billing --all-topics --to-current --export --dry-run > offsets.csv
     kcli consumer-groups undo
-    kcli consumer-groups copy orders-app orders-app-2
-    kcli consumer-groups --delete --group orders-app
+    kcli consumer-groups copy billing billing-2
+    kcli consumer-groups delete billing
 """
 ACTIONS = {
     "list": "List the groups.",

@@ -133,7 +133,11 @@ def _check_internal(given: Given) -> None:
 )
 @shared.export
 @click.option(
-    f"--{INTERNAL}", metavar="TOPIC", multiple=True, help="Also delete this internal topic of the application."
+    f"--{INTERNAL}",
+    metavar="TOPIC",
+    multiple=True,
+    shell_complete=options.topic_names,
+    help="Also delete this internal topic of the application.",
 )
 @click.option(f"--{ALL_INTERNAL}", is_flag=True, help="Also delete all internal topics of the application.")
 @shared.scenarios

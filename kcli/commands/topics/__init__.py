@@ -40,12 +40,13 @@ ACTIONS = {
 }
 EXAMPLES = """
     kcli topics create orders --partitions 3 --config retention.ms=7d
+    kcli topics create audit --replication-factor 3 --if-not-exists
     kcli topics list
     kcli topics describe orders --sizes
     kcli topics --describe --topic 'orders.*'
     kcli topics --describe --under-replicated-partitions
-    kcli topics --alter --topic orders --partitions 6 --dry-run
-    kcli topics --delete --topic 'test-.*' --yes
+    kcli topics alter orders --partitions 6 --dry-run
+    kcli topics delete 'test-.*' --yes
     kcli topics undo
 """
 COLLISION = (

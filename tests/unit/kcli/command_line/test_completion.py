@@ -109,7 +109,9 @@ def test_only_valid_words_are_offered(offered, line: str, words: str) -> None:
     assert offered(line) == words.split()
 
 
-@pytest.mark.parametrize(("line", "tool"), [("topics undo ", "topics"), ("reassign undo 2", "reassign-partitions")])
+@pytest.mark.parametrize(
+    ("line", "tool"), [("topics undo ", "topics"), ("undo ", "acls"), ("reassign undo 2", "reassign-partitions")]
+)
 def test_the_entries_of_a_journal_are_offered_newest_first(offered, tmp_path: Path, line: str, tool: str) -> None:
     folder = tmp_path / "kcli-kafka" / "journal" / tool
     folder.mkdir(parents=True)
