@@ -15,7 +15,6 @@ from kcli.client.connection import Address, Connection
 from kcli.command_line.jopt_simple import YES
 from kcli.errors import Unreachable
 from kcli.guard import ChangeRefused
-from kcli.text import shell_commands
 
 if TYPE_CHECKING:
     from kcli.client.connection.marks import Mark
@@ -128,6 +127,7 @@ def find_mark(
 def refuse_read_only(mark: "Mark | None") -> None:
     """Raise ChangeRefused, with the way to lift the mark, if it is read-only."""
     from kcli.client.connection.marks import READ_ONLY, VARIABLE
+    from kcli.text import shell_commands
 
     if mark is None or mark.level != READ_ONLY:
         return

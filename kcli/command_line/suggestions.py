@@ -4,7 +4,6 @@ The shell into which a line is pasted may have other variables, and the current 
 """
 
 import os
-import shlex
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
@@ -14,7 +13,6 @@ import click
 from kcli.client.connection import target
 from kcli.client.connection.properties import SECRET, hide_url_passwords
 from kcli.errors import Failure, Setup
-from kcli.text import shell_commands
 
 # The key in click's context for the options that name this call's cluster.
 CLUSTER_OPTIONS = "kcli.cluster_options"
@@ -37,6 +35,8 @@ def cluster_options(*, private: bool = False) -> tuple[str, ...]:
     if private:
         return options
     if any(map(_is_temporary, options)) and os.environ.get(SHOWN_OPTIONS):
+        import shlex
+
         return tuple(shlex.split(os.environ[SHOWN_OPTIONS]))
     return printable_options(options)
 
@@ -49,6 +49,9 @@ def printable_options(options: Sequence[str]) -> tuple[str, ...]:
 
 def suggest_command(*words: str) -> str:
     """A command line of kcli, with the options for the cluster of this call."""
+    # Most calls suggest nothing.
+    from kcli.text import shell_commands
+
     return shell_commands.line(words, cluster_options())
 
 

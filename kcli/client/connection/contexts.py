@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 from kcli.errors import Setup
-from kcli.files import atomic_writes, user_folders
+from kcli.files import user_folders
 from kcli.text import spelling
 
 SOURCE_KEYS = ("bootstrap-server", "command-config", "schema-registry")
@@ -189,6 +189,9 @@ def changing() -> Iterator[Contexts]:
 
 def save(contexts: Contexts) -> None:
     """Write the file atomically; a link to it is kept. To be called within `changing`. Raises Setup."""
+    # Most calls only read the contexts.
+    from kcli.files import atomic_writes
+
     lines = [] if contexts.current is None else [f"current = {_quoted(contexts.current)}"]
     for name, settings in sorted(contexts.named.items()):
         lines += ["", f"[contexts.{_quoted(name)}]", *(f"{key} = {_quoted(text)}" for key, text in settings.items())]
@@ -199,6 +202,8 @@ def save(contexts: Contexts) -> None:
 
 @contextmanager
 def _writing() -> Iterator[None]:
+    from kcli.files import atomic_writes
+
     with _errors_as_setup(), atomic_writes.lock_folder(os.path.dirname(os.path.realpath(path()))):
         yield
 

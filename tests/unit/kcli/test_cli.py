@@ -83,6 +83,11 @@ def test_a_list_of_topics_loads_little() -> None:
         "kcli.client.admin.configs",
         "kcli.client.model.groups",
         "kcli_protocol.schema_text",
+        "kcli.command_line.help_page",
+        "kcli.command_line.completed_names",
+        "kcli.files.atomic_writes",
+        "kcli.text.shell_commands",
+        "kcli.text.tables",
     }
     dear = {
         "kafka",
