@@ -129,6 +129,7 @@ NEWER_OPTIONS: dict[str, tuple[str, ...]] = {
     "*": ("--help-all",),
     "cluster up": ("--until-offset",),
     "cluster pull": ("--until-offset",),
+    "producer-perf-test": ("--duration",),
     **dict.fromkeys(
         (
             "transactions abort", "transactions forceTerminateTransaction", "connect-internal-topics create",

@@ -209,4 +209,5 @@ def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, conn
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
     failed = perf_consumers.is_incomplete(request.shared, run.records, run.elapsed_ms)
     checks = request.shared.limits.check(run.waits, run.records, run.bytes, run.elapsed_ms)
-    return with_checks(Report(text, data, failures, failed=failed, exit_code=code), checks)
+    notice = perf_consumers.idle_notice(request.shared, run.last_record_ms, run.elapsed_ms)
+    return with_checks(Report(text, data, failures, failed, code, notice), checks)

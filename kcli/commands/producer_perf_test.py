@@ -7,7 +7,6 @@ several processes; --output json. It exits with 1 if records could not be sent, 
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from math import isinf
 from typing import NamedTuple
 from uuid import uuid4
@@ -66,8 +65,8 @@ KCLI_OPTIONS = {
     "debug",
     "explain",
     "version",
+    *Limits._fields,
 }
-LIMIT_OPTIONS = set(Limits._fields)
 DEPRECATED = {"producer-props": "command-property", "producer.config": "command-config"}
 
 
@@ -118,13 +117,13 @@ class Tool(argparse4j.Tool):
         return super().parse_args(ctx, _repeat_options(args))
 
     def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
-        """Options that only kcli has do not make Kafka's abbreviations ambiguous, nor the limits those of others."""
-        for left_out in (KCLI_OPTIONS | LIMIT_OPTIONS, LIMIT_OPTIONS):
-            with suppress(Usage):
-                return super()._find_option(
-                    {name: option for name, option in by_spelling.items() if option.name not in left_out}, token
-                )
-        return super()._find_option(by_spelling, token)
+        """Options that only kcli has do not make Kafka's abbreviations ambiguous."""
+        try:
+            return super()._find_option(
+                {name: option for name, option in by_spelling.items() if option.name not in KCLI_OPTIONS}, token
+            )
+        except Usage:
+            return super()._find_option(by_spelling, token)
 
 
 def _repeat_options(args: Sequence[str]) -> list[str]:

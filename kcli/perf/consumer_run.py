@@ -65,6 +65,7 @@ class ConsumerResult(NamedTuple):
     stopped: BaseException | None
     count_only: bool
     waits: Latencies
+    last_record_ms: float
 
 
 class ConsumerRun:
@@ -93,7 +94,7 @@ class ConsumerRun:
         self._windows: list[StatsWindow] = []
         self._waits = Latencies()
         self._timed_out = False
-        self._end_ms = 0.0
+        self._end_ms = self._last_record_ms = 0.0
 
     def run(self) -> ConsumerResult:
         """Run it. Raises Failure if it cannot start; later errors are in the result."""
@@ -127,6 +128,7 @@ class ConsumerRun:
             stopped,
             self._task.count_only,
             self._waits,
+            self._last_record_ms,
         )
 
     def _load_libraries(self) -> None:
@@ -182,7 +184,8 @@ class ConsumerRun:
                     self._report_window(now_ms)
                 asked_ms = network.now_ms()
                 deadline_ms = asked_ms + task.timeout_ms
-                self._on_progress(self._records, self._bytes, now_ms - self._start_ms)
+                self._last_record_ms = now_ms - self._start_ms
+                self._on_progress(self._records, self._bytes, self._last_record_ms)
             elif deadline_ms <= now_ms < end_ms:
                 self._timed_out = True
                 return

@@ -12,8 +12,11 @@ from kcli.errors import Usage
 from kcli.perf import limit_options
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.limits import ENDLESS, Limits
+from kcli.text.units import format_duration
 
 FETCH_BYTES, TIMEOUT_MS, INTERVAL_MS = 1 << 20, 10_000, 5000
+# A wait for records at the end of a run is reported if it is longer than both of these.
+IDLE_SHARE, MIN_IDLE_MS = 0.1, 500.0
 DATE_FORMAT = "yyyy-MM-dd HH:mm:ss:SSS"
 
 topic = click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to read.")
@@ -122,6 +125,14 @@ def record_count(shared: ConsumerOptions) -> int:
 def is_incomplete(shared: ConsumerOptions, records: int, elapsed_ms: float) -> bool:
     """Whether a run has ended before it had its records, and before its time was over, or has read nothing in it."""
     return records < record_count(shared) and (elapsed_ms < shared.limits.duration_ms or not records)
+
+
+def idle_notice(shared: ConsumerOptions, last_record_ms: float, elapsed_ms: float) -> str | None:
+    """The notice if a run has waited out its --duration at the end of a topic, which lowers its rate."""
+    idle_ms = elapsed_ms - last_record_ms
+    if elapsed_ms < shared.limits.duration_ms or idle_ms < max(IDLE_SHARE * elapsed_ms, MIN_IDLE_MS):
+        return None
+    return f"No records came in the last {format_duration(idle_ms / 1000)} of the run. The rates include that time."
 
 
 def run_data(shared: ConsumerOptions) -> dict[str, float | None]:

@@ -57,6 +57,7 @@ class ShareConsumersResult(NamedTuple):
     started_ms: int  # since 1970
     stopped: BaseException | None
     waits: Latencies
+    last_record_ms: float = 0.0
 
 
 OnWindow = Callable[[int, StatsWindow, int, int], None]  # index of the consumer, interval, its records and bytes so far
@@ -87,7 +88,7 @@ class ShareConsumerRun:
         self._stop = threading.Event()
         self._timed_out = False
         self._failure: Failure | None = None
-        self._end_s = 0.0
+        self._end_s = self._last_record_ms = 0.0
 
     def run(self) -> ShareConsumersResult:
         """Run it; errors that end it early are in the result."""
@@ -111,7 +112,9 @@ class ShareConsumerRun:
         waits = Latencies()
         for consumer_waits in self._waits:
             waits.join(consumer_waits)
-        return ShareConsumersResult(results, elapsed, self._timed_out, started_ms, stopped or self._failure, waits)
+        return ShareConsumersResult(
+            results, elapsed, self._timed_out, started_ms, stopped or self._failure, waits, self._last_record_ms
+        )
 
     def _run_consumer(self, index: int) -> None:
         """Run one consumer, in its thread."""
@@ -167,7 +170,7 @@ class ShareConsumerRun:
                 self._on_window(index, window, records, bytes_read)
                 window_start_ms, last_window = now_ms, (records, bytes_read)
             if deliveries:
-                last_record_ms = now_ms
+                last_record_ms, self._last_record_ms = now_ms, now_ms - start_ms
             elif last_record_ms + timeout_ms < now_ms < end_ms:
                 self._timed_out = True
                 break

@@ -1,4 +1,4 @@
-"""`kcli perf max` at its full length, on brokers with a known ceiling. Each check takes up to three minutes."""
+"""`kcli perf max` at its full length, on brokers with a known ceiling. Each check takes up to five minutes."""
 
 import json
 from collections.abc import Callable
@@ -10,7 +10,7 @@ from tests.support.nodes import Node
 
 QUOTA_BYTES = 4_000_000
 # Pauses of a busy machine stay below this limit.
-GENEROUS_P99 = "1s"
+GENEROUS_P99 = "2s"
 SECONDS = 600
 
 

@@ -87,7 +87,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r"^Offset 13 is in the batch at position \d+\.$",
             r"^name:\n  orders$",
         ],
-        "docs/guides/measuring.md": [r"^50000 records sent, ", r"^batch\.size +- +131072$"],
+        "docs/guides/measuring.md": [r"^The highest rate is ", r"^50000 records sent, ", r"^batch\.size +- +131072$"],
         "docs/guides/sql.md": [
             r"^paid +12\.5$",
             r'"value":\{"id":2,"status":"open","amount":3\.?0?\}',

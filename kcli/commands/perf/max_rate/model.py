@@ -35,6 +35,7 @@ class Phase(StrEnum):
     RAISE = "raise"
     NARROW = "narrow"
     CONFIRM = "confirm"
+    RECHECK = "recheck"
 
 
 class StepPlan(NamedTuple):
@@ -82,12 +83,12 @@ class Evidence(NamedTuple):
 class Measurement(NamedTuple):
     """The result of a step. Latencies count from the time at which a record was due.
 
-    latencies      of the measured time; also of the warm-up if the step ended early
-    unanswered     the records among them that were never acknowledged: each has the time that it had waited by then
-    slices_ms      the average latency in each slice in which records were due
-    lags           how many records the slowest group was behind at the end of each slice; empty without consumers
-    written        the records that were acknowledged in `elapsed_ms`
-    read_per_s     the rate of the slowest group
+    latencies   of the measured time; also of the warm-up if the step ended early
+    unanswered  the records among them that were never acknowledged: each has the time that it had waited by then
+    slices_ms   the average latency in each slice in which records were due
+    lags        how many records the slowest group was behind at the end of each slice; empty without consumers
+    written     the records that were acknowledged in `elapsed_ms`
+    read_per_s  the rate of the slowest group
     """
 
     latencies: Latencies

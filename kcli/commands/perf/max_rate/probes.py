@@ -7,12 +7,17 @@ import sys
 import time
 from collections.abc import Iterable
 from pathlib import Path
+from typing import NamedTuple
 
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.commands.perf.max_rate.plan.timeline import AT_BROKER, CONGESTED, ON_THE_WAY
 
-# The fields tcpi_unacked, tcpi_notsent_bytes, tcpi_min_rtt and tcpi_rwnd_limited of struct tcp_info (Linux 4.10).
-TCP_INFO = struct.Struct("=24xI116xII24xQ")
+# The fields unacked, rtt, notsent_bytes, min_rtt and rwnd_limited of struct tcp_info (Linux 4.10).
+TCP_INFO = struct.Struct("=24xI40xI72xII24xQ")
+# A receiver may delay its acknowledgement of so many segments.
+DELAYED_SEGMENTS = 2
+# A round trip that takes this much longer than the shortest one has waited in a queue of the network.
+QUEUED_US = 20_000
 # The columns of a processor in /proc/stat; later ones count the same time again.
 TIME_COLUMNS, IDLE_COLUMNS = slice(0, 8), slice(3, 5)
 
@@ -64,37 +69,50 @@ def _read_rows(path: str) -> list[list[str]]:
         return []
 
 
+class TcpState(NamedTuple):
+    """`blocked_us` is the time so far in which the broker has accepted no data, since it did not read its socket."""
+
+    unacknowledged_segments: int
+    round_trip_us: int
+    unsent_bytes: int
+    shortest_round_trip_us: int
+    blocked_us: int
+
+    @property
+    def place(self) -> str:
+        """Where the requests are, if the broker accepts data."""
+        if self.unsent_bytes:
+            return CONGESTED
+        if self.unacknowledged_segments <= DELAYED_SEGMENTS:
+            return AT_BROKER
+        return CONGESTED if self.round_trip_us > self.shortest_round_trip_us + QUEUED_US else ON_THE_WAY
+
+
 class ConnectionProbe:
     """Notes where the requests in flight are at each look."""
 
     def __init__(self) -> None:
         self.places: list[str] = []
         self.round_trip_ms: float | None = None
-        # For each connection, the time of the last look, and for how long its broker had accepted no data by then.
-        self._former: dict[BrokerConnection, tuple[float, float]] = {}
+        # For each connection, the time of the last look, and `blocked_us` at that time.
+        self._former: dict[BrokerConnection, tuple[float, int]] = {}
 
     def look(self, connections: Iterable[BrokerConnection], now_ms: float) -> None:
         for connection in connections:
             state = _tcp_state(connection.fileno())
             if state is None:
                 continue
-            unacknowledged, unsent, round_trip_us, blocked_us = state
-            self.round_trip_ms = max(self.round_trip_ms or 0.0, round_trip_us / 1000)
-            former_ms, former_blocked_ms = self._former.get(connection, (now_ms, 0.0))
-            self._former[connection] = now_ms, blocked_us / 1000
-            if not connection.in_flight:
-                continue
-            # Data also stays unsent if the broker does not read from its socket.
-            is_blocked = blocked_us / 1000 - former_blocked_ms > (now_ms - former_ms) / 2
-            if is_blocked or not (unsent or unacknowledged):
-                self.places.append(AT_BROKER)
-            else:
-                self.places.append(CONGESTED if unsent else ON_THE_WAY)
+            self.round_trip_ms = max(self.round_trip_ms or 0.0, state.shortest_round_trip_us / 1000)
+            former_ms, former_blocked_us = self._former.get(connection, (now_ms, 0))
+            self._former[connection] = now_ms, state.blocked_us
+            if connection.in_flight:
+                is_blocked = (state.blocked_us - former_blocked_us) / 1000 > (now_ms - former_ms) / 2
+                self.places.append(AT_BROKER if is_blocked else state.place)
 
 
-def _tcp_state(file: int) -> tuple[int, int, int, int] | None:
+def _tcp_state(file: int) -> TcpState | None:
     if sys.platform != "linux":
         return None
     with socket.socket(fileno=os.dup(file)) as copy:
         data = copy.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size)
-    return TCP_INFO.unpack(data) if len(data) == TCP_INFO.size else None
+    return TcpState._make(TCP_INFO.unpack(data)) if len(data) == TCP_INFO.size else None

@@ -20,7 +20,7 @@ BAR_WIDTH = 20
 UNANSWERED_SHARE = 0.01
 # A result below this share of the lowest rate that was missed is called uncertain.
 STEADY_SHARE = 0.85
-PHASES = {Phase.RAISE: "Raising", Phase.NARROW: "Narrowing", Phase.CONFIRM: "Confirming"}
+PHASES = {Phase.RAISE: "Raising", Phase.NARROW: "Narrowing", Phase.CONFIRM: "Confirming", Phase.RECHECK: "Rechecking"}
 OUTCOMES = {
     Outcome.MET: "ok",
     Outcome.SLOW: "too slow",

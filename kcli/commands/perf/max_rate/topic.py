@@ -13,6 +13,7 @@ from typing import Self
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
+from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import options, suggestions
 from kcli.errors import Failure, Refused
 from kcli.perf.disk_check import free_space
@@ -31,6 +32,8 @@ PROMPT_DELETION = {
 # The topic is replaced when its replicas hold this much.
 REPLACED_BYTES = 2 * 10**9
 DISK_SHARE = 0.5
+# The plan of a step relies on the room at the start of the search, which may have become slightly less.
+ROOM_TOLERANCE = 1.2
 # Apache Kafka frees the space of a deleted topic after a minute.
 FREEING_S, LOOK_S = 90.0, 1.0
 DELETION_MS = 15_000
@@ -80,8 +83,12 @@ class SearchTopic:
         """Delete the own topics, and say how to delete those that remain."""
         try:
             if self._own_names:
-                # A signal may have interrupted the other connection in the middle of a request.
-                with options.open_admin(self._connection) as admin, admin.within(DELETION_MS):
+                # A signal may have interrupted the other connection in a request. The next signal waits for this one.
+                with (
+                    DeferredStop(lambda: None),
+                    options.open_admin(self._connection) as admin,
+                    admin.within(DELETION_MS),
+                ):
                     self._delete(admin)
         except Failure as failure:
             self._notice(failure.message)
@@ -101,8 +108,7 @@ class SearchTopic:
 
         def fits() -> bool:
             room_bytes = self.room_bytes()
-            # The plan of a step relies on the room at the start of the search, which may have become slightly less.
-            return room_bytes is None or size <= 1.2 * room_bytes
+            return room_bytes is None or size <= ROOM_TOLERANCE * room_bytes
 
         if self.is_own and self._stored_bytes and (self._stored_bytes >= REPLACED_BYTES or not fits()):
             self._delete(self._admin)

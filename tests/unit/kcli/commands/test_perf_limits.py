@@ -78,6 +78,12 @@ def test_a_tool_ends_after_its_duration_and_checks_its_limits(kcli: Kcli, tool: 
     assert code == 2
 
 
+def test_a_consumer_says_that_it_has_waited_at_the_end_of_the_topic(kcli: Kcli) -> None:
+    fill(kcli.cluster, *numbers(5))
+    _, err, code = kcli("consumer-perf-test --topic t --duration 2s")
+    assert (err.startswith("No records came in the last "), code) == (True, 0)
+
+
 def test_the_number_of_records_ends_a_run_before_its_duration(kcli: Kcli) -> None:
     _, err, code = kcli("producer-perf-test --topic t --num-records 7 --duration 1h --max-p99 1m --min-rate 0.01")
     assert (len(kcli.cluster.values()), err, code) == (7, "", 0)

@@ -31,7 +31,8 @@ def find_bottleneck(missed: Step, steps: Sequence[Step], *, runs_here: bool, lac
         return _bottleneck(Cause.QUOTA, missed.plan.rate, "the brokers throttled this client")
     if nearby := [rate for rate in throttled_rates if missed.plan.rate <= rate <= NEARBY * missed.plan.rate]:
         return _bottleneck(Cause.QUOTA, min(nearby), "the brokers throttled this client")
-    cause, symptom = _own_cause(missed, runs_here) or _other_cause(missed, runs_here, lacks_producers)
+    own_cause = _own_cause(missed, runs_here, depends_on_rate=any(step.is_met for step in steps))
+    cause, symptom = own_cause or _other_cause(missed, runs_here, lacks_producers)
     return _bottleneck(cause, missed.plan.rate, symptom)
 
 
@@ -39,7 +40,7 @@ def _bottleneck(cause: Cause, rate: int, symptom: str) -> Bottleneck:
     return Bottleneck(cause, f"At {rate:,} record{'s' * (rate != 1)}/s, {symptom}.")
 
 
-def _own_cause(missed: Step, runs_here: bool) -> tuple[Cause, str] | None:
+def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple[Cause, str] | None:
     """The cause, if it lies with this machine or its network."""
     evidence = missed.measurement.evidence
     median_ms, p99_ms = missed.measurement.latencies.percentiles((0.5, 0.99))
@@ -49,7 +50,9 @@ def _own_cause(missed: Step, runs_here: bool) -> tuple[Cause, str] | None:
         return Cause.NETWORK, f"requests waited for the network {evidence.congested:.0%} of the time"
     if missed.outcome is not Outcome.LAGGING and (evidence.round_trip_ms or 0) >= MOSTLY * median_ms > 0:
         return Cause.NETWORK, f"a round trip to a broker took {evidence.round_trip_ms:.1f} ms of the latency"
-    if (evidence.machine_busy or 0) >= BUSY_MACHINE and evidence.process_busy >= IDLE_PROCESS:
+    # Other programs may keep the machine busy while the step hardly needs it.
+    needs_processors = evidence.process_busy >= IDLE_PROCESS or runs_here
+    if (evidence.machine_busy or 0) >= BUSY_MACHINE and needs_processors and depends_on_rate:
         shared = "; the brokers run on them, too" if runs_here else ""
         return Cause.PROCESSORS, f"they were {evidence.machine_busy:.0%} busy{shared}"
     if missed.outcome is not Outcome.LAGGING and evidence.longest_pause_ms >= MOSTLY * p99_ms > 0:

@@ -2,6 +2,8 @@
 
 Noise     A miss that a short disturbance could explain counts only if the step misses again. A pass that was luck
           fails the confirmation, and then lower rates are confirmed.
+Warm-up   Brokers on a JVM need minutes to reach their speed. So a rate well above the result is tried once more at
+          the end; if it is met now, the search goes on from there.
 Clients   If a step falls behind while this machine has processors to spare, it is repeated with twice the producers,
           as long as that helps.
 Quotas    Brokers compare a quota with the average over a window, 11 seconds by default. So a short step passes far
@@ -29,6 +31,8 @@ GUESSES = (0.97, 1.0, 1.03, 0.94, 1.1, 0.85)
 OVERLOADED = 0.9
 # After each failed confirmation, the rate is multiplied by the next of these.
 CUTS = (0.97, 0.88, 0.75, 0.5)
+# The last step tries this many times the lowest rate that was missed.
+RECHECKED = 1.2
 # More producers are kept if they achieve this many times the rate.
 WORTHWHILE = 1.1
 # A producer that uses this share of a processor may be the cause of long latencies.
@@ -71,16 +75,34 @@ class Search:
         return 1000 * self.goal.max_records / (self.goal.step_ms * (1 + WARMUP_SHARE))
 
     def run(self) -> None:
-        rate, cuts = self._narrow(), iter(CUTS)
-        while rate:
+        if self._confirm(self._narrow()) and self._has_become_faster():
+            self.missed = self._ceiling = None
+            self.lacks_producers = self._has_enough_producers = False
+            self._confirm(self._narrow())
+        self.is_finished = True
+
+    def _confirm(self, rate: int | None) -> bool:
+        """Confirm this rate or a lower one, if that improves the result. Returns whether this very rate was met."""
+        first_rate, cuts = rate, iter(CUTS)
+        while rate and rate > (self.confirmed.plan.rate if self.confirmed else 0):
             had_quota = self._has_quota
             step = self._run_step(Phase.CONFIRM, rate, self._producers)
             self._note(step)
             if step.is_met:
                 self.confirmed = step
-                break
+                return rate == first_rate
             rate = self._narrow() if self._has_quota and not had_quota else int(rate * next(cuts, 0))
-        self.is_finished = True
+        return False
+
+    def _has_become_faster(self) -> bool:
+        """Whether a rate well above the lowest miss is met now."""
+        if self.missed is None or self.missed.outcome is Outcome.THROTTLED:
+            return False
+        rate = int(min(RECHECKED * self.missed.plan.rate, self.goal.max_rate, self.fitting_rate))
+        if not self._run_step(Phase.RECHECK, rate, self._producers).is_met:
+            return False
+        self._met_rates.append(rate)
+        return True
 
     def _narrow(self) -> int | None:
         """The highest rate that meets the limit in a short step; None if none does."""

@@ -77,8 +77,9 @@ def test_a_growing_lag_fails_a_step() -> None:
     assert {step["outcome"] for step in result["steps"]} == {"met", "lagging"}
 
 
-def test_a_cold_start_does_not_end_the_rise() -> None:
-    assert result_of(ModelledCluster(50_000, cold_ms=2500))["records_per_second"] >= 47_000
+@pytest.mark.parametrize("cold_ms", [2500, MINUTE_MS])
+def test_a_cluster_that_is_slow_at_first_gets_the_rate_that_it_reaches_later(cold_ms: int) -> None:
+    assert result_of(ModelledCluster(50_000, cold_ms=cold_ms))["records_per_second"] >= 47_000
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -123,6 +124,7 @@ def test_the_curve_has_a_row_for_each_rate() -> None:
         "    2,910          1     5.0      5.0  ██········|            ok",
         "    3,000          1     5.0      5.0  ██········|            highest",
         "    3,090          1    93.8    150.6  ██████████|████        fell behind",
+        "    3,708          1   587.3    959.7  ██████████|██████████  fell behind",
         "    4,000          2   667.5  1,055.0  ██████████|██████████  fell behind",
         "",
         "The highest rate is 3,000 records/s (3.0 MB/s): for 30 s with 1 producer, the",

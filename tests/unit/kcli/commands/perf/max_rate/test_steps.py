@@ -72,7 +72,9 @@ def test_records_without_a_response_count_with_the_least_that_they_have_waited()
 
 def cause_of(outcome: Outcome, evidence: Evidence, *, runs_here: bool = False, lacks_producers: bool = False) -> Cause:
     step = Step(PLAN, Measurement(Latencies([(80_000, 100)]), 0, [], [], 100, 5000, evidence=evidence), outcome)
-    return find_bottleneck(step, [step], runs_here=runs_here, lacks_producers=lacks_producers).cause
+    return find_bottleneck(
+        step, [step._replace(outcome=Outcome.MET), step], runs_here=runs_here, lacks_producers=lacks_producers
+    ).cause
 
 
 @pytest.mark.parametrize(
