@@ -85,6 +85,11 @@ class NodeFolder:
         """Whether the node has a process: running, paused or stopping."""
         return self.state().status not in (STOPPED, CRASHED)
 
+    @property
+    def has_process_record(self) -> bool:
+        """Whether kcli has started the node, and it has not stopped cleanly since."""
+        return os.path.exists(self._process_record)
+
     def exit_reason(self) -> str | None:
         """Why the process ended, as it logged it; None if that is unknown, as for a process that was killed."""
         record = process_record.read_record(self._process_record)

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
 from kcli.cluster.atomic_files import writing
@@ -143,6 +143,17 @@ def runs_in(process: Process, folder: str) -> bool | None:
     except OSError:
         return None
     return is_same if process_status(process) else None
+
+
+def working_directories() -> set[str]:
+    """The current directories of the processes that this user may examine; empty on systems without /proc."""
+    directories = set()
+    for name in os.listdir("/proc") if os.path.isdir("/proc/self") else ():
+        # The process may have ended, or belong to another user.
+        with suppress(OSError):
+            if name.isdigit():
+                directories.add(os.readlink(f"/proc/{name}/cwd"))
+    return directories
 
 
 def pid_namespace() -> str:

@@ -1,7 +1,7 @@
 """The texts and JSON data of `kcli cluster status` and `up`, and the table of list-endpoints."""
 
 import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import Broker, LocalNode
@@ -11,6 +11,7 @@ from kcli.text.tables import ACTIVE, table_text
 from kcli.text.units import format_duration, format_size
 
 HEADINGS = ("NODE", "STATE", "PORT", "CONTROLLER", "LEADERS", "UNDER-REPL", "UPTIME", "RSS", "PID")
+CLUSTER_HEADINGS = ("STATE", "NODES", "BROKER", "RSS", "DIRECTORY")
 WIDTH = 80
 SHOWN_ADDRESSES = 3  # any of them is enough for a client
 SHOWN_URLS = 2
@@ -99,6 +100,26 @@ def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = ""
     urls = [*node_settings.registry_urls([row.node for row in rows]).values()]
     addresses = f"brokers  {brokers}\n" + (f"schemas  {few_of(urls, ',', SHOWN_URLS)}\n" if urls else "")
     return f"{table_text(HEADINGS, table)}\n{_wrapped(causes + summary)}{addresses}files    {shortened}\n"
+
+
+def clusters(rows_by_path: Mapping[str, Sequence[NodeRow]]) -> str:
+    """The table of all local clusters, each with the address of one broker: a running one, if there is one."""
+    table = []
+    for path, rows in rows_by_path.items():
+        running = [row for row in rows if row.state == "running"]
+        brokers = [row.node for row in (*running, *rows) if row.node.port is not None]
+        states = {row.state for row in rows}
+        sizes = [row.rss_bytes for row in rows if row.rss_bytes is not None]
+        table.append(
+            (
+                states.pop() if len(states) == 1 else "mixed",
+                f"{len(running)}/{len(rows)}",
+                node_settings.bootstrap_servers(brokers[:1]) or "-",
+                format_size(sum(sizes)) if sizes else "-",
+                path,
+            )
+        )
+    return table_text(CLUSTER_HEADINGS, table)
 
 
 def _wrapped(lines: str) -> str:

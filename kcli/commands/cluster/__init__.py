@@ -22,7 +22,7 @@ EXAMPLES = """
     kcli cluster cluster-id --bootstrap-server localhost:9092
 """
 KAFKA_COMMANDS = ("cluster-id", "list-endpoints", "api-versions", "unregister", "unregister-controller")
-LIST_NOTE = "list is short for list-endpoints: the brokers of the cluster that other commands use, not local clusters."
+LIST_NOTE = "list is short for list-endpoints: the brokers of one cluster. Local clusters: kcli cluster status --all"
 
 
 @click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, abbreviated=KAFKA_COMMANDS, misleading={"list": LIST_NOTE})

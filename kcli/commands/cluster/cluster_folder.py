@@ -7,7 +7,7 @@ import click
 
 from kcli import server_files
 from kcli.client.connection import contexts
-from kcli.cluster import node_settings, status_text
+from kcli.cluster import known_clusters, node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import NodeFolder
@@ -103,6 +103,7 @@ def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeFolder]:
 
 def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
     """The report of a command that changed nodes: a text, or the new state as data, with further fields."""
+    known_clusters.note_cluster(cluster)
     rows = local.node_rows(cluster)
     bootstrap = node_settings.bootstrap_servers([row.node for row in rows])
     data = status_text.status_data(rows, cluster.path, bootstrap, cluster.partition_text()) | more_data

@@ -6,22 +6,31 @@ import click
 
 from kcli.brokers import overview as brokers
 from kcli.client import admin as admin_client
-from kcli.cluster import availability, node_settings, status_text
+from kcli.cluster import availability, known_clusters, node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.cluster_health import describe_quorum, describe_topics
+from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPED
 from kcli.command_line import argparse4j, options
 from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, other_target
+from kcli.errors import Failure
 from kcli.report import Report
 
 STARTING = "starting"
+EXAMPLES = """
+    kcli cluster status
+    kcli cluster status --all
+    kcli cluster status --output json
+"""
+ONE_CLUSTER_OPTIONS = ("--dir", "--bootstrap-server", "--bootstrap-controller", "--context")
 
 
-@click.command(cls=argparse4j.Tool, examples="kcli cluster status\nkcli cluster status --output json")
+@click.command(cls=argparse4j.Tool, examples=EXAMPLES, exclusive=[("--all", option) for option in ONE_CLUSTER_OPTIONS])
 @dir_option
+@click.option("--all", "all_clusters", is_flag=True, help="List the local clusters of this machine instead.")
 @argparse4j.connection(optional=True)
 @options.output
-def status(admin: admin_client.Admin | None, controllers: bool, path: str | None) -> Report:
+def status(admin: admin_client.Admin | None, controllers: bool, path: str | None, all_clusters: bool) -> Report:
     """Show the state of the nodes, the active controller (*), and how many partitions each node leads.
 
     This is about the local cluster in --dir. With --bootstrap-server it lists the brokers there, as kcli brokers does.
@@ -30,6 +39,8 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
     PORT is the broker's, CONTROLLER the controller's. UNDER-REPL counts the partitions that the node leads and whose
     ISR lacks replicas. A dash: there is no such value, or no broker can report it.
     """
+    if all_clusters:
+        return _list_clusters()
     if admin is not None:
         return brokers.list_brokers(admin)
     cluster = existing_cluster(path)
@@ -53,6 +64,26 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
         status_text.status(rows, _with_tilde(cluster.path), bootstrap, summary),
         status_text.status_data(rows, cluster.path, bootstrap, partition),
     )
+
+
+def _list_clusters() -> Report:
+    """The states of the processes of all clusters. No node is asked, so that one that hangs delays nothing."""
+    rows_by_path, data, failures = {}, [], []
+    for path in known_clusters.cluster_folders():
+        try:
+            cluster = LocalCluster(path)
+            rows = local.node_rows(cluster)
+        except Failure as failure:
+            failures.append(failure.message)
+            continue
+        if rows:
+            rows_by_path[_with_tilde(path)] = rows
+            bootstrap = node_settings.bootstrap_servers([row.node for row in rows])
+            data.append(status_text.status_data(rows, path, bootstrap, cluster.partition_text()))
+    if not rows_by_path:
+        advice = None if failures else "There is no local cluster. Create one with: kcli cluster up"
+        return Report("", {"clusters": []}, tuple(failures), advice=advice)
+    return Report(status_text.clusters(rows_by_path), {"clusters": data}, tuple(failures))
 
 
 def _with_health(

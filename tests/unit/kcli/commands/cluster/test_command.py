@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -62,6 +63,13 @@ class User:
     def topics(self, port: int) -> list[str]:
         result = self.calls.kcli(["topics", "--bootstrap-server", f"localhost:{port}", "--list"], b"", self.folder)
         return result.stdout.decode().splitlines()
+
+    def clusters(self, below: Path) -> dict[str, list[str]]:
+        """The states of the nodes by the folders that `status --all` lists. Those of other tests are left out."""
+        status = json.loads(self("status", "--all", "--output", "json")[0])
+        jsonschema.Draft202012Validator(SCHEMA).validate(status)
+        own = [cluster for cluster in status["clusters"] if Path(cluster["directory"]).is_relative_to(below)]
+        return {cluster["directory"]: [node["state"] for node in cluster["nodes"]] for cluster in own}
 
     def node(self) -> dict[str, Any]:
         """The status of node 0, checked against the schema."""
@@ -246,8 +254,13 @@ def test_two_clusters_can_run_at_the_same_time(user: User, tmp_path: Path) -> No
         assert answers("127.0.0.1", port)
         assert user("down")[2] == 0
         assert answers("127.0.0.1", port)
+        assert user.clusters(tmp_path) == {str(user.default): ["stopped"], other: ["running"]}
+        assert re.search(rf"^running +1/1 +localhost:{port} .* MB +\S*other one$", user("status", "--all")[0], re.M)
     finally:
         user("kill", "0", "--dir", other)
+    assert user.clusters(tmp_path)[other] == ["crashed"]
+    assert user("wipe", "--dir", other, "--yes")[2] == 0
+    assert other not in user.clusters(tmp_path)
 
 
 def test_a_copy_of_a_cluster_is_independent(user: User, tmp_path: Path) -> None:

@@ -1,0 +1,56 @@
+"""The local clusters of this machine, whose folders can be anywhere.
+
+Commands note the folders that they have worked on in a file. Clusters that are not noted, such as those of
+`kcli.testing`, are found by their processes while they run.
+"""
+
+import os
+from contextlib import suppress
+
+from kcli.cluster import processes, servers
+from kcli.cluster.atomic_files import reading, write_atomically, writing
+from kcli.cluster.local_cluster import LocalCluster, default_path
+from kcli.cluster.node_folder import SETTINGS, node_folder_of
+from kcli.errors import Failure
+from kcli.files.atomic_writes import lock_folder
+
+NOTED_FOLDERS = "cluster-folders"
+
+
+def note_cluster(cluster: LocalCluster) -> None:
+    """Note the folder of a cluster, and forget folders that are gone."""
+    # A cluster in --dir needs no state folder. Without the note, it is only missing from a list while it is down.
+    with suppress(Failure):
+        if cluster.path == default_path() or cluster.path in _noted_folders():
+            return
+        with writing(servers.state_dir()):
+            os.makedirs(servers.state_dir(), exist_ok=True)
+            with lock_folder(servers.state_dir()):
+                paths = [*filter(os.path.isdir, _noted_folders()), cluster.path]
+                write_atomically(_notes_path(), "".join(f"{path}\n" for path in paths))
+
+
+def cluster_folders() -> list[str]:
+    """The folders that may hold a cluster, the default one first. Raises Failure: the notes cannot be read."""
+    by_real_path: dict[str, str] = {}
+    for path in (default_path(), *_noted_folders(), *_folders_of_running_clusters()):
+        by_real_path.setdefault(os.path.realpath(path), path)
+    default, *others = by_real_path.values()
+    return [default, *sorted(others)]
+
+
+def _folders_of_running_clusters() -> list[str]:
+    folders = (node_folder_of(os.path.join(path, SETTINGS)) for path in processes.working_directories())
+    return [os.path.dirname(folder.path) for folder in folders if folder and folder.has_process_record]
+
+
+def _noted_folders() -> list[str]:
+    try:
+        with reading(_notes_path()), open(_notes_path(), encoding="utf-8", errors="replace") as file:
+            return [path for path in file.read().split("\n") if os.path.isabs(path) and "\0" not in path]
+    except FileNotFoundError:
+        return []
+
+
+def _notes_path() -> str:
+    return os.path.join(servers.state_dir(), NOTED_FOLDERS)
