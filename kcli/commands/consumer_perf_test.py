@@ -66,7 +66,9 @@ def check_options(given: Given) -> None:
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE, ignores_pairs=True)
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @perf_consumers.topic
-@click.option("--include", metavar="REGEX", help="Read all topics with names that match.")
+@click.option(
+    "--include", metavar="REGEX", shell_complete=options.topic_names, help="Read all topics with names that match."
+)
 @perf_consumers.records
 @click.option(
     "--group",
