@@ -21,6 +21,9 @@ CLUSTERS = {
 # Four times the largest of those, to show how the time grows.
 HUGE_CLUSTERS = {"54 brokers grown to 60": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6}}
 
+# Larger clusters are planned once: that takes long, and varies little.
+MAX_REPEATED_PARTITIONS = 10_000
+
 
 def plans(bench: Bench) -> Iterator[Row]:
     yield from _plans(bench, CLUSTERS)
@@ -35,7 +38,7 @@ def _plans(bench: Bench, clusters: Mapping[str, dict[str, float]]) -> Iterator[R
         partitions = max(1_000, round(shape["partitions"] * bench.scale))
         goal = MIXED_DISKS_GOAL if "large_disks" in shape else GOAL
         seconds, shares, misses = [], [], {}
-        for seed in range(bench.rounds):
+        for seed in range(bench.rounds if partitions <= MAX_REPEATED_PARTITIONS else 1):
             layout = uneven_cluster(seed, **(shape | {"partitions": partitions}))
             started = process_time()
             moves = balance(layout)

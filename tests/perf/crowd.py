@@ -19,7 +19,7 @@ from tests.support.clients import create_topic
 from tests.support.nodes import HOST, Node
 
 CLIENTS, EVERY_S = 1_000, 0.1
-SETTLE_S, MEASURED_S = 3.0, 4.0
+SETTLE_S, MEASURED_S = 1.5, 3.0
 SIZE = Struct(">i")
 
 

@@ -12,10 +12,12 @@ from functools import partial
 from tests.perf import tools
 from tests.perf.bench import Bench, Row, Table, in_turn
 from tests.perf.measures import output
-from tests.perf.throughput import LARGE, RECORD_BYTES, speeds, topic
+from tests.perf.steady import ONE_PARTITION, QUICK_DELETION, System
+from tests.perf.throughput import LARGE, RECORD_BYTES, speeds
 from tests.perf.tools import Measurement
+from tests.support.broker import Broker
 
-PROGRAM, RECORDS = "rdkafka_performance", 1_200_000
+PROGRAM, RECORDS = "rdkafka_performance", 1_000_000
 IN_FLIGHT = "max.in.flight.requests.per.connection"
 
 # Kafka's default, and so ours. librdkafka's is 1,000,000.
@@ -47,15 +49,16 @@ def version() -> str:
 
 def librdkafka(bench: Bench) -> Iterator[Row]:
     version()
-    count, bootstrap = bench.records(RECORDS), bench.ours.bootstrap
+    system = System(bench.stack.enter_context(Broker(bench.folder / "broker", QUICK_DELETION)))
+    count, bootstrap = bench.records(RECORDS), system.bootstrap
 
     def ours(settings: Mapping[str, object]) -> tuple[Measurement, Measurement]:
-        with topic(bench.ours) as name:
+        with system.topic(ONE_PARTITION) as name:
             written = tools.produce(tools.ours, bootstrap, name, count, settings)
             return written, tools.consume(tools.ours, bootstrap, name, count)
 
     def theirs(settings: Mapping[str, object]) -> tuple[Measurement, Measurement]:
-        with topic(bench.ours) as name:
+        with system.topic(ONE_PARTITION) as name:
             place = ("-b", bootstrap, "-t", name, "-p", "0")
             written = _run(count, settings, "-P", *place, "-s", str(RECORD_BYTES), "-a", str(settings["acks"]))
             return written, _run(count, READING, "-C", *place, "-o", "beginning")

@@ -6,8 +6,9 @@ import re
 import subprocess
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from itertools import cycle, islice
-from mmap import MAP_ANONYMOUS, MAP_POPULATE, MAP_PRIVATE, PAGESIZE, mmap
+from mmap import MADV_HUGEPAGE, MAP_ANONYMOUS, MAP_PRIVATE, PAGESIZE, mmap
 from pathlib import Path
 from resource import struct_rusage
 from time import perf_counter
@@ -61,7 +62,12 @@ def level(size: int) -> None:
     os.sync()
     free = os.sysconf("SC_AVPHYS_PAGES") * PAGESIZE
     size_bytes = max(PAGESIZE, min(size + PROCESSES, int(free * MOST_OF_FREE)))
-    mmap(-1, size_bytes, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE).close()
+    with mmap(-1, size_bytes, MAP_PRIVATE | MAP_ANONYMOUS) as memory:
+        # Huge pages are much quicker to get, if the kernel has them.
+        with suppress(OSError):
+            memory.madvise(MADV_HUGEPAGE)
+        for at in range(0, len(memory), PAGESIZE):
+            memory[at] = 1
 
     # Child processes would report this peak of memory as their own.
     Path("/proc/self/clear_refs").write_text(RESET_PEAK_MEMORY)

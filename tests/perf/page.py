@@ -1,7 +1,8 @@
 """python -m tests.perf.page: run the benchmarks of docs/performance.md, and write its tables and those of the README.
 
-All figures come from one run on one machine. Each finished part is kept in a file, so that a part that has failed can
-be repeated alone with `--only PART`. Until then the page says that it was not measured.
+All figures come from one run on one machine. Each finished part is kept in a file and written to the pages at once.
+A part that has failed or was interrupted can be repeated alone with `--only PART`; until then the pages say that it was
+not measured.
 """
 
 import argparse
@@ -27,7 +28,13 @@ PAGES = ("docs/performance.md", "README.md")
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.perf.page", description=__doc__)
     parts.add_options(parser)
-    parser.add_argument("--only", choices=parts.OF_THE_PAGE, action="append", metavar="PART", help="Repeat this part.")
+    parser.add_argument(
+        "--only",
+        choices=parts.OF_THE_PAGE,
+        action="append",
+        metavar="PART",
+        help="Repeat this part, with the rounds and the scale of its run.",
+    )
     parser.add_argument("--results", type=Path, default=ROOT / "build" / "bench-page.json", metavar="FILE")
     options = parser.parse_args()
     try:
@@ -39,7 +46,7 @@ def main() -> int:
         _measure(run, name, options.folder)
         options.results.parent.mkdir(parents=True, exist_ok=True)
         options.results.write_text(run.to_json())
-    _write(blocks(run))
+        _write(blocks(run))
     say(f"Wrote {' and '.join(PAGES)}.")
     if run.missing:
         only = " ".join(f"--only {name}" for name in run.missing)

@@ -42,13 +42,14 @@ OF_THE_PAGE: dict[str, Section] = {
     "librdkafka": librdkafka.librdkafka,
     "topics": single.topics,
     "start": single.starting,
-    "sql": sql.sql,
+    "sql": sql.counting,
     "balance-plans": balancing.plans,
 }
 ALL: dict[str, Section] = OF_THE_PAGE | {
     "clients": single.clients,
     "console": single.console,
     "search": searching.search,
+    "sql-parquet": sql.exporting,
     "produce": throughput.produce,
     "kafka": throughput.against_kafka,
     "compression": throughput.compression,

@@ -8,43 +8,27 @@ from tests.perf.measures import process
 from tests.support.clients import create_topic
 
 RECORD = b'{"id":%d,"status":"s%d","amount":%d.5,"customer":{"name":"customer-%d","country":"DE"}}\n'
-QUERIES = {
-    "counted by one field": "SELECT {value}status, count(*) FROM {table} GROUP BY 1",
-    "all fields to Parquet": "COPY (SELECT {value}* FROM {table}) TO '{folder}/orders.parquet'",
-}
+COUNT = "SELECT {value}status, count(*) FROM {table} GROUP BY 1"
+EXPORT = "COPY (SELECT {value}* FROM {table}) TO '{folder}/orders.parquet'"
 DUCKDB = "import duckdb, sys; duckdb.execute(sys.argv[1]).fetchall()"
 
 
-def sql(bench: Bench) -> Iterator[Row]:
+def counting(bench: Bench) -> Iterator[Row]:
+    yield _compare(bench, "counted by one field", COUNT)
+
+
+def exporting(bench: Bench) -> Iterator[Row]:
+    yield _compare(bench, "all fields to Parquet", EXPORT)
+
+
+def _compare(bench: Bench, name: str, query: str) -> Row:
     bootstrap, count, path = bench.ours.bootstrap, bench.records(3_000_000), bench.folder / "orders.json"
     with path.open("wb") as file:
         file.writelines(RECORD % (number, number % 5, number % 1000, number % 999) for number in range(count))
     kcli, topic = [sys.executable, "-m", "kcli"], create_topic(bootstrap)
-    process(
-        [
-            "sh",
-            "-c",
-            '"$@" < "$0"',
-            str(path),
-            *kcli,
-            "console-producer",
-            "--topic",
-            topic,
-            "--bootstrap-server",
-            bootstrap,
-        ]
-    )
-
-    def compare(name: str, query: str) -> Row:
-        ours = [
-            *kcli,
-            "sql",
-            query.format(value="value.", table=topic, folder=bench.folder),
-            "--bootstrap-server",
-            bootstrap,
-        ]
-        theirs = [sys.executable, "-c", DUCKDB, query.format(value="", table=f"'{path}'", folder=bench.folder)]
-        runs = in_turn(bench.rounds, lambda: process(ours), lambda: process(theirs))
-        return processes(f"{count:,} JSON records, {name}", runs)._replace(table=Table.SQL)
-
-    yield from (compare(name, query) for name, query in QUERIES.items())
+    source = ("--bootstrap-server", bootstrap)
+    process(["sh", "-c", '"$@" < "$0"', str(path), *kcli, "console-producer", "--topic", topic, *source])
+    ours = [*kcli, "sql", query.format(value="value.", table=topic, folder=bench.folder), *source]
+    theirs = [sys.executable, "-c", DUCKDB, query.format(value="", table=f"'{path}'", folder=bench.folder)]
+    runs = in_turn(bench.rounds, lambda: process(ours), lambda: process(theirs))
+    return processes(f"{count:,} JSON records, {name}", runs)._replace(table=Table.SQL)

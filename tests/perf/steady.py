@@ -22,12 +22,12 @@ from tests.support.broker import Broker
 from tests.support.nodes import Node
 from tests.support.waiting import until
 
-RUN_S = 6
+RUN_S = 5
 FIRST_RUN_BYTES = 100 * MB
 
 # What a run may write to all replicas together. With more, the disk would be measured.
 MAX_RUN_BYTES = 3_000 * MB
-PACE, PACED_S = 3_000, 9
+PACE, PACED_S = 3_000, 7
 
 # A reader needs some intervals of its report, even at a small scale.
 MIN_READ_RECORDS = 200_000
