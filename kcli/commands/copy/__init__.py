@@ -120,8 +120,8 @@ def check_options(given: Given) -> None:
 @range_options.limit_rate
 @click.option("--no-verify", is_flag=True, help="Do not read the copies back to compare them.")
 @click.option("--restart", is_flag=True, help="Copy again what earlier runs of this command have copied.")
-@click.option("--dry-run", is_flag=True, help="Show how much would be copied, and change nothing.")
-@click.option("--yes", is_flag=True, help="Do not ask.")
+@options.dry_run
+@options.yes
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output
 @options.gathered(selection=SelectionOptions, typed=CopyOptions)

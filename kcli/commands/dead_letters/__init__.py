@@ -91,7 +91,7 @@ _selecting = options.together(
     range_options.until,
     click.option("--origin-header", metavar="NAME", help="The header that names the origin topic, if kcli knows none."),
     click.option("--reason-header", metavar="NAME", help="The header that names the exception, if kcli knows none."),
-    click.option("--yes", is_flag=True, help="Do not ask."),
+    options.yes,
 )
 
 
@@ -114,7 +114,7 @@ def check_options(given: Given) -> None:
 )
 @click.option("--again", is_flag=True, help="Also send the letters that were replayed from this machine before.")
 @click.option("--overwrite", is_flag=True, help="Also send letters whose key has changed since in a compacted origin.")
-@click.option("--dry-run", is_flag=True, help="Show what would be sent, and send nothing.")
+@options.dry_run
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output
 @options.gathered(typed=SelectionOptions, rules=ReplayRules)

@@ -96,7 +96,7 @@ def check_options(given: Given) -> None:
     is_flag=True,
     help="Remove active members from the group; delete topics even if there is no such group.",
 )
-@click.option("--dry-run", is_flag=True, help="Show what would be done, and change nothing.")
+@options.dry_run
 @options.connection(old_config="config-file")
 @options.output
 @options.gathered(scenario=ScenarioOptions, request=ResetRequest)

@@ -1,6 +1,5 @@
 """kcli topics --describe --sizes: the offsets and the bytes of partitions, and when they were last written to."""
 
-import sys
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
@@ -11,7 +10,7 @@ from kcli.client.model.offsets import EARLIEST, LATEST, MAX_TIMESTAMP, LogPositi
 from kcli.command_line import options, unknown
 from kcli.errors import Refused, Unreachable
 from kcli.text.format_timestamps import format_utc
-from kcli.text.tables import table_text
+from kcli.text.tables import is_on_terminal, table_text
 from kcli.text.units import format_duration, format_size
 from kcli_protocol.errors import ErrorCode
 
@@ -41,7 +40,7 @@ def describe_sizes(
 ) -> tuple[str, dict[TopicPartition, dict[str, object]], tuple[str, ...]]:
     """The table of these partitions, their fields for --output json, and lines that say why numbers are unknown."""
     sizes, failed = _query_sizes(admin, leaders)
-    text = _table(sizes, options.now_ms(), with_units=sys.stdout.isatty())
+    text = _table(sizes, options.now_ms(), with_units=is_on_terminal())
     return text, {key: _data(size) for key, size in sizes.items()}, unknown.error_lines(failed)
 
 

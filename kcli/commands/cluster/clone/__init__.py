@@ -74,7 +74,7 @@ _run_options = options.together(
         is_flag=True,
         help="Fail if the schemas of the topics cannot be copied. Default: copy them if the source has a registry.",
     ),
-    click.option("--yes", is_flag=True, help="Do not ask before more than 1 GB is read."),
+    options.yes,
     click.option("--explain", is_flag=True, expose_value=False, help=EXPLAIN_HELP),
 )
 

@@ -22,8 +22,9 @@ OPTIONS = {
 RELEASED = Path(__file__).with_name("released_options.txt")
 # These ask before they read much, or mostly start and stop local nodes.
 ASK_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster pull"}
-NAMED_LIKE_A_DURATION = re.compile(r"(timeout|interval|-ms|-seconds|-period|duration|window|delay|pause)$")
-NAMED_LIKE_A_SIZE = re.compile(r"(bytes|-size|throttle|memory|limit-rate)$")
+NAMED_LIKE_A_QUANTITY = re.compile(
+    r"(timeout|interval|-ms|-seconds|-period|duration|window|delay|pause|bytes|-size|throttle|memory|-rate)$"
+)
 
 
 def typed(name, *words):
@@ -115,8 +116,7 @@ def test_every_duration_and_size_has_a_metavar_that_takes_units():
         spelled
         for options in OPTIONS.values()
         for spelled, option in options.items()
-        for pattern, metavars in ((NAMED_LIKE_A_DURATION, durations), (NAMED_LIKE_A_SIZE, sizes))
-        if not option.is_flag and pattern.search(spelled) and option.metavar not in metavars
+        if not option.is_flag and NAMED_LIKE_A_QUANTITY.search(spelled) and option.metavar not in durations | sizes
     }
     # In `reassign` and `leader-election` this is a number of partitions.
     assert without_units == {"--batch-size"}
