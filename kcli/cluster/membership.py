@@ -39,14 +39,14 @@ def create_cluster(
     from kcli.server_files import new_id
 
     local.check_names(nodes)
-    credentials, common_settings = list[ScramCredential](), config
+    credentials, common_settings = list[ScramCredential](), {**node_settings.NO_GROUP_DELAYS, **config}
     if secure:
         from kcli.cluster import cluster_secrets
 
         secrets = cluster_secrets.create_secrets(
             {name for node in nodes for name in (node.host, node.advertised) if name}
         )
-        common_settings = {**node_security(secrets), **config}
+        common_settings = {**node_security(secrets), **common_settings}
         credentials = cluster_secrets.scram_credentials(secrets)
         login = client_properties(secrets.authority, NODE, secrets.passwords[NODE])
         nodes = [node._replace(login=login) for node in nodes]

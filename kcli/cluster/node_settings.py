@@ -25,6 +25,9 @@ BROKER, CONTROLLER = "broker", "controller"
 METRICS, REGISTRY = "metrics.listener", "schema.registry.listener"
 DEFAULT_REGISTRY_PORT = 8081
 
+# Apache Kafka lets a new group wait 3 s for further members. On one machine, that only makes each test slower.
+NO_GROUP_DELAYS = {"group.initial.rebalance.delay.ms": "0", "group.streams.initial.rebalance.delay.ms": "0"}
+
 # Settings that kcli cluster sets itself; users cannot change them with --config.
 RESERVED = frozenset(
     {
