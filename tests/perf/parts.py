@@ -15,6 +15,7 @@ from tests.perf import (
     cores,
     credentials,
     crowd,
+    first_record,
     groups,
     librdkafka,
     manifests,
@@ -42,6 +43,7 @@ OF_THE_PAGE: dict[str, Section] = {
     "librdkafka": librdkafka.librdkafka,
     "topics": single.topics,
     "start": single.starting,
+    "start-group": first_record.first_record,
     "sql": sql.counting,
     "balance-plans": balancing.plans,
 }

@@ -1,0 +1,45 @@
+"""What a test with a cluster of its own waits for: from an empty folder to the first record that a group reads."""
+
+import tempfile
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+from time import monotonic
+
+from confluent_kafka import Consumer
+
+from kcli.testing import Cluster
+from tests.perf.bench import Bench, Row, Table, in_turn
+from tests.perf.stock import StockKafka
+from tests.support.clients import WAIT_S, produce
+
+
+def first_record(bench: Bench) -> Iterator[Row]:
+    """Apache Kafka gets group.initial.rebalance.delay.ms=0, too: otherwise it would take 3 s more."""
+
+    def ours() -> float:
+        began = monotonic()
+        with Cluster(tempfile.mkdtemp(dir=bench.folder)) as cluster:
+            _write_and_read(cluster.bootstrap)
+            return monotonic() - began
+
+    def theirs() -> float:
+        began = monotonic()
+        with StockKafka(Path(tempfile.mkdtemp(dir=bench.folder))) as node:
+            _write_and_read(node.bootstrap)
+            seconds = monotonic() - began
+            node.kill()
+            return seconds
+
+    figures = in_turn(bench.rounds, ours, theirs)
+    yield Row("from nothing to the first record that a group reads", "s", figures, table=Table.BROKER)
+
+
+def _write_and_read(bootstrap: str) -> None:
+    produce(bootstrap, "first", [b"record"])
+    settings = {"bootstrap.servers": bootstrap, "group.id": "first", "auto.offset.reset": "earliest", "log_level": 0}
+    with closing(Consumer(settings | {"enable.auto.commit": False})) as consumer:
+        consumer.subscribe(["first"])
+        record = consumer.poll(WAIT_S)
+        assert record is not None
+        assert record.value() == b"record"
