@@ -53,6 +53,8 @@ MAIN_OPTIONS = {
     "client-metrics": "--name",
     "dump-log": "--files",
     "clone": "--from",
+    "cluster compact": "--topic",
+    "cluster wait": "--group",
 }
 # Every action may be a plain word. These tools have rules of their own for their actions, and declare them as flags.
 ACTION_FLAGS = {
@@ -87,7 +89,7 @@ CHANGES = {
     "metadata-quorum add-controller", "metadata-quorum remove-controller", "connect-internal-topics create",
     "cluster add", "cluster remove", "cluster wipe", "cluster user", "cluster unregister",
     "cluster unregister-controller", "hosts up", "hosts start", "hosts stop", "hosts restart", "hosts add",
-    "hosts drain", "hosts remove", "hosts upgrade",
+    "hosts drain", "hosts remove", "hosts upgrade", "cluster compact", "cluster reset",
 }  # fmt: skip
 # The parser gives these flags their help, wherever they are declared. All other commands accept --yes, too.
 FLAG_HELP = {

@@ -3,7 +3,7 @@
 import click
 
 from kcli.command_line import argparse4j
-from kcli.commands.cluster import add_remove, clone, kafka_cluster, partition, single_nodes, up
+from kcli.commands.cluster import add_remove, clone, for_tests, kafka_cluster, partition, single_nodes, up
 from kcli.commands.cluster.rolling_restart import rolling_restart
 from kcli.commands.cluster.status import status
 from kcli.commands.cluster.user import user
@@ -50,6 +50,9 @@ for _subcommand in (
     add_remove.remove,
     partition.partition,
     partition.heal,
+    for_tests.wait,
+    for_tests.compact,
+    for_tests.reset,
     user,
     up.wipe,
     kafka_cluster.cluster_id,

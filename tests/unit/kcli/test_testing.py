@@ -1,0 +1,309 @@
+"""The waits, the clean-ups and the reset of kcli.testing and of `kcli cluster`, on one secured node.
+
+tests/cookbook shows how applications use them, on three nodes.
+"""
+
+import json
+import re
+import ssl
+import urllib.request
+from base64 import b64encode
+from contextlib import closing
+from pathlib import Path
+
+import jsonschema
+import pytest
+from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
+
+from kcli.client.model import ConfigResource, NewTopic
+from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.offsets import EARLIEST
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.own_client import connect_to_running
+from kcli.errors import Failure
+from kcli.testing import Cluster
+from tests.support.waiting import until
+
+SCHEMAS = Path(__file__).parents[3] / "schemas/output"
+MANIFEST = """
+topics:
+  orders: {partitions: 2}
+  users: {partitions: 1, cleanup.policy: compact, delete.retention.ms: 0, min.compaction.lag.ms: 1h}
+  events: {partitions: 1, retention.ms: 1h, retention.bytes: 2500}
+groups:
+  workers: {share.auto.offset.reset: earliest}
+"""
+CONFIG = {
+    "offsets.topic.num.partitions": "1",
+    "transaction.state.log.num.partitions": "1",
+    "share.coordinator.state.topic.num.partitions": "1",
+    "group.share.min.heartbeat.interval.ms": "50",
+    "group.share.heartbeat.interval.ms": "50",
+    "group.share.assignment.interval.ms": "0",
+}
+
+
+@pytest.fixture(scope="module")
+def manifest(tmp_path_factory):
+    path = tmp_path_factory.mktemp("manifest") / "kafka.yaml"
+    path.write_text(MANIFEST)
+    return path
+
+
+@pytest.fixture(scope="module")
+def shared_cluster(tmp_path_factory, manifest):
+    folder = tmp_path_factory.mktemp("cluster")
+    with Cluster(folder, config=CONFIG, schema_registry=True, manifest=manifest, secure=True) as running:
+        yield running
+
+
+@pytest.fixture
+def cluster(shared_cluster):
+    shared_cluster.reset()
+    return shared_cluster
+
+
+@pytest.fixture
+def admin(cluster):
+    with connect_to_running(LocalCluster(str(cluster.dir))) as connected:
+        yield connected
+
+
+@pytest.fixture
+def kcli(calls, cluster):
+    """Call a command of `kcli cluster`. The variable names another cluster, which these commands must not use."""
+
+    def call(*line):
+        environment = {"KCLI_BOOTSTRAP_SERVER": "localhost:1"}
+        result = calls.kcli(["cluster", *line, "--dir", str(cluster.dir)], b"", cluster.dir, environment=environment)
+        return result.stdout.decode(), result.stderr.decode(), result.returncode
+
+    return call
+
+
+def data_of(schema, result):
+    out, err, code = result
+    assert (err, code) == ("", 0)
+    jsonschema.validate(data := json.loads(out), json.loads((SCHEMAS / f"{schema}.schema.json").read_text()))
+    return data
+
+
+def write(cluster, topic, *records, **fields):
+    """Write each record, a key and a value, as a batch of its own."""
+    producer = Producer(cluster.client_config())
+    for key, value in records:
+        producer.produce(topic, value, key, **{"partition": 0, **fields})
+        assert producer.flush(30) == 0
+
+
+def read(cluster, topic):
+    config = {**cluster.client_config(), "group.id": "unused", "enable.partition.eof": True, "fetch.wait.max.ms": 10}
+    with closing(Consumer(config | {"enable.auto.commit": False})) as consumer:
+        consumer.assign([TopicPartition(topic, 0, EARLIEST)])
+        records = []
+        while not (record := consumer.poll(30)).error():
+            records.append((record.key(), record.value()))
+        return records
+
+
+def commit(admin, topic, offset, partition=0):
+    admin.alter_group_offsets("billing", {(topic, partition): CommittedOffset(offset)})
+
+
+def transactional_producer(cluster):
+    producer = Producer({**cluster.client_config(), "transactional.id": "shop"})
+    producer.init_transactions(30)
+    return producer
+
+
+def register_schema(cluster, subject, schema):
+    config = cluster.client_config()
+    login = b64encode(f"admin:{config['sasl.password']}".encode()).decode()
+    request = urllib.request.Request(
+        f"{cluster.schema_registry_url}/subjects/{subject}/versions",
+        json.dumps({"schema": schema}).encode(),
+        {"Content-Type": "application/json", "Authorization": f"Basic {login}"},
+    )
+    with urllib.request.urlopen(
+        request, context=ssl.create_default_context(cafile=config["ssl.ca.location"])
+    ) as answer:
+        return json.load(answer)["id"]
+
+
+def test_new_groups_do_not_wait_for_further_members(admin):
+    names = ["group.initial.rebalance.delay.ms", "group.streams.initial.rebalance.delay.ms"]
+    (settings,) = admin.describe_configs([ConfigResource("broker", "0")], names).values()
+    assert {setting.name: setting.value for setting in settings} == dict.fromkeys(names, "0")
+
+
+def test_only_the_admin_of_a_secure_cluster_has_rights(cluster):
+    assert set(Producer(cluster.client_config()).list_topics(timeout=30).topics) == {"events", "orders", "users"}
+    assert Producer(cluster.client_config("user")).list_topics(timeout=30).topics == {}
+    assert "SCRAM-SHA-512" in cluster.client_properties("user").read_text()
+    with pytest.raises(Failure, match="knows no password of 'ann', only those of admin and user"):
+        cluster.client_config("ann")
+
+
+def test_a_manifest_with_mistakes_is_refused_before_a_node_starts(tmp_path):
+    (tmp_path / "kafka.yaml").write_text("topics:\n  orders: {partitions: many}\n")
+    with pytest.raises(Failure, match=r"kafka\.yaml, line 2"):
+        Cluster(tmp_path / "cluster", manifest=tmp_path / "kafka.yaml")
+    assert not (tmp_path / "cluster").exists()
+
+
+def test_compaction_covers_the_latest_records_and_later_removes_tombstones(cluster):
+    write(cluster, "users", (b"ann", b"1"), (b"bob", b"1"), (b"ann", b"2"), (b"bob", None))
+    cluster.compact("users")
+    assert read(cluster, "users") == [(b"ann", b"2"), (b"bob", None)]
+    cluster.compact("users")
+    assert read(cluster, "users") == [(b"ann", b"2")]
+
+
+def test_retention_deletes_the_records_that_are_too_old_or_too_many(cluster, admin):
+    def start_offset():
+        cluster.apply_retention("events")
+        return admin.list_offsets({("events", 0): EARLIEST})["events", 0].offset
+
+    assert start_offset() == 0
+    write(cluster, "events", (None, b"old"), (None, b"old"), timestamp=1)
+    write(cluster, "events", (None, b"new"))
+    assert start_offset() == 2
+    write(cluster, "events", *[(None, bytes(1000))] * 5)
+    assert start_offset() == 5
+
+
+def test_a_clean_up_that_cannot_be_done_says_why(cluster):
+    with pytest.raises(Failure, match=r"has no topic 'user'\.\nDid you mean users\?"):
+        cluster.compact("user")
+    with pytest.raises(Failure, match=r"Topic 'orders' is not compacted: its cleanup\.policy is delete"):
+        cluster.compact("orders")
+    with pytest.raises(Failure, match=r"Topic 'users' has no retention: its cleanup\.policy is compact"):
+        cluster.apply_retention("users")
+    producer = transactional_producer(cluster)
+    producer.begin_transaction()
+    producer.produce("users", b"1", b"ann")
+    producer.flush(30)
+    with pytest.raises(Failure, match="users-0 has an open transaction"):
+        cluster.compact("users", timeout=0)
+
+
+def test_a_partition_without_a_commit_is_not_consumed(cluster, admin):
+    write(cluster, "orders", (None, b"1"))
+    write(cluster, "orders", (None, b"2"), partition=1)
+    commit(admin, "orders", 1)
+    with pytest.raises(Failure) as failure:
+        cluster.wait_until_consumed("billing", timeout=0)
+    assert failure.value.message == (
+        "Group 'billing' has not consumed all records after 0 s: "
+        "orders-1 has unread records (no committed offset, end offset 1); the group is Empty with 0 members."
+    )
+    commit(admin, "orders", 1, partition=1)
+    cluster.wait_until_consumed("billing")
+    write(cluster, "events", (None, b"3"))
+    with pytest.raises(Failure, match="events-0 has unread records"):
+        cluster.wait_until_consumed("billing", "events", timeout=0)
+
+
+def test_markers_and_aborted_records_need_no_commit(cluster, admin):
+    producer = transactional_producer(cluster)
+    for value in b"committed", b"aborted":
+        producer.begin_transaction()
+        producer.produce("orders", value, partition=0)
+        producer.flush(30)
+        if value == b"committed":
+            producer.commit_transaction(30)
+    commit(admin, "orders", 1)
+    with pytest.raises(Failure, match=r"orders-0 has an open transaction \(committed offset 1, end offset 3\)"):
+        cluster.wait_until_consumed("billing", timeout=0)
+    producer.abort_transaction(30)
+    cluster.wait_until_consumed("billing")
+
+
+def test_records_that_compaction_has_removed_need_no_commit(cluster, admin):
+    write(cluster, "users", (b"ann", b"1"), (b"bob", b"1"), (b"bob", None))
+    commit(admin, "users", 1)
+    cluster.compact("users")
+    with pytest.raises(Failure, match="users-0 has unread records"):
+        cluster.wait_until_consumed("billing", timeout=0)
+    cluster.compact("users")
+    cluster.wait_until_consumed("billing")
+
+
+def test_a_share_group_has_consumed_what_it_has_acknowledged(cluster):
+    producer = transactional_producer(cluster)
+    producer.begin_transaction()
+    producer.produce("orders", b"1", partition=0)
+    producer.flush(30)
+    with ShareConsumer({**cluster.client_config(), "group.id": "workers"}) as consumer:
+        consumer.subscribe(["orders"])
+        until(lambda: len(consumer.poll(0.05)), 30, "the record")
+        cluster.wait_for_group("workers", members=1)
+        with pytest.raises(Failure, match=r"orders-0 .* \(committed offset 0, end offset 1\)"):
+            cluster.wait_until_consumed("workers", timeout=0)
+        consumer.commit_sync(30)
+    # Nobody acknowledges this marker.
+    producer.commit_transaction(30)
+    cluster.wait_until_consumed("workers")
+
+
+def test_a_wait_that_times_out_describes_the_group(cluster):
+    with closing(Consumer({**cluster.client_config(), "group.id": "billing", "client.id": "app"})) as consumer:
+        consumer.subscribe(["orders"])
+        cluster.wait_for_group("billing")
+        with pytest.raises(Failure, match=re.escape("2 members after 0 s: it is Stable with 1 member (app).")):
+            cluster.wait_for_group("billing", members=2, timeout=0)
+        with pytest.raises(Failure, match="there is no such group, only billing"):
+            cluster.wait_for_group("biling", timeout=0)
+    cluster.wait_for_group("billing", members=0)
+
+
+def test_after_a_reset_there_is_only_what_the_manifest_says(cluster, admin):
+    write(cluster, "orders", (None, b"1"))
+    admin.create_topics([NewTopic("extra", 1, 1)])
+    admin.alter_user_scram_credentials("user", [], ["SCRAM-SHA-512"])
+    assert [register_schema(cluster, "a", '"int"'), register_schema(cluster, "b", '"long"')] == [1, 2]
+    producer = transactional_producer(cluster)
+    producer.begin_transaction()
+    producer.produce("orders", b"2", partition=0)
+    producer.flush(30)
+    with closing(Consumer({**cluster.client_config(), "group.id": "billing", "log_level": 0})) as consumer:
+        consumer.subscribe(["orders"])
+        cluster.wait_for_group("billing")
+        cluster.pause(0)
+
+        cluster.reset()
+
+        assert [topic.name for topic in admin.list_topics() if not topic.internal] == ["events", "orders", "users"]
+        assert (admin.list_groups(), admin.list_transactions(), read(cluster, "orders")) == ((), (), [])
+    assert sorted(admin.describe_user_scram_credentials()) == ["admin", "node", "user"]
+    assert register_schema(cluster, "a", '"string"') == 1
+    assert "ERROR" not in cluster.log(0)
+    with pytest.raises(KafkaException):
+        producer.commit_transaction(30)
+
+
+def test_the_commands_do_the_same_for_other_languages(cluster, admin, manifest, kcli):
+    write(cluster, "users", (b"ann", b"1"), (b"ann", b"2"))
+    assert kcli("compact", "users") == ("users-0 is compacted; its end offset is 2.\n", "", 0)
+    assert data_of("cluster-compact", kcli("compact", "--topic", "events", "--retention", "--json")) == {
+        "cleanupPolicy": "delete",
+        "partitions": [{"topic": "events", "partition": 0, "startOffset": 0, "endOffset": 0}],
+    }
+    commit(admin, "users", 2)
+    assert data_of("cluster-wait", kcli("wait", "--group", "billing", "--members", "0", "--consumed", "--json")) == {
+        "group": "billing",
+        "members": 0,
+        "consumed": [{"topic": "users", "partition": 0, "endOffset": 2}],
+    }
+    out, err, code = kcli("wait", "billing", "--timeout", "10ms")
+    assert (out, code) == ("", 1)
+    assert err.startswith("Group 'billing' is not stable after 0.01 s: it is Empty with 0 members.\n")
+    assert kcli("reset", "--dry-run")[0].endswith(f"settings of the cluster in {cluster.dir}.\nNothing was changed.\n")
+    assert len(admin.list_topics()) == 4
+    assert kcli("reset") == ("The cluster is empty.\n", "", 0)
+    assert admin.list_topics() == ()
+    assert (
+        data_of("cluster", kcli("reset", "--manifest", str(manifest), "--json"))["bootstrapServers"]
+        == cluster.bootstrap
+    )
+    assert len(admin.list_topics()) == 3
