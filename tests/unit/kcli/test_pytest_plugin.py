@@ -14,10 +14,12 @@ import pytest
 from kcli.cluster import processes
 from kcli.errors import Failure
 from kcli.testing import Cluster
+from tests.support.pages import code_blocks
 from tests.support.waiting import answers, until
 
 ROOT = Path(__file__).parents[3]
-EXAMPLE = re.compile(r"^```python\n(.*?)^```", re.MULTILINE | re.DOTALL)
+GUIDE = (ROOT / "docs/guides/test-your-application.md").read_text()
+NAMED_BLOCK = re.compile(r"^`([\w.]+)`:\n\n```\w+\n(.*?)^```", re.MULTILINE | re.DOTALL)
 
 
 @pytest.fixture
@@ -46,23 +48,38 @@ def run(folder: Path, site: Path, test: str, *options: str) -> "subprocess.Compl
     )
 
 
-def test_the_example_in_the_docs_passes(tmp_path: Path, installed: Path) -> None:
-    (example,) = EXAMPLE.findall((ROOT / "docs/guides/test-your-application.md").read_text())
-    result = run(tmp_path, installed, example)
-    assert result.returncode == 0, result.stdout + result.stderr
+def test_the_test_of_the_guide_finds_the_bug_and_passes_after_the_fix(tmp_path: Path, installed: Path) -> None:
+    files = dict(NAMED_BLOCK.findall(GUIDE))
+    (fix,) = code_blocks(GUIDE, "diff")
+    before, after = ("".join(line[1:] for line in fix.splitlines(True) if line[0] != sign) for sign in "+-")
+    assert before in files["billing.py"]
+    # One run of pytest has both versions.
+    files["fixed_billing.py"] = files["billing.py"].replace(before, after)
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    result = run(
+        tmp_path, installed, files["test_billing.py"].replace("import billing", "import fixed_billing as billing")
+    )
+    assert "FAILED test_billing.py::test_no_order_is_lost_in_a_crash" in result.stdout
+    assert "1 failed, 1 passed" in result.stdout
+    assert "assert [b'invoice for lamp'] == " in result.stdout
+    assert re.search(
+        r"kcli cluster in .*\nRequests with errors: 1\n.* TOPIC_AUTHORIZATION_FAILED \(invoices-0\)", result.stdout
+    )
 
 
-def test_the_nodes_end_when_the_test_fails(tmp_path: Path, installed: Path) -> None:
+def test_a_failed_test_shows_the_warnings_of_the_nodes_and_ends_them(tmp_path: Path, installed: Path) -> None:
     result = run(
         tmp_path,
         installed,
         "def test_it(kcli_cluster):\n"
-        "    cluster = kcli_cluster()\n"
+        "    cluster = kcli_cluster(config={'no.such.setting': '1'})\n"
         "    open('port', 'w').write(cluster.bootstrap.rpartition(':')[2])\n"
         "    raise ValueError('of the test')\n",
     )
     assert result.returncode == 1
     assert "ValueError: of the test" in result.stdout
+    assert re.search(r"Warnings of the nodes:\n  node 0: .* WARNING .*no\.such\.setting", result.stdout)
     assert not answers("127.0.0.1", int((tmp_path / "port").read_text()))
 
 
