@@ -68,6 +68,16 @@ def status_lines(rules: Sequence[CountedRule], dir_option: str) -> str:
     return lines and f"{lines}End the faults with: kcli cluster fault --clear{dir_option}\n"
 
 
+def status_data(rules: Sequence[CountedRule]) -> dict[str, object]:
+    """The field that active rules add to the status of a cluster."""
+    active = [
+        {"id": counted.rule.id, "description": rule_text(counted.rule), "fired": counted.fired}
+        for counted in rules
+        if counted.is_active
+    ]
+    return {"faults": active} if active else {}
+
+
 def rule_data(counted: CountedRule) -> dict[str, object]:
     rule, selector, effect = counted.rule, counted.rule.selector, counted.rule.effect
     return {

@@ -129,6 +129,14 @@ class LocalMachine(NamedTuple):
     available_bytes: int | None = None
 
 
+class ActiveFault(NamedTuple):
+    """A fault rule of a local cluster that can still fire, with the command that removes it."""
+
+    id: int
+    description: str
+    clear_command: str
+
+
 class ClockReading(NamedTuple):
     """The time by a node's clock, which was read between `before_ms` and `after_ms` by the clock of this machine."""
 
@@ -186,6 +194,7 @@ class Snapshot(NamedTuple):
     quotas                 of users and clients
     dead_letters           the groups that name a topic for their dead letters
     share_version          the level of the feature share.version, if there are such groups
+    faults                 the active fault rules, if this is a local cluster
     unknown                the parts of the snapshot that could not be read, with the reasons
     """
 
@@ -218,6 +227,7 @@ class Snapshot(NamedTuple):
     dead_letters: tuple[DeadLetterSetup, ...] = ()
     share_version: int | None = None
     machine: LocalMachine | None = None
+    faults: tuple[ActiveFault, ...] = ()
     unknown: Mapping[str, Sequence[str]] = {}
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS
 

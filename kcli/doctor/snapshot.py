@@ -14,7 +14,7 @@ from kcli.client.model.groups import FailedItem
 from kcli.client.transport import parallel
 from kcli.cluster import default_cluster
 from kcli.command_line import unknown
-from kcli.doctor import plan, queries, reachability
+from kcli.doctor import local_faults, plan, queries, reachability
 from kcli.doctor.model import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
 from kcli.errors import Failure, Refused
 from kcli_protocol.errors import ErrorCode
@@ -72,14 +72,20 @@ def take_snapshot(
         previous = earlier.previous
         return previous.reachable_addresses if previous else default_cluster.other_brokers(connection.bootstrap)
 
+    problems: dict[str, tuple[str, ...]] = {}
+    # The rules are files, so they are known even if they keep all brokers from answering.
+    if plan.FAULTS in parts:
+        try:
+            snapshot = snapshot._replace(faults=local_faults.active_faults(connection.bootstrap))
+        except Failure as failure:
+            problems[plan.FAULTS] = (failure.message.rstrip("."),)
     snapshot = reachability.contact_brokers(snapshot, connect, connection, other_addresses)
     if snapshot.cluster is None:
-        missing = [part for part in plan.OPTIONAL_PARTS if part in parts]
-        return snapshot._replace(unknown=dict.fromkeys(missing, ("No broker can be reached",)))
+        missing = [part for part in plan.OPTIONAL_PARTS if part in parts and part != plan.FAULTS]
+        return snapshot._replace(unknown={**dict.fromkeys(missing, ("No broker can be reached",)), **problems})
     connection = connection._replace(bootstrap=snapshot.reachable_addresses)
     if plan.CERTIFICATES in parts:
         snapshot = snapshot._replace(certificates=reachability.certificates(snapshot, connection))
-    problems: dict[str, tuple[str, ...]] = {}
     for round_queries in (TOPICS_QUERY, QUERIES):
         tasks = {
             part: partial(_run_query, part, query, snapshot, connect, connection)

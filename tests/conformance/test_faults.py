@@ -1,7 +1,11 @@
 """Real clients meet each kind of fault on a cluster of three nodes, and react as their manuals say."""
 
+import json
+import re
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
+import jsonschema
 import kafka
 import kafka.errors
 import pytest
@@ -16,6 +20,7 @@ from tests.support.waiting import until
 
 pytestmark = pytest.mark.timeout(300)
 BACKOFF_MS = 10
+SCHEMAS = Path(__file__).parents[2] / "schemas" / "output"
 
 
 @pytest.fixture(scope="module")
@@ -183,3 +188,80 @@ def test_the_nodes_count_together_and_a_paused_or_killed_one_follows_when_it_is_
         cluster.kill(2)
         cluster.start(2)
         assert (failures(cluster.addresses[2], 2), fault.fired) == (1, 3)
+
+
+@pytest.fixture
+def kcli(cluster, calls, tmp_path):
+    """Run kcli on the cluster, and return its standard output, its standard error and its exit code."""
+
+    def call(line):
+        target = (
+            ["--dir", str(cluster.dir)] if line.startswith("cluster") else ["--bootstrap-server", cluster.bootstrap]
+        )
+        result = calls.kcli([*line.split(), *target], b"", tmp_path)
+        return result.stdout.decode(), result.stderr.decode(), result.returncode
+
+    return call
+
+
+def validated(schema_name, text):
+    document = json.loads(text)
+    jsonschema.validate(document, json.loads((SCHEMAS / f"{schema_name}.schema.json").read_text()))
+    return document
+
+
+def test_the_commands_of_the_cluster_work_and_show_a_fault_that_closes_all_connections(cluster, kcli) -> None:
+    (added,) = validated("cluster-fault", kcli("cluster fault --close-connection --output json")[0])["faults"]
+    rule = "closed connection for any request (always)"
+    status = kcli("cluster status")[0]
+    assert f"fault {added['id']}: {rule}; fired 0 times\n" in status
+    assert (status.count(" running "), "active controller: " in status) == (3, True)
+    assert validated("cluster", kcli("cluster status --output json")[0])["faults"] == [
+        {"id": added["id"], "description": rule, "fired": 0}
+    ]
+    assert kcli("cluster fault --clear") == (f"Removed fault {added['id']}, which fired 0 times: {rule}.\n", "", 0)
+    assert kcli("cluster fault --list") == ("There are no faults.\n", "", 0)
+
+
+def test_the_list_counts_a_fault_and_the_doctor_warns_of_it_while_it_can_fire(cluster, kcli) -> None:
+    kcli("cluster fault --request list-groups --client-id tests --error policy_violation --delay 1ms --times 2")
+    rule = "delay of 0.001 s, POLICY_VIOLATION for ListGroups, client id tests (2 times)"
+    with Asking(cluster.addresses[1]) as client:
+        client.ask(ListGroupsRequest())
+        report, _, exit_code = kcli("doctor faults")
+        assert (f"is in force: {rule}." in report, f"--dir {cluster.dir}" in report, exit_code) == (True, True, 2)
+        client.ask(ListGroupsRequest())
+    assert kcli("doctor faults")[2] == 0
+    assert kcli("cluster fault")[0].split()[-3:] == ["2", "times", "2"]
+    kcli("cluster fault --clear")
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("fault --request Produce --delay 2", "--delay: '2' is no duration."),
+        ("fault --delay 1s --probability 150%", "The probability must be above 0, and at most 1, not 1.5."),
+        ("fault --request Produce", "The fault has no effect."),
+        ("fault --clear --topic orders", "--topic describes a new fault, and does not go with --clear."),
+        ("fault --clear --id 999", "There is no fault 999."),
+        ("requests --request Fetch --group billing", "Fetch requests have no group."),
+    ],
+)
+def test_a_line_that_cannot_work_is_refused(kcli, line, message) -> None:
+    output, errors, exit_code = kcli(f"cluster {line}")
+    assert (output, message in errors, exit_code) == ("", True, 1)
+
+
+def test_the_command_shows_requests_as_lines_and_as_json(cluster, kcli) -> None:
+    def watch(options):
+        with ThreadPoolExecutor(1) as thread, Asking(cluster.addresses[1], "two words") as client:
+            output = thread.submit(kcli, f"cluster requests --request ListGroups --max-requests 1 {options}")
+            until(lambda: client.ask(ListGroupsRequest(["Stable"])) and output.done(), WAIT_S, "the command to end")
+        return output.result()[0]
+
+    fields = r"states_filter=\[Stable\] types_filter=\[\]"
+    assert re.fullmatch(
+        rf'[\d:.]{{12}}  node 1  "two words"  User:ANONYMOUS  ListGroups v5  \S+ ms  ok  {fields}\n', watch("")
+    )
+    request = validated("cluster-requests", watch("--output json"))
+    assert (request["clientId"], request["fields"]["states_filter"], request["errors"]) == ("two words", ["Stable"], [])

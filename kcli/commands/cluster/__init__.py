@@ -4,6 +4,8 @@ import click
 
 from kcli.command_line import argparse4j
 from kcli.commands.cluster import add_remove, clone, for_tests, kafka_cluster, partition, single_nodes, up
+from kcli.commands.cluster.fault import fault
+from kcli.commands.cluster.requests import requests
 from kcli.commands.cluster.rolling_restart import rolling_restart
 from kcli.commands.cluster.status import status
 from kcli.commands.cluster.user import user
@@ -17,6 +19,8 @@ EXAMPLES = """
     kcli cluster rolling-restart
     kcli cluster add; kcli reassign balance --execute
     kcli cluster partition 0 1,2; kcli cluster heal
+    kcli cluster fault --request Produce --lose-response --times 1
+    kcli cluster requests --follow
     kcli cluster logs 0 -f
     kcli cluster down; kcli cluster wipe
     kcli cluster cluster-id --bootstrap-server localhost:9092
@@ -48,6 +52,8 @@ for _subcommand in (
     rolling_restart,
     add_remove.add,
     add_remove.remove,
+    fault,
+    requests,
     partition.partition,
     partition.heal,
     for_tests.wait,

@@ -6,7 +6,7 @@ import click
 
 from kcli.brokers import overview as brokers
 from kcli.client import admin as admin_client
-from kcli.cluster import availability, known_clusters, node_settings, status_text
+from kcli.cluster import availability, fault_text, faults, known_clusters, node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.cluster_health import describe_quorum, describe_topics
 from kcli.cluster.local_cluster import LocalCluster
@@ -60,10 +60,14 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
     summary += other_target(bootstrap)
     if partition := cluster.partition_text():
         summary += f"network partition: {partition} (end it with: kcli cluster heal{local.dir_option(cluster)})\n"
-    return Report(
-        status_text.status(rows, _with_tilde(cluster.path), bootstrap, summary),
-        status_text.status_data(rows, cluster.path, bootstrap, partition),
-    )
+    data, failures = status_text.status_data(rows, cluster.path, bootstrap, partition), list[str]()
+    try:
+        rules = faults.list_rules(cluster)
+        summary += fault_text.status_lines(rules, local.dir_option(cluster))
+        data |= fault_text.status_data(rules)
+    except Failure as failure:
+        failures.extend(failure.lines)
+    return Report(status_text.status(rows, _with_tilde(cluster.path), bootstrap, summary), data, tuple(failures))
 
 
 def _list_clusters() -> Report:

@@ -14,6 +14,7 @@ from kcli.doctor.plan import (
     consumer_groups,
     controllers,
     dead_letters,
+    faults,
     full_retention,
     partitions,
     quotas,
@@ -29,10 +30,11 @@ BROKERS, CERTIFICATES, QUORUM, CLOCKS = "brokers", "certificates", "quorum", "cl
 TOPICS, SETTINGS, DIRECTORIES = "topics", "broker settings", "log directories"
 GROUPS, TRANSACTIONS, QUOTAS, MACHINE = "groups", "transactions", "quotas", "machine"
 DEAD_LETTERS, RATES, TOPIC_USE = "dead-letter topics", "write rates", "use of topics"
+FAULTS = "faults"
 # Parts that may be reported as unknown. A broker that does not answer is not an unknown part but a finding.
 OPTIONAL_PARTS = (
     TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,
-    RATES, TOPIC_USE,
+    RATES, TOPIC_USE, FAULTS,
 )  # fmt: skip
 
 
@@ -46,6 +48,7 @@ class Check(NamedTuple):
 
 # Causes come before effects, and current problems before possible ones: the first finding is the headline.
 CHECKS = {
+    "faults": Check("Faults that kcli cluster fault has put into a local cluster.", (FAULTS,), faults.faults),
     "names": Check("Host names of brokers that do not resolve here.", (BROKERS,), reachability.names),
     "listeners": Check(
         "Brokers that do not answer at the address that they advertise.", (BROKERS,), reachability.listeners

@@ -1,0 +1,121 @@
+"""kcli cluster fault: let chosen requests of clients fail."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import click
+
+from kcli.cluster import fault_text, faults
+from kcli.cluster import nodes as local
+from kcli.cluster.fault_text import CountedRule
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.command_line import argparse4j, options
+from kcli.command_line.options import Given
+from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster
+from kcli.commands.cluster.request_selection import SELECTION_OPTIONS, seconds_of, selection_options, split_requests
+from kcli.errors import Failure, Usage
+from kcli.report import Report
+from kcli.text.units import count_of
+
+EXAMPLES = """
+    kcli cluster fault --request Produce --topic orders --error NOT_ENOUGH_REPLICAS --times 3
+    kcli cluster fault --request Fetch --client-id billing --delay 2s
+    kcli cluster fault --request OffsetCommit --group billing --lose-response --times 1
+    kcli cluster fault --random --seed 7
+    kcli cluster fault --list
+    kcli cluster fault --clear
+"""
+RULE_OPTIONS = (
+    *SELECTION_OPTIONS, "error", "after-work", "delay", "close-connection", "lose-response", "throttle", "random",
+    "times", "skip", "probability", "seed",
+)  # fmt: skip
+
+
+def check_options(given: Given) -> None:
+    for action in ("list", "clear"):
+        for name in RULE_OPTIONS:
+            if given.has(action) and given.has(name):
+                raise Usage(f"--{name} describes a new fault, and does not go with --{action}.")
+    if given.has("id") and not given.has("clear"):
+        raise Usage("--id goes with --clear")
+
+
+@click.command(cls=argparse4j.Tool, check=check_options, exclusive=[("--list", "--clear")], examples=EXAMPLES)
+@selection_options
+@click.option("--error", metavar="NAME", help="Answer with this error, such as NOT_ENOUGH_REPLICAS, and do nothing.")
+@click.option("--after-work", is_flag=True, help="With --error: carry out the request all the same.")
+@click.option("--delay", metavar="DURATION", help="Hold back the response for this long, such as 2s.")
+@click.option("--close-connection", is_flag=True, help="Close the connection, and do nothing.")
+@click.option("--lose-response", is_flag=True, help="Carry out the request, then close the connection.")
+@click.option("--throttle", metavar="DURATION", help="Answer with this throttle time, as an exceeded quota does.")
+@click.option("--random", is_flag=True, help="A mix of faults that a correct application survives.")
+@click.option("--times", type=options.INT, metavar="N", help="Fire N times in the whole cluster. Default: always.")
+@click.option("--skip", type=options.INT, metavar="N", help="Let the first N selected requests pass.")
+@click.option("--probability", metavar="P", help="Fire for this share of requests, such as 0.1 or 10%.")
+@click.option("--seed", type=options.LONG, metavar="N", help="Repeat the choices of --probability or --random.")
+@click.option("--list", "listing", is_flag=True, help="List the faults, with how often each has fired.")
+@click.option("--clear", is_flag=True, help="Remove all faults.")
+@click.option("--id", "ids", type=options.INT, metavar="ID", multiple=True, help="With --clear: only this fault.")
+@dir_option
+@options.output
+def fault(path: str | None, listing: bool, clear: bool, ids: Sequence[int], **rule: Any) -> Report:
+    """Let chosen requests of clients fail, to see how an application copes. Without options, list the faults.
+
+    A fault is in force on all nodes when this returns, and stays so through restarts, until --clear. In a request for
+    several partitions or groups, only the selected ones get the error. Requests between nodes are left alone.
+
+    --random mixes retriable errors, delays and lost responses, for a tenth of the requests of producers and consumers,
+    and changes leaders and coordinators every few seconds. The nodes log what they did.
+    """
+    cluster = existing_cluster(path)
+    if clear:
+        return _clear(cluster, ids)
+    if listing or not any(map(_is_given, rule.values())):
+        rules = faults.list_rules(cluster)
+        return Report(fault_text.rules_table(rules) if rules else "There are no faults.\n", _data(rules))
+    return _add(cluster, rule)
+
+
+def _is_given(value: object) -> bool:
+    return value is not None and value is not False and value != ()
+
+
+def _add(cluster: LocalCluster, given: Any) -> Report:
+    requests = split_requests(given.pop("request"))
+    given |= {name: seconds_of(f"--{name}", given[name]) for name in ("delay", "throttle")}
+    given["probability"] = _probability(given["probability"])
+    rule = faults.add_rule(cluster, faults.make_rule(cluster, requests, given))
+    folder_option = local.dir_option(cluster)
+    text = f"Fault {rule.id}: {fault_text.rule_text(rule)}.\n"
+    if not any(folder.is_alive for folder in cluster.folders()):
+        text += f"No node runs. It takes effect after: kcli cluster up{folder_option}\n"
+    if rule.random:
+        text += f"Each node logs what it does: kcli cluster logs 0 -f{folder_option}\n"
+    text += f"End it with: kcli cluster fault --clear{folder_option}\n"
+    return Report(text, _data([CountedRule(rule, 0)]))
+
+
+def _probability(text: str | None) -> float | None:
+    if text is None:
+        return None
+    try:
+        return float(text.removesuffix("%")) / 100 if text.endswith("%") else float(text)
+    except ValueError:
+        raise Usage(f"--probability: '{text}' is no number.", "Write it like 0.1 or 10%.") from None
+
+
+def _clear(cluster: LocalCluster, ids: Sequence[int]) -> Report:
+    if ids and (unknown := set(ids) - {counted.rule.id for counted in faults.list_rules(cluster)}):
+        raise Failure(
+            f"There is no fault {min(unknown)}.", f"See: kcli cluster fault --list{local.dir_option(cluster)}"
+        )
+    removed = faults.remove_rules(cluster, ids or None)
+    text = "".join(
+        f"Removed fault {rule.id}, which fired {count_of(fired, 'time')}: {fault_text.rule_text(rule)}.\n"
+        for rule, fired in removed
+    )
+    return Report(text or "There are no faults.\n", _data(removed))
+
+
+def _data(rules: Sequence[CountedRule]) -> object:
+    return {"faults": [fault_text.rule_data(counted) for counted in rules]}

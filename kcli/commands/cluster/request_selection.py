@@ -1,0 +1,52 @@
+"""The options by which kcli cluster fault and kcli cluster requests select requests, and their durations."""
+
+from collections.abc import Iterable
+
+import click
+
+from kcli.cluster.fault_plan import REQUEST_NAMES
+from kcli.command_line import options
+from kcli.commands.cluster.cluster_folder import Function
+from kcli.errors import Usage
+from kcli.text.quantities import parse_duration_ms
+
+SELECTION_OPTIONS = ("request", "topic", "partition", "group", "transactional-id", "client-id", "node")
+
+
+def selection_options(function: Function) -> Function:
+    """Add SELECTION_OPTIONS; the function gets `request`, and the others by the names in `faults.Selection`."""
+    decorators = (
+        click.option(
+            "--request",
+            metavar="NAME",
+            multiple=True,
+            shell_complete=_complete_request,
+            help="Only requests of this API, such as Produce or OffsetCommit; repeatable. Default: all.",
+        ),
+        click.option("--topic", metavar="TOPIC", help="Only requests for this topic."),
+        click.option("--partition", type=options.INT, metavar="N", help="Only requests for this partition."),
+        click.option("--group", metavar="GROUP", help="Only requests for this group."),
+        click.option("--transactional-id", metavar="ID", help="Only requests for this transactional id."),
+        click.option("--client-id", metavar="ID", help="Only requests of clients with this client.id."),
+        click.option("--node", type=options.INT, metavar="N", help="Only requests that this broker receives."),
+    )
+    for decorator in reversed(decorators):
+        function = decorator(function)
+    return function
+
+
+def split_requests(values: Iterable[str]) -> list[str]:
+    """The names in the values of --request, each of which may have several, with commas."""
+    return [name for value in values for name in value.split(",")]
+
+
+def seconds_of(option: str, text: str | None) -> float | None:
+    """The seconds of a duration that was typed for an option; None if it was not given. Raises Usage."""
+    try:
+        return None if text is None else parse_duration_ms(text) / 1000
+    except ValueError:
+        raise Usage(f"{option}: '{text}' is no duration.", "Write it with a unit, like 500ms, 2s or 1m.") from None
+
+
+def _complete_request(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    return [name for name in REQUEST_NAMES if name.lower().startswith(incomplete.lower())]

@@ -1,0 +1,95 @@
+"""kcli cluster requests: show the requests that clients send to a local cluster."""
+
+import json
+import math
+import time
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Any
+
+import click
+
+from kcli.cluster import nodes as local
+from kcli.cluster.recorded_request import RecordedRequest
+from kcli.cluster.recording import Recording
+from kcli.command_line import argparse4j, options
+from kcli.command_line.printing import print_safely
+from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster
+from kcli.commands.cluster.request_selection import seconds_of, selection_options, split_requests
+from kcli.errors import FAILED, SUCCESS, Failure, Usage
+from kcli.report import printable_json
+
+EXAMPLES = """
+    kcli cluster requests --follow --client-id billing
+    kcli cluster requests --request Produce --topic orders --duration 1m
+    kcli cluster requests --follow --errors-only
+    kcli cluster requests --request JoinGroup --max-requests 1 --output json
+"""
+DEFAULT_DURATION_S = 5
+POLL_S = 0.05
+
+
+@click.command(cls=argparse4j.Tool, exclusive=[("--follow", "--duration")], examples=EXAMPLES)
+@selection_options
+@click.option("--errors-only", is_flag=True, help="Only requests that get an error, or for which a fault fires.")
+@click.option("--follow", "-f", is_flag=True, help="Watch until Ctrl-C.")
+@click.option("--duration", metavar="DURATION", help=f"Watch for this long. Default: {DEFAULT_DURATION_S}s.")
+@click.option("--max-requests", type=options.INT, metavar="N", help="Watch until N requests have been shown.")
+@dir_option
+@click.option(
+    "--output", type=click.Choice(["text", "json"]), default="text", help="json: an object in each line. Default: text."
+)
+def requests(
+    path: str | None,
+    request: Sequence[str],
+    follow: bool,
+    duration: str | None,
+    max_requests: int | None,
+    output: str,
+    **selection: Any,
+) -> int:
+    """Show the requests that clients send from now on, each when it has been answered.
+
+    A line has the time, the node, the client id, the principal, the API and its version, the time taken, the errors of
+    the response, and the fields of the request. The contents of records, passwords and tokens are never shown.
+
+    Nodes record only while somebody watches, so earlier requests cannot be shown. Those between nodes are left out.
+    """
+    if max_requests is not None and max_requests < 1:
+        raise Usage("--max-requests must be at least 1.")
+    duration_s = seconds_of("--duration", duration)
+    if duration_s is None:
+        duration_s = math.inf if follow or max_requests else DEFAULT_DURATION_S
+    cluster = existing_cluster(path)
+    if not any(folder.is_alive for folder in cluster.folders()):
+        raise Failure("No node runs.", f"Start them with: kcli cluster up{local.dir_option(cluster)}")
+    with Recording(cluster, split_requests(request), **selection) as recording:
+        until = "until Ctrl-C" if duration_s == math.inf else f"for {duration_s:g} s (--follow: until Ctrl-C)"
+        click.echo(f"Watching the requests of clients {until}.", err=True)
+        count = 0
+        for recorded in islice(_watch(recording, duration_s), max_requests):
+            print_safely(str(recorded) if output == "text" else _json_line(recorded))
+            count += 1
+    if not count:
+        click.echo("No request was selected in that time.", err=True)
+    return FAILED if recording.has_gaps else SUCCESS
+
+
+def _watch(recording: Recording, duration_s: float) -> Iterator[RecordedRequest]:
+    """The requests as they end. The first gap among them is reported."""
+    deadline = time.monotonic() + duration_s
+    while True:
+        is_over, had_gaps = time.monotonic() >= deadline, recording.has_gaps
+        recorded = recording.take()
+        if recording.has_gaps and not had_gaps:
+            click.echo("Some requests are missing: they came faster than they were shown. Select fewer.", err=True)
+        yield from recorded
+        if is_over:
+            return
+        if not recording.is_running:
+            raise Failure("The cluster has been removed.")
+        time.sleep(POLL_S)
+
+
+def _json_line(recorded: RecordedRequest) -> str:
+    return printable_json(json.dumps(recorded.to_json(), ensure_ascii=False))

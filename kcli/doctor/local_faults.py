@@ -1,0 +1,40 @@
+"""The fault rules of a cluster, if it is one that `kcli cluster` or a test has started on this machine."""
+
+from collections.abc import Collection
+from contextlib import suppress
+
+from kcli.client.connection import Address
+from kcli.cluster import default_cluster, known_clusters
+from kcli.cluster.fault_text import rule_text
+from kcli.cluster.faults import list_rules
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.nodes import dir_option, read_node
+from kcli.doctor.model import ActiveFault
+from kcli.errors import Failure
+
+
+def active_faults(addresses: Collection[Address]) -> tuple[ActiveFault, ...]:
+    """The rules that can still fire in the local cluster at one of these addresses. Raises Failure."""
+    cluster = _running_cluster_at(addresses)
+    if cluster is None:
+        return ()
+    return tuple(
+        ActiveFault(rule.id, rule_text(rule), f"kcli cluster fault --clear --id {rule.id}{dir_option(cluster)}")
+        for rule in (counted.rule for counted in list_rules(cluster) if counted.is_active)
+    )
+
+
+def _running_cluster_at(addresses: Collection[Address]) -> LocalCluster | None:
+    """Most addresses are those of other clusters, so local ones that cannot be read are no concern here."""
+    paths = []
+    with suppress(Failure):
+        paths = known_clusters.cluster_folders()
+    for path in paths:
+        with suppress(Failure, FileNotFoundError):
+            cluster = LocalCluster(path)
+            folders = cluster.folders()
+            has_address = default_cluster.has_address([read_node(folder) for folder in folders], addresses)
+            # A cluster that is down may have the ports of another one.
+            if has_address and any(folder.is_alive for folder in folders):
+                return cluster
+    return None
