@@ -17,8 +17,7 @@ ROOT = Path(__file__).parents[2]
 
 # The pages that share a machine, in this order, and patterns that the output of each must match.
 MACHINES: dict[str, dict[str, list[str]]] = {
-    "first steps": {
-        "README.md": [r"^Created topic first\.$", r"^99998\n99999\n100000$"],
+    "records": {
         "docs/guides/records.md": [
             r'^\d+ 0/1001 bob  \{"id": 2\}$',
             r"^Searched 1004 records of 1 partition, written from \S+ to \S+: 1 record matches\.$",
@@ -31,7 +30,8 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r"^Schema 4711: AVRO; legacy-value version 3$",
         ],
     },
-    "tutorial": {
+    "first steps": {
+        "README.md": [r"^Created topic first\.$", r"^99998\n99999\n100000$"],
         "docs/tutorial.md": [
             r"^partition \d, offset \d+, key ann: order 1001$",
             r"^billing +Empty +0 +601 ",
