@@ -153,3 +153,10 @@ def test_the_index_lists_every_page() -> None:
     indexes = [index, ROOT / "docs" / "reference" / "commands" / "README.md"]
     listed = {(page.parent / urlsplit(link).path).resolve() for page in indexes for link in links(page.read_text())}
     assert [page.name for page in PAGES if page != index and page.resolve() not in listed] == []
+
+
+def test_the_map_lists_every_package() -> None:
+    section = (ROOT / "ARCHITECTURE.md").read_text().partition("## The packages")[2].partition("\n## ")[0]
+    parents = (ROOT / "kcli", ROOT / "server", ROOT / "server" / "kcli_server")
+    packages = {path.parent.name for parent in parents for path in parent.glob("*/__init__.py")}
+    assert packages - set(quoted(section)) == set()
