@@ -148,6 +148,16 @@ def test_a_moved_file_is_missed() -> None:
     assert missing_paths([text]) == ["kcli/common/undoing.py"]
 
 
+def test_links_stay_within_the_site() -> None:
+    """`make docs` has the pages, and the files in docs/ and schemas/. Name other files by their paths."""
+    addresses = [(page, urlsplit(link)) for page in PAGES for link in links(page.read_text())]
+    targets = {
+        (page.parent / address.path).resolve() for page, address in addresses if address.path and not address.scheme
+    }
+    files = {path.resolve() for path in (*PAGES, *ROOT.glob("docs/**/*.*"), *ROOT.glob("schemas/**/*.*"))}
+    assert targets - files == set()
+
+
 def test_the_index_lists_every_page() -> None:
     index = ROOT / "docs" / "README.md"
     indexes = [index, ROOT / "docs" / "reference" / "commands" / "README.md"]
