@@ -32,6 +32,8 @@ _GOOD_ENOUGH = 0.5
 # Swaps and rotations take long, so only later rounds try them, and only for the most overloaded brokers.
 _FIRST_ROUND_WITH_SWAPS, _BROKERS_WITH_SWAPS = 3, 3
 _PARTITIONS_WITH_ROTATIONS = 40
+# A replica is large if it has this part of the data of an average broker.
+_LARGE_EFFORT = 0.1
 _MOVES_PER_REPORT = 500
 
 
@@ -88,6 +90,7 @@ class Search:
     def _run_rounds(self, least_violation: float) -> None:
         spread, aims = self.spread, self.spread.limits.aims()
         best_log_length, best_round = len(spread.log), 0
+        self._spread_large_replicas()
         for round_number in range(_MAX_ROUNDS):
             self._make_best_moves()
             if spread.measures().has_uneven_topics(aims):
@@ -135,6 +138,18 @@ class Search:
             for broker in holders[partition]:
                 if broker != anchor and (broker in sources or broker not in origin[partition]):
                     yield partition, broker
+
+    def _spread_large_replicas(self) -> None:
+        """Small moves gain more per byte. Once they have filled an empty broker, no large replica fits there."""
+        spread = self.spread
+        large = [partition for partition in self._partitions if spread.efforts[partition] > _LARGE_EFFORT]
+        for partition, source in [*self._movable(large)]:
+            counts = spread.topic_counts[spread.topics[partition]]
+            destinations = spread.affordable_destinations(partition, source)
+            lacking = [broker for broker in destinations if counts.removing[source] + counts.adding[broker] < 0]
+            _, destination = spread.cheapest(partition, lacking, spread.relief(partition, source) - MIN_GAIN)
+            if destination is not None:
+                spread.move(partition, source, destination)
 
     def _make_best_moves(self) -> None:
         """Make the moves that gain something, those with the most gain per byte first.

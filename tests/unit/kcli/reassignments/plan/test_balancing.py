@@ -226,3 +226,13 @@ def test_a_placement_is_met_with_the_fewest_copies(seed):
 def test_small_disks_keep_enough_of_each_topic_to_lead_their_part():
     before = uneven_cluster(2, partitions=600, brokers=6, large_disks=3)
     assert balance_of(carried_out(before, balance(before))).misses(MIXED_DISKS_GOAL) == {}
+
+
+def test_new_brokers_get_large_replicas_before_small_ones_fill_them():
+    before = uneven_cluster(3, empty_brokers=3)
+    huge = {("huge", partition): (partition, (partition + 1) % 6) for partition in range(6)}
+    huge_size = sum(stored_bytes(before).values()) // 20
+    sizes, rates = before.sizes | dict.fromkeys(huge, huge_size), before.rates | dict.fromkeys(huge, 0)
+    before = before._replace(partitions=before.partitions | huge, sizes=sizes, rates=rates, disks={})
+    after = before.after(balance(before))
+    assert {broker for key in huge for broker in after.partitions[key]} == {*range(9)}
