@@ -1,6 +1,6 @@
 """The metrics that clients send in OTLP (KIP-714): names, tags and values of gauges and sums.
 
-Only the needed fields are read. The OTLP libraries would add protobuf as a dependency, which nothing else here needs.
+Only the needed fields are read, which spares the OTLP libraries as a dependency.
 Source: opentelemetry/proto/metrics/v1/metrics.proto; the encoding of protobuf.
 """
 
@@ -9,6 +9,8 @@ from collections.abc import Iterator
 
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.errors import Failure
+from kcli.records.serialization import Undecodable
+from kcli.records.serialization.framing import read_unsigned_varint
 from kcli_protocol.errors import Rejected
 from kcli_protocol.records.compression import TooLarge, decompress
 
@@ -19,7 +21,6 @@ RESOURCES, SCOPES, METRICS = (1, 2, 2)
 NAME, GAUGE, SUM = 1, 5, 7
 POINTS, DOUBLE, INTEGER, TAGS = 1, 4, 6, 7
 KEY, VALUE, TEXT, WHOLE = 1, 2, 1, 3
-MAX_VARINT_BYTES = 10  # 64 bits
 MAX_METRICS_BYTES = 16 << 20  # brokers accept 1 MB from a client (telemetry.max.bytes), possibly compressed
 Field = tuple[int, int | bytes]
 
@@ -30,7 +31,7 @@ def metrics(push: ClientTelemetry) -> tuple[ClientMetric, ...]:
         return tuple(_metrics(decompress(push.codec, push.metrics, MAX_METRICS_BYTES) if push.codec else push.metrics))
     except TooLarge as error:
         raise Failure(f"The metrics of client {push.client_id} are larger than {MAX_METRICS_BYTES >> 20} MB") from error
-    except (ValueError, struct.error, Rejected) as error:
+    except (ValueError, Undecodable, struct.error, Rejected) as error:
         raise Failure(f"The metrics of client {push.client_id} cannot be read: {error}") from error
 
 
@@ -67,25 +68,16 @@ def _fields(data: bytes) -> Iterator[Field]:
     """The fields of a message: integers, or the bytes of other values."""
     position = 0
     while position < len(data):
-        key, position = _varint(data, position)
+        key, position = read_unsigned_varint(data, position)
         wire_type = key & 7
         if wire_type == VARINT:
-            value, position = _varint(data, position)
+            value, position = read_unsigned_varint(data, position)
             yield key >> 3, value
             continue
         if wire_type != LENGTH and wire_type not in SIZES:
             raise ValueError(f"protobuf has no fields of type {wire_type}")
-        size, position = _varint(data, position) if wire_type == LENGTH else (SIZES[wire_type], position)
+        size, position = read_unsigned_varint(data, position) if wire_type == LENGTH else (SIZES[wire_type], position)
         if position + size > len(data):
             raise ValueError("they end inside a field")
         yield key >> 3, data[position : position + size]
         position += size
-
-
-def _varint(data: bytes, position: int) -> tuple[int, int]:
-    value = 0
-    for shift, byte in enumerate(data[position : position + MAX_VARINT_BYTES]):
-        value |= (byte & 0x7F) << 7 * shift
-        if byte < 0x80:
-            return value, position + shift + 1
-    raise ValueError("a number does not end")

@@ -17,6 +17,14 @@ CHECK_BITS = 32
 CHECK_MASK = (1 << CHECK_BITS) - 1
 
 
+def words_for(keys: int, full: float) -> int:
+    """The size of the smallest table in which these keys use no more than the share `full` of the cells."""
+    size = 2
+    while size // 2 * full < keys:
+        size *= 2
+    return size
+
+
 class KeyTable:
     def __init__(self, full: float) -> None:
         """The number of cells is doubled when more than the share `full` of them, which is below 1, would be in use."""
@@ -53,9 +61,7 @@ class KeyTable:
         return numbered_values
 
     def _make_room(self, keys: int) -> None:
-        former, size = self._words, len(self._words)
-        while size // 2 * self._full < keys:
-            size *= 2
+        former, size = self._words, words_for(keys, self._full)
         if size > len(former):
             self._words = array("q", [0]) * size
             self._store(_contents(former))

@@ -10,7 +10,7 @@ from zlib import crc32
 import numpy as np
 from numpy.typing import NDArray
 
-from kcli_server.log.key_table import CHECK_BITS, CHECK_MASK
+from kcli_server.log.key_table import CHECK_BITS, CHECK_MASK, words_for
 
 Words = NDArray[np.int64]
 
@@ -55,9 +55,7 @@ class NumpyKeyTable:
         return numbered_values
 
     def _make_room(self, keys: int) -> None:
-        former, size = self._words, len(self._words)
-        while size // 2 * self._full < keys:
-            size *= 2
+        former, size = self._words, words_for(keys, self._full)
         if size > len(former):
             self._words = np.zeros(size, np.int64)
             for hashes, entries in _contents(former):
