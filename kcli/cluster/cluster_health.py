@@ -1,16 +1,15 @@
-"""What the nodes of a running cluster report, and the wait until it can do without one of them.
+"""What the nodes of a running cluster report, and the wait until all of them have caught up.
 
 `kcli cluster` and `kcli hosts` share this.
 """
 
 import contextlib
 import time
-from collections.abc import Callable, Iterator, Sequence, Set
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from kcli.brokers.plan import outages
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
-from kcli.client.model import ConfigResource, LocalNode, Quorum, Topic
+from kcli.client.model import LocalNode, Quorum, Topic
 from kcli.cluster import availability, node_settings
 from kcli.errors import Failure, Refused, Unreachable
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
@@ -24,11 +23,20 @@ SHORT_TIMEOUTS = {
 }
 
 
+def connection_to(nodes: Sequence[LocalNode]) -> Connection:
+    """A connection to the brokers among these nodes. No fault rule applies to its requests."""
+    return _connection([node for node in nodes if node.port is not None], {})
+
+
+def _connection(nodes: Sequence[LocalNode], timeouts: Mapping[str, str]) -> Connection:
+    settings = {**nodes[0].login, **timeouts, "client.id": CONTROL_CLIENT_ID}
+    return Connection(tuple(node_settings.address(node) for node in nodes), settings)
+
+
 @contextlib.contextmanager
 def connect(nodes: Sequence[LocalNode]) -> Iterator[admin_client.Admin]:
     """An admin client of these nodes, with short time-outs. No fault rule applies to its requests."""
-    settings = {**nodes[0].login, **SHORT_TIMEOUTS, "client.id": CONTROL_CLIENT_ID}
-    with admin_client.connect(Connection(tuple(node_settings.address(node) for node in nodes), settings)) as admin:
+    with admin_client.connect(_connection(nodes, SHORT_TIMEOUTS)) as admin:
         yield admin
 
 
@@ -46,23 +54,6 @@ def describe_topics(nodes: Sequence[LocalNode], first: int | None = None) -> tup
         with contextlib.suppress(Unreachable, Refused), connect([node]) as admin:
             return admin.describe_topics()
     return None
-
-
-def predict_outage(nodes: Sequence[LocalNode], stopped: Set[int]) -> outages.Outage:
-    """What clients would notice if some of these nodes stopped now. Raises Failure."""
-    with connect([node for node in nodes if node.port is not None]) as admin:
-        topics, alive = admin.describe_topics(), {broker.id for broker in admin.describe_cluster().brokers}
-        resources = [ConfigResource("topic", topic.name) for topic in topics]
-        answers = admin.describe_configs(resources, outages.TOPIC_SETTINGS) if topics else {}
-        quorum = admin.describe_quorum()
-    # A topic without settings has been deleted in the meantime.
-    rules = {
-        resource.name: outages.rules_from_settings({setting.name: setting.value for setting in settings})
-        for resource, settings in answers.items()
-        if not isinstance(settings, Refused)
-    }
-    down = {broker for topic in topics for partition in topic.partitions for broker in partition.replicas} - alive
-    return outages.predict_outage(stopped, down, [topic for topic in topics if topic.name in rules], rules, quorum)
 
 
 def unhealthy_reason(nodes: Sequence[LocalNode], committed: int | None) -> tuple[str | None, int | None]:
@@ -91,7 +82,7 @@ def unhealthy_reason(nodes: Sequence[LocalNode], committed: int | None) -> tuple
 def wait_until_healthy(
     nodes: Sequence[LocalNode], timeout_s: int, tick: Callable[[], None], status_command: str
 ) -> None:
-    """Wait until the cluster could do without any one of these nodes. Raises Failure: it takes longer.
+    """Wait until all these nodes are alive and have caught up. Raises Failure: it takes longer.
 
     status_command  the command that shows the state of the nodes, for the advice
     """

@@ -1,14 +1,11 @@
 """Restart nodes or hosts one after the other: what `kcli cluster` and `kcli hosts` share."""
 
 import time
-from collections.abc import Callable, Sequence, Set
+from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
 import click
 
-from kcli.brokers import outage_text
-from kcli.client.model import LocalNode
-from kcli.cluster import cluster_health
 from kcli.command_line import options
 from kcli.errors import INTERRUPTED, Failure
 
@@ -26,16 +23,6 @@ def timeout_option(function: Callable[..., Any]) -> Callable[..., Any]:
         default=DEFAULT_TIMEOUT_S,
         help=f"How long to wait until a node has caught up. Default: {DEFAULT_TIMEOUT_S} s.",
     )(function)
-
-
-def warn_of_outage(nodes: Sequence[LocalNode], stopped: Set[int]) -> None:
-    """Say what `kcli brokers can-stop` would say against a restart. In a healthy cluster no wait can avoid that."""
-    try:
-        effects = outage_text.summary(cluster_health.predict_outage(nodes, stopped))
-    except Failure as failure:
-        effects = f"the effects on clients are unknown: {failure.message.rstrip('.')}"
-    if effects:
-        click.echo(f"Warning: without {outage_text.node_names(stopped)}, {effects}.", err=True)
 
 
 def restart_in_turn(

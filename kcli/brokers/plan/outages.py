@@ -86,6 +86,13 @@ class Outage(NamedTuple):
         """Whether waiting can make it harmless. If not, the cluster needs more replicas or controllers."""
         return all(row.can_recover for row in self.partitions) and (self.quorum is None or self.quorum.can_recover)
 
+    def awaits_any_of(self, nodes: Set[int]) -> bool:
+        """Whether the harm would be less if these nodes had caught up, or had elected a controller."""
+        awaited = {broker for row in self.partitions for broker in row.awaited}
+        if self.quorum and not self.quorum.survives:
+            awaited.update(self.quorum.awaited)
+        return not self.has_controller or not awaited.isdisjoint(nodes)
+
 
 def predict_outage(
     stopped: Set[int], down: Set[int], topics: Iterable[Topic], rules: Mapping[str, TopicRules], quorum: Quorum | None

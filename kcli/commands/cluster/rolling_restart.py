@@ -1,15 +1,19 @@
 """kcli cluster rolling-restart: restart every node while clients continue to work."""
 
+from collections.abc import Sequence
+
 import click
 
+from kcli.client.model import LocalNode
 from kcli.cluster import cluster_health
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import NodeFolder
-from kcli.cluster.rolling_restarts import restart_in_turn, timeout_option, warn_of_outage
+from kcli.cluster.rolling_restarts import restart_in_turn, timeout_option
 from kcli.command_line import argparse4j, options
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, report
+from kcli.doctor.stopping import wait_for_restart
 from kcli.errors import Failure
 from kcli.report import Report
 
@@ -23,15 +27,21 @@ STATUS_COMMAND = "kcli cluster status"
 def rolling_restart(timeout_s: int, path: str | None) -> Report:
     """Restart one node after the other, the active controller last.
 
-    Before each restart, and at the end, it waits until every broker is alive, no partition is under-replicated, and
-    every node has the committed metadata. Ctrl-C starts a stopped node again, and reports what has been restarted.
+    At the start and after each restart, it waits until every broker is alive, no partition is under-replicated, and
+    every node has the committed metadata. Before each stop it waits like 'kcli brokers can-stop --wait'. Ctrl-C starts
+    a stopped node again, and reports what has been restarted.
     """
     cluster = existing_cluster(path)
     with cluster.locked():
+        folders = _in_restart_order(cluster)
+        nodes = [local.read_node(folder) for folder in cluster.folders()]
+        with ProgressLine() as progress:
+            progress.describe("waiting until all nodes have caught up ")
+            cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, STATUS_COMMAND)
         results = restart_in_turn(
-            _in_restart_order(cluster),
+            folders,
             lambda folder: f"node {folder.node}",
-            lambda folder, progress: _restart(cluster, folder, progress, timeout_s),
+            lambda folder, progress_text: _restart(nodes, folder, progress_text, timeout_s),
             STATUS_COMMAND,
         )
     return report(cluster, "".join(f"{name.capitalize()} {result}.\n" for name, result in results.items()))
@@ -53,18 +63,14 @@ def _in_restart_order(cluster: LocalCluster) -> list[NodeFolder]:
     return sorted(folders, key=lambda folder: (quorum is not None and folder.node == quorum.leader, folder.node))
 
 
-def _restart(cluster: LocalCluster, folder: NodeFolder, progress_text: str, timeout_s: int) -> None:
-    """Restart one node, and wait before and after until the cluster is healthy. Interrupted, it starts the node again.
+def _restart(nodes: Sequence[LocalNode], folder: NodeFolder, progress_text: str, timeout_s: int) -> None:
+    """Restart one node when the cluster can do without it, and wait for it. Interrupted, it starts the node again.
 
     Raises Failure: the node does not start, or the cluster is not healthy in time.
     """
+    wait_for_restart(cluster_health.connection_to(nodes), {folder.node}, {node.id for node in nodes}, timeout_s)
     progress = ProgressLine()
-    nodes = [local.read_node(other) for other in cluster.folders()]
     try:
-        progress.describe(f"{progress_text}waiting until the cluster can do without node {folder.node} ")
-        cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, STATUS_COMMAND)
-        progress.clear()
-        warn_of_outage(nodes, {folder.node})
         progress.describe(f"{progress_text}node {folder.node} stops ")
         try:
             local.stop_nodes([folder])

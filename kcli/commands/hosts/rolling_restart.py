@@ -5,12 +5,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kcli.client.model import LocalNode
-from kcli.cluster.cluster_health import describe_quorum, wait_until_healthy
-from kcli.cluster.rolling_restarts import restart_in_turn, warn_of_outage
+from kcli.cluster.cluster_health import connection_to, describe_quorum, wait_until_healthy
+from kcli.cluster.rolling_restarts import restart_in_turn
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.hosts.model import Host, HostState
 from kcli.commands.hosts.plan import host_files
 from kcli.commands.hosts.sessions import Sessions
+from kcli.doctor.stopping import wait_for_restart
 from kcli.errors import Failure
 
 SERVE_S = 330.0  # for nodes to stop, and to start again
@@ -35,7 +36,7 @@ def serve(
 def wait_for_cluster(
     sessions: Sessions, nodes: Sequence[LocalNode], timeout_s: int, text: str, started: Sequence[Host] = ()
 ) -> None:
-    """Wait until the cluster could do without any one of these nodes.
+    """Wait until all these nodes are alive and have caught up.
 
     text     for the progress line
     started  hosts whose nodes have just been started: if one of them ends, the wait ends
@@ -68,11 +69,13 @@ def restart_hosts(
     each host completes its restart by itself. Raises Failure.
     """
     nodes = sessions.cluster.nodes
+    if hosts:
+        wait_for_cluster(sessions, nodes, timeout_s, "waiting until all nodes have caught up ")
     quorum = describe_quorum(nodes)
 
     def restart(host: Host, progress_text: str) -> None:
-        wait_for_cluster(sessions, nodes, timeout_s, f"{progress_text}waiting until {host.name} can be stopped ")
-        warn_of_outage(nodes, {member.node.id for member in host.members})
+        stopped = {member.node.id for member in host.members}
+        wait_for_restart(connection_to(nodes), stopped, {node.id for node in nodes}, timeout_s)
         (failure,) = serve(sessions, [host], ["stop", "start"], states).values()
         if failure is not None:
             raise Failure(f"{host.name}: {failure.message}", "See:", command=("hosts", "logs", host.name))

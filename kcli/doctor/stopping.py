@@ -1,0 +1,119 @@
+"""Ask a cluster whether it can do without some nodes, and wait until it can.
+
+`kcli brokers can-stop` and the rolling restarts of `kcli cluster` and `kcli hosts` share this.
+"""
+
+import math
+import time
+from collections.abc import Callable, Collection, Sequence, Set
+from typing import NamedTuple
+
+from kcli.brokers import outage_text
+from kcli.brokers.plan.outages import Outage, predict_outage, rules_from_settings
+from kcli.client.connection import Connection
+from kcli.command_line import options
+from kcli.command_line.progress import print_message
+from kcli.doctor import plan
+from kcli.doctor.model import Snapshot
+from kcli.doctor.snapshot import take_snapshot
+from kcli.errors import Failure, Unreachable, few_of
+from kcli.text import spelling
+
+POLL_S = 1.0
+
+
+class Forecast(NamedTuple):
+    """The effects of stopping nodes, and the state of the cluster that they follow from."""
+
+    outage: Outage
+    snapshot: Snapshot
+
+
+def wait_for_stop(
+    connection: Connection,
+    ids: Collection[int],
+    racks: Sequence[str],
+    *,
+    should_wait: Callable[[Forecast], bool],
+    timeout_s: float | None,
+) -> Forecast:
+    """Predict the effects of stopping these nodes and racks, until there are none or the time is over.
+
+    should_wait  whether the harm of a forecast is worth waiting for; the user is told of it
+    Raises Failure if a part of the cluster's state is unknown: then neither answer would be true.
+    """
+    deadline = time.monotonic() + (math.inf if timeout_s is None else timeout_s)
+    printed_summary = None
+    while True:
+        snapshot = take_snapshot(options.admin_factory(), connection, (plan.BROKERS, plan.TOPICS, plan.QUORUM))
+        forecast = Forecast(_predict(snapshot, ids, racks), snapshot)
+        if forecast.outage.is_harmless or not should_wait(forecast) or time.monotonic() >= deadline:
+            return forecast
+        if (summary := outage_text.summary(forecast.outage)) != printed_summary:
+            print_message(f"Waiting, because {summary}.")
+            printed_summary = summary
+        time.sleep(POLL_S)
+
+
+def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int], timeout_s: int) -> None:
+    """Wait as long as the nodes that are `running` can lessen the harm of a restart, and warn of the harm that is left.
+
+    A restart goes on where `can-stop` says no for good, as with a single replica. Raises Failure: it takes too long.
+    """
+
+    def can_improve(forecast: Forecast) -> bool:
+        # A partition that has no leader now may be waiting for a node that is lost.
+        leaderless = {key for key, partition in forecast.snapshot.partitions if partition.leader is None}
+        partitions = tuple(row for row in forecast.outage.partitions if (row.topic, row.partition) not in leaderless)
+        return forecast.outage._replace(partitions=partitions).awaits_any_of(running)
+
+    names = outage_text.node_names(stopped)
+    try:
+        forecast = wait_for_stop(connection, stopped, (), should_wait=can_improve, timeout_s=timeout_s)
+    except Failure as failure:
+        print_message(f"Warning: without {names}, the effects on clients are unknown: {failure.message.rstrip('.')}.")
+        return
+    effects = outage_text.summary(forecast.outage)
+    if can_improve(forecast):
+        raise Failure(
+            f"After {timeout_s} s, the cluster still cannot do without {names}: {effects}.",
+            "No other node is restarted. To see why: kcli brokers can-stop; --timeout S waits longer.",
+        )
+    if effects:
+        print_message(f"Warning: without {names}, {effects}.")
+
+
+def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str]) -> Outage:
+    if snapshot.cluster is None:
+        problem = next(filter(None, snapshot.addresses.values()))
+        raise Unreachable(problem.message, problem.advice)
+    if not snapshot.reachable:
+        raise Unreachable("No broker answers at the address that it advertises.", "To see why:", command=("doctor",))
+    # Without an active controller the answer is no, whatever else is missing.
+    if snapshot.unknown and not snapshot.has_no_controller:
+        part, reasons = next(iter(snapshot.unknown.items()))
+        raise Failure(f"The {part} could not be read, so the answer is unknown: {reasons[0]}")
+    topics = [description.topic for description in snapshot.topics or ()]
+    rules = {topic.name: rules_from_settings(snapshot.topic_settings.get(topic.name, {})) for topic in topics}
+    # Brokers before Kafka 4.0 do not list those that are down.
+    brokers = {broker.id for broker in snapshot.brokers}.union(*(row.replicas for _, row in snapshot.partitions))
+    stopped = _named_nodes(snapshot, brokers, ids) | _brokers_in_racks(snapshot, racks)
+    outage = predict_outage(stopped, brokers - snapshot.reachable, topics, rules, snapshot.quorum)
+    return outage._replace(has_controller=False) if snapshot.has_no_controller else outage
+
+
+def _named_nodes(snapshot: Snapshot, brokers: set[int], ids: Collection[int]) -> set[int]:
+    controllers = (*snapshot.quorum.voters, *snapshot.quorum.observers) if snapshot.quorum else ()
+    nodes = brokers | {node.id for node in controllers}
+    if (unknown := {*ids} - nodes) and not snapshot.has_no_controller:
+        raise Failure(f"The cluster has no node {min(unknown)}.", f"Its nodes: {few_of(sorted(nodes), most=20)}.")
+    return {*ids}
+
+
+def _brokers_in_racks(snapshot: Snapshot, racks: Sequence[str]) -> set[int]:
+    existing = sorted({broker.rack for broker in snapshot.brokers if broker.rack})
+    for rack in racks:
+        if rack not in existing:
+            listing = f"The racks: {few_of(existing, most=20)}." if existing else "No broker has a rack (broker.rack)."
+            raise Failure(f"No broker is in the rack '{rack}'.", spelling.did_you_mean(rack, existing) or listing)
+    return {broker.id for broker in snapshot.brokers if broker.rack in racks}

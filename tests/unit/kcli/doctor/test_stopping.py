@@ -1,0 +1,43 @@
+"""A rolling restart waits like `kcli brokers can-stop --wait`, but goes on where waiting cannot help."""
+
+from pathlib import Path
+
+import click
+import pytest
+
+from kcli.client.connection import Connection
+from kcli.doctor.stopping import wait_for_restart
+from kcli.errors import Failure
+from tests.support.world import Script
+
+
+@pytest.fixture
+def script(tmp_path: Path) -> Script:
+    script = Script(tmp_path)
+    script("broker 1 2 3")
+    return script
+
+
+def restart_broker_1(script, *, timeout_s=0):
+    with click.Context(click.Command("rolling-restart"), obj=script.world.connected):
+        wait_for_restart(Connection((("localhost", 9092),), {}), {1}, {1, 2, 3}, timeout_s)
+
+
+def test_it_waits_for_a_replica_that_catches_up_and_warns_of_a_single_replica(script, capsys):
+    script("topic orders 1:12:1\ntopic logs 1:1:1\nat 1 isr orders 0 1 2")
+    restart_broker_1(script, timeout_s=60)
+    assert capsys.readouterr().err == (
+        "Waiting, because 2 partitions would be offline.\nWarning: without node 1, 1 partition would be offline.\n"
+    )
+
+
+def test_it_stops_no_node_when_the_time_is_over(script):
+    script("topic orders 1:12:1")
+    with pytest.raises(Failure, match="the cluster still cannot do without node 1: 1 partition would be offline"):
+        restart_broker_1(script)
+
+
+def test_it_does_not_wait_for_a_node_that_is_lost(script, capsys):
+    script("topic orders 1:14:1")
+    restart_broker_1(script)
+    assert capsys.readouterr().err == "Warning: without node 1, 1 partition would be offline.\n"
