@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, DirectoryMoveStatus, ReassignmentPlan, TargetReplicas
 from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.progress import print_message, write_stderr
@@ -19,7 +19,7 @@ from kcli.errors import Failure, Refused, Setup, Unreachable
 from kcli.reassignments import cordons, queries, render, render_batches, throttles
 from kcli.reassignments.copy_watch import CopyWatch
 from kcli.reassignments.journal import JOURNAL, record, record_cordons
-from kcli.reassignments.log_dir_moves import move_log_dirs
+from kcli.reassignments.log_dir_moves import LOG_DIRS_TIMEOUT_MS, move_log_dirs
 from kcli.reassignments.model import ReplicaMove, Replicas
 from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan import checks, next_batch
@@ -35,7 +35,6 @@ from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
 UNREACHABLE_S = 60.0  # how long no broker may answer
-LOG_DIRS_TIMEOUT_MS = 10_000  # how long moves between log directories may take to start
 CONFLICT_ADVICE = "Wait for it, or cancel it; --force continues in spite of it."
 
 
@@ -94,6 +93,7 @@ class Observation(NamedTuple):
     cluster: ClusterState
     topics: tuple[Topic, ...]
     moves: tuple[Reassignment, ...]
+    log_dirs: tuple[DirectoryMoveStatus, ...]
 
 
 def carry_out(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> Report:
@@ -135,14 +135,14 @@ class _Run:
         self._before = {key: task.before.get(key, replicas[key]) for key in self._keys}
         self._observation = self._first
         min_isr = queries.min_in_sync_replicas(admin, {topic for topic, _ in self._keys})
-        state = RunState(plan.targets, self._query_sizes(), self._find_under_replicated(), min_isr=min_isr)
-        self._bytes_to_copy = {
-            target.key: next_batch.bytes_to_copy(target, self._before[target.key], state.sizes)
-            for target in state.targets
-        }
+        relocating = next_batch.relocating_brokers(self._first.log_dirs)
+        sizes, under_replicated = self._query_sizes(), self._find_under_replicated()
+        state = RunState(plan.targets, sizes, under_replicated, min_isr=min_isr, relocating=relocating)
+        copies = [state.copy_of(target, self._before[target.key], self._first.cluster) for target in plan.targets]
+        self._bytes_to_copy = {copy.key: copy.size * len(copy.receivers) for copy in copies}
         self._decision = next_batch.decide(state, self._first.cluster, options.pace, _now_ms())
         self._rates = self._measure_write_rates()
-        self._throttle = RunThrottle(admin, brokers_on(self._routes(plan.targets)))
+        self._throttle = RunThrottle(admin, brokers_on(self._routes(plan.targets)), log_dirs=bool(relocating))
 
     def _observe(self) -> Observation:
         moves = self._admin.list_partition_reassignments()
@@ -150,7 +150,7 @@ class _Run:
         topics = self._admin.describe_topics(None if needs_all_topics else sorted({topic for topic, _ in self._keys}))
         log_dirs = queries.describe_log_dirs(self._admin, {broker for _, _, broker in self._plan.directories})
         statuses = log_dir_statuses(self._plan.directories, log_dirs)
-        return Observation(next_batch.cluster_state(topics, moves, statuses), topics, moves)
+        return Observation(next_batch.cluster_state(topics, moves, statuses), topics, moves, statuses)
 
     def _check_fit(self) -> None:
         """Check that the cluster has not changed since the plan was made, and moves no partition to another place.
@@ -173,7 +173,8 @@ class _Run:
     def _measure_write_rates(self) -> dict[TopicPartition, int]:
         """That takes a moment, so it is done only if there is a throttle which the writes could use up."""
         cluster = self._first.cluster
-        keys = [target.key for target in self._plan.targets if {*target.replicas} - {*cluster.replicas[target.key]}]
+        state = self._decision.state
+        keys = [row.key for row in state.targets if state.copy_of(row, cluster.replicas[row.key], cluster).receivers]
         if not (keys and self._options.is_throttled):
             return {}
         return current_write_rates(self._admin, {key: cluster.leaders[key] for key in keys})
@@ -226,8 +227,15 @@ class _Run:
 
     def _show_moves(self, title: str) -> None:
         replicas, sizes, done = self._first.cluster.replicas, self._decision.state.sizes, {*self._decision.done}
+        relocating, directories = self._decision.state.relocating, self._plan.directories
         moves = [
-            ReplicaMove(target.key, replicas[target.key], target.replicas, sizes.get(target.key))
+            ReplicaMove(
+                target.key,
+                replicas[target.key],
+                target.replicas,
+                sizes.get(target.key),
+                {broker: directories[*target.key, broker] for broker in relocating.get(target.key, ())},
+            )
             for target in self._decision.state.targets
             if target.key not in done
         ]
@@ -250,7 +258,7 @@ class _Run:
     def _run(self, stop_requests: StopRequests, resumed_entry: str | None) -> tuple[str, int]:
         for line in render_batches.resumed(len(self._decision.done), self._decision.moving):
             print_message(line)
-        if not self._first.moves:
+        if not (self._first.moves or self._first.cluster.moving_log_dirs):
             throttles.warn_of_throttles(self._admin)
         is_new_entry = False
         new_cordons = cordons.additions(self._admin, self._plan.cordons)
@@ -289,8 +297,7 @@ class _Run:
 
     def _record(self) -> str | None:
         """Write the journal's entry. It has the present log directory of each replica for which the plan names one."""
-        log_dirs = queries.describe_log_dirs(self._admin, {broker for _, _, broker in self._plan.directories})
-        paths = {status[:3]: status.current for status in log_dir_statuses(self._plan.directories, log_dirs)}
+        paths = {status[:3]: status.current for status in self._first.log_dirs}
         former = [
             TargetReplicas(*key, replicas, tuple(paths.get((*key, broker)) or ANY for broker in replicas))
             for key, replicas in sorted(self._before.items())
@@ -410,10 +417,18 @@ class _Run:
         """Cancel the moves in progress: they put load on a cluster in trouble, or would never end."""
         decision = self._decision
         moving = [key for key in decision.moving if key in decision.state.missing_since or key in decision.given_up]
+        relocating = {
+            status[:3]: status.current
+            for status in self._observation.log_dirs
+            if status.moving and status.current is not None and status[:2] in moving
+        }
+        if relocating:
+            move_log_dirs(self._admin, relocating, LOG_DIRS_TIMEOUT_MS, is_shown=False)
         responses: Mapping[TopicPartition, Refused | None] = {}
         if moving:
             responses = self._admin.alter_partition_reassignments(dict.fromkeys(moving))
-        cancelled = [key for key in moving if responses.get(key) is None]
+        cancelled_log_dirs = {replica[:2] for replica in relocating}
+        cancelled = [key for key in moving if responses.get(key) is None or key in cancelled_log_dirs]
         if decision.under_replicated:
             dead = self._alive - {broker.id for broker in self._admin.describe_cluster().brokers}
             lines = render_batches.stopped_for_others(decision.under_replicated, cancelled, sorted(dead))

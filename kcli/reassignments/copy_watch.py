@@ -11,7 +11,7 @@ from kcli.reassignments import queries, render_batches
 from kcli.reassignments.plan.auto_throttle import STEP_MS, ReplicaSizes, Traffic, busiest_copy_rate, lagging_brokers
 from kcli.reassignments.plan.copies import Copy, busiest_writes, enough_throttle, throttle_warnings
 from kcli.reassignments.plan.next_batch import Decision
-from kcli.reassignments.plan.partition_status import replica_sizes
+from kcli.reassignments.plan.partition_status import future_replica_sizes, replica_sizes
 from kcli.reassignments.plan.progress import ProgressMeter
 from kcli.reassignments.run_throttle import QUERY_TIMEOUT_MS, RunThrottle
 
@@ -58,10 +58,12 @@ class CopyWatch:
         partitions = [partition for topic in topics for partition in topic.partitions]
         offline = {broker for partition in partitions for broker in partition.offline if broker not in partition.isr}
         brokers = {broker for copy in moving for broker, _ in copy.links}
+        brokers |= {copy.leader for copy in moving if copy.relocating and copy.leader is not None}
         if is_step and self._throttle.is_auto:
             brokers |= {broker for partition in partitions for broker in partition.isr}
         with self._admin.within(QUERY_TIMEOUT_MS):
-            sizes = ReplicaSizes(now_ms, replica_sizes(queries.describe_log_dirs(self._admin, brokers - offline)))
+            log_dirs = queries.describe_log_dirs(self._admin, brokers - offline)
+        sizes = ReplicaSizes(now_ms, replica_sizes(log_dirs), future_replica_sizes(log_dirs))
         self._meter.record(moving, decision.done, sizes)
         if not is_step:
             return

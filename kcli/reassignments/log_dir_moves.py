@@ -4,18 +4,39 @@ import time
 from collections.abc import Mapping
 
 from kcli.client.admin import Admin
-from kcli.client.model.moves import ReplicaKey
-from kcli.errors import Failure
-from kcli.reassignments import render
+from kcli.client.model.moves import ANY, ReplicaKey
+from kcli.errors import Failure, Refused
+from kcli.reassignments import queries, render
 from kcli.reassignments.output import PlainFailure, print_text
+from kcli.reassignments.plan.partition_status import future_replica_sizes, log_dir_statuses
 from kcli_protocol.errors import ErrorCode
 
 RETRY_S = 0.1
+# How long moves between log directories may take to start, or to end when they are cancelled.
+LOG_DIRS_TIMEOUT_MS = 10_000
+# A broker that does not answer must not delay a command that stops or slows down the moves of the others.
+QUERY_TIMEOUT_MS = 5_000
 
 
-def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int) -> None:
+def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
+    """The replicas that are moving between log directories, each with the one that it leaves.
+
+    Managed clusters do not describe their log directories; nobody can move replicas between them, either.
+    """
+    brokers = [broker.id for broker in admin.describe_cluster().brokers]
+    try:
+        with admin.within(QUERY_TIMEOUT_MS):
+            log_dirs = queries.describe_log_dirs(admin, brokers)
+    except Refused:
+        return {}
+    statuses = log_dir_statuses(dict.fromkeys(future_replica_sizes(log_dirs), ANY), log_dirs)
+    return {status[:3]: status.current for status in statuses if status.current is not None}
+
+
+def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int, *, is_shown: bool = True) -> None:
     """Have brokers move replicas to other log directories. Retries for replicas that the broker does not have yet.
 
+    A move to a replica's present directory cancels the one in progress.
     Raises PlainFailure: some moves have not started in time; Failure: a broker refuses.
     """
     pending, deadline = dict(moves), time.monotonic() + timeout_ms / 1000
@@ -28,9 +49,9 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
                 if refused is None:
                     started[key] = pending[key]
                 elif refused.code != ErrorCode.REPLICA_NOT_AVAILABLE:
-                    print_text(render.log_dir_moves_started(started))
+                    print_text(render.log_dir_moves_started(started) if is_shown else "")
                     raise Failure(f"Failed to alter dir for {render.replica_name(key)}", refused.message)
-        print_text(render.log_dir_moves_started(started))
+        print_text(render.log_dir_moves_started(started) if is_shown else "")
         pending = {key: path for key, path in pending.items() if key not in started}
         if not pending:
             return

@@ -82,17 +82,26 @@ class Placement(NamedTuple):
 
 
 class ReplicaMove(NamedTuple):
-    """A planned change of a partition's replicas. `size` is the bytes of one replica, or None if that is unknown."""
+    """A planned change of a partition's replicas.
+
+    size      the bytes of one replica, or None if that is unknown
+    log_dirs  the new log directory on each broker that keeps its replica, but moves it
+    """
 
     key: TopicPartition
     before: Replicas
     after: Replicas
     size: int | None
+    log_dirs: Mapping[int, str] = {}
+
+    @property
+    def new_replicas(self) -> int:
+        return len({*self.after} - {*self.before})
 
     @property
     def copies(self) -> int:
-        """The number of new replicas, which have to be copied."""
-        return len({*self.after} - {*self.before})
+        """How many times the partition has to be copied."""
+        return len(({*self.after} - {*self.before}) | self.log_dirs.keys())
 
 
 class BrokerLoad(NamedTuple):

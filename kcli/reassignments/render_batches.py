@@ -29,15 +29,16 @@ def skipped(keys: Sequence[TopicPartition]) -> tuple[str, ...]:
 
 def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
     """The present and the new replicas of each partition. `title` says what the plan is for."""
-    copies, size = sum(row.copies for row in rows), sum(row.copies * (row.size or 0) for row in rows)
+    new_replicas, size = sum(row.new_replicas for row in rows), sum(row.copies * (row.size or 0) for row in rows)
     unknown = sum(row.size is None and row.copies > 0 for row in rows)
     to_copy = amount_to_copy(size, unknown)
-    summary = f"{title}: {count_of(len(rows), 'partition')} to change, {count_of(copies, 'new replica')}, {to_copy}."
+    counts = f"{count_of(len(rows), 'partition')} to change, {count_of(new_replicas, 'new replica')}"
+    summary = f"{title}: {counts}, {to_copy}."
     cells = [
         (
             f"{row.key[0]}-{row.key[1]}",
             _ids(row.before),
-            _ids(row.after),
+            _places(row.after, row.log_dirs),
             "-" if not row.copies else "?" if row.size is None else format_size(row.copies * row.size),
         )
         for row in rows[:MAX_ROWS]
@@ -175,3 +176,7 @@ def done(partitions: int, elected: int, *, throttles_cleared: bool) -> str:
 
 def _ids(brokers: Iterable[int]) -> str:
     return ",".join(map(str, brokers))
+
+
+def _places(brokers: Iterable[int], log_dirs: Mapping[int, str]) -> str:
+    return ",".join(f"{broker}:{log_dirs[broker]}" if broker in log_dirs else str(broker) for broker in brokers)

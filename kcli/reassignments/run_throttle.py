@@ -25,12 +25,13 @@ QUERY_TIMEOUT_MS = 10_000
 class RunThrottle:
     """The throttle on these brokers: those that the moves of a run copy from and to.
 
+    log_dirs   whether the run also copies between log directories
     rate       bytes per second; None: there is no throttle
     throttled  the brokers on which this run has set a rate; None: it has set none
     """
 
-    def __init__(self, admin: Admin, brokers: Collection[int]) -> None:
-        self._admin, self._brokers = admin, frozenset(brokers)
+    def __init__(self, admin: Admin, brokers: Collection[int], *, log_dirs: bool = False) -> None:
+        self._admin, self._brokers, self._log_dirs = admin, frozenset(brokers), log_dirs
         self.rate: int | None = None
         self.throttled: frozenset[int] | None = None
         self._auto: AutoThrottle | None = None
@@ -54,7 +55,7 @@ class RunThrottle:
         self._expect(rate)
         # If setting the rate fails, any of the brokers may have it.
         self.throttled = frozenset(alive)
-        self.throttled = set_rates(self._admin, self._brokers, rate, alive)
+        self.throttled = set_rates(self._admin, self._brokers, rate, alive, log_dirs=self._log_dirs)
 
     def take_over(self) -> None:
         """Go on with the rate that the brokers have, if any: that of the moves which this run resumes."""
@@ -95,7 +96,8 @@ class RunThrottle:
         rate = _recognizable(self._auto)
         print_message(render_batches.throttle_adjusted(rate, lagging=traffic.lagging))
         self._expect(rate)
-        changes = throttles.broker_throttles(self._brokers & (self.throttled or frozenset()), rate)
+        brokers = self._brokers & (self.throttled or frozenset())
+        changes = throttles.broker_throttles(brokers, rate, log_dirs=self._log_dirs)
         with self._admin.within(QUERY_TIMEOUT_MS):
             queries.change_settings(self._admin, changes, ignored=ErrorCode.NETWORK_EXCEPTION)
 

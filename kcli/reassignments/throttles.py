@@ -34,14 +34,17 @@ def parse_rate_option(option: str, text: str) -> int:
         raise Failure(message, RATE_ADVICE) from error
 
 
-def set_rates(admin: Admin, brokers: Collection[int], bytes_per_s: int, alive: Collection[int]) -> frozenset[int]:
+def set_rates(
+    admin: Admin, brokers: Collection[int], bytes_per_s: int, alive: Collection[int], *, log_dirs: bool = False
+) -> frozenset[int]:
     """Limit what these brokers send and receive for throttled replicas. Returns those that have the limit now.
 
+    log_dirs  whether the limit also applies to what they copy between their log directories
     Each broker stores this setting itself, so a dead broker gets none, which is reported; it copies nothing, either.
     """
     changes = {
         int(resource.name): (resource, settings)
-        for resource, settings in throttles.broker_throttles(brokers, bytes_per_s).items()
+        for resource, settings in throttles.broker_throttles(brokers, bytes_per_s, log_dirs=log_dirs).items()
     }
     responses = admin.incremental_alter_configs(dict(changes[broker] for broker in changes.keys() & {*alive}))
     throttled = set[int]()

@@ -2,14 +2,19 @@
 
 All that a campaign judges, and: every reassignment ends, and no folder of a replica is left where none belongs.
 `--rate BYTES` moves one partition at that rate instead, as a user does it (`kcli reassign-partitions --throttle`), and
-holds the time that it takes against what the rate says.
+holds the time that it takes against what the rate says. `--apply` drains a broker with `kcli reassign apply` instead,
+which is interrupted, resumed while a broker is killed, and rolled back.
 """
 
 import argparse
 import json
+import os
 import shutil
+import signal
+import subprocess
 import sys
 import tempfile
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -20,10 +25,11 @@ from kcli.client.admin import connect
 from kcli.client.admin.kafka_admin import KafkaAdmin
 from kcli.client.connection import Connection
 from kcli.errors import Failure
+from kcli.reassignments.throttles import NOWHERE, find_throttles
 from tests.chaos.campaign import TOPIC, Campaign, Plan, Report
 from tests.chaos.faults import Fault
 from tests.support.broker import kcli
-from tests.support.clients import create_topic, produce
+from tests.support.clients import consume, create_topic, produce
 from tests.support.cluster import Cluster
 from tests.support.history import Anomaly
 from tests.support.nodes import HOST
@@ -33,6 +39,7 @@ BROKERS, PARTITIONS, REPLICAS = 4, 100, 3
 CANCELS, END_S, ASK_MS = 0.5, 120, 5_000
 MOVED_BYTES, VALUE_BYTES = 60_000_000, 100_000
 LEAST, MOST = 0.9, 1.3  # of bytes / rate
+DRAINED_PARTITIONS, DRAINED = 8, 3
 
 
 class Moving(Campaign):
@@ -127,6 +134,64 @@ def measured(folder: Path, rate: int) -> int:
         return 0 if LEAST <= took / wanted <= MOST and verified.returncode == 0 else 1
 
 
+def applied(folder: Path, seed: int) -> int:
+    """Drain a broker with an automatic throttle and one move for each broker, in spite of Ctrl-C and kill -9."""
+    os.environ["XDG_STATE_HOME"] = str(folder)
+    with Cluster(folder, brokers=BROKERS, controllers=1) as cluster:
+        create_topic(cluster.bootstrap, TOPIC, DRAINED_PARTITIONS, 2)
+        values = [b"%09d" % n + bytes(VALUE_BYTES) for n in range(MOVED_BYTES // VALUE_BYTES // 4)]
+        for partition in range(DRAINED_PARTITIONS):
+            assert not produce(cluster.bootstrap, TOPIC, values, partition=partition).errors
+        plan, before = str(folder / "plan.json"), _replicas(cluster)
+        common = ("--bootstrap-server", cluster.bootstrap, "--throttle", "auto", "--moves-per-broker", "1")
+        assert kcli("reassign", "drain", str(DRAINED), "--plan-file", plan, *common).returncode == 0
+
+        def run(*words: str, during_a_move: Callable[[subprocess.Popen[bytes]], None] | None = None) -> int:
+            command = [sys.executable, "-m", "kcli", "reassign", *words, *common, "--abort-on", "none"]
+            with subprocess.Popen(command, stdin=subprocess.DEVNULL, preexec_fn=_heed_interrupts) as process:
+                if during_a_move:
+                    until(lambda: _receivers(cluster), END_S, "a move")
+                    during_a_move(process)
+                until(lambda: _receivers(cluster) is not None and process.poll() is not None, END_S, "the end of a run")
+            with admin_of(cluster) as admin:
+                until(lambda: find_throttles(admin) == NOWHERE, ASK_MS / 1000, "no throttle to be left")
+            return process.returncode
+
+        def kill_and_start(_: object) -> None:
+            victim = Random(seed).choice(cluster.brokers)
+            say(f"kill -9 of broker {victim.node_id}")
+            victim.kill()
+            victim.start()
+
+        assert run("apply", plan, during_a_move=lambda process: process.send_signal(signal.SIGINT)) == 130
+        assert run("apply", plan, during_a_move=kill_and_start) == 0
+        assert not any(DRAINED in replicas for replicas in _replicas(cluster))
+        assert run("rollback") == 0
+        assert _replicas(cluster) == before
+        for partition in range(DRAINED_PARTITIONS):
+            assert [record.value for record in consume(cluster.bootstrap, TOPIC, partition=partition)] == values
+    return 0
+
+
+def _heed_interrupts() -> None:
+    """A campaign in the background of a shell ignores SIGINT, and so would its children."""
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+
+def _replicas(cluster: Cluster) -> list[tuple[int, ...]]:
+    with admin_of(cluster) as admin:
+        return [partition.replicas for partition in admin.describe_topics([TOPIC])[0].partitions]
+
+
+def _receivers(cluster: Cluster) -> Counter[int] | None:
+    """How many partitions are moving to each broker, which must be one at most; None if the cluster does not answer."""
+    with suppress(Failure), admin_of(cluster) as admin:
+        receivers = Counter(broker for move in admin.list_partition_reassignments() for broker in move.adding)
+        assert max(receivers.values(), default=0) <= 1, f"more than one move to a broker: {receivers}"
+        return receivers
+    return None
+
+
 def say(line: str) -> None:
     sys.stdout.write(line + "\n")
     sys.stdout.flush()
@@ -137,11 +202,15 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=120)
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--rate", type=int, help="measure one move at so many bytes a second")
+    parser.add_argument("--apply", action="store_true", help="interrupt, resume and roll back one plan")
     given = parser.parse_args()
     seed = given.seed if given.seed is not None else Random().randrange(1 << 30)
     folder = Path(tempfile.mkdtemp(prefix="kcli-moving-"))
     try:
-        code = measured(folder, given.rate) if given.rate else campaign(folder, seed, given.seconds)
+        if given.apply:
+            code = applied(folder, seed)
+        else:
+            code = measured(folder, given.rate) if given.rate else campaign(folder, seed, given.seconds)
     except (AssertionError, TimeoutError) as e:
         say(f"{e}\nseed {seed}, kept in {folder}")
         return 1

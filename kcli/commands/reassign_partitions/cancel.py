@@ -1,20 +1,21 @@
 """--cancel, kcli reassign stop: cancel the reassignments of a plan that are still in progress, or all."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 import click
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment
-from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ReassignmentPlan, ReplicaKey, TargetReplicas
 from kcli.command_line import confirmation, dry_runs, options
 from kcli.reassignments import queries, render
 from kcli.reassignments.journal import record_cancellation
-from kcli.reassignments.log_dir_moves import move_log_dirs
+from kcli.reassignments.log_dir_moves import LOG_DIRS_TIMEOUT_MS, log_dir_moves_in_progress, move_log_dirs
 from kcli.reassignments.output import print_text, with_kafka_errors
 from kcli.reassignments.plan.partition_status import log_dir_statuses
 from kcli.reassignments.throttles import clear_throttles
 from kcli.report import Report
+from kcli.text.units import count_of
 
 
 def cancel(
@@ -56,16 +57,20 @@ def planned_cancellation(admin: Admin, plan: ReassignmentPlan, *, preserve_throt
         move for move in admin.list_partition_reassignments() if (move.topic, move.partition) in keys
     )
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
-    changes += [
-        f"cancel the move of {status.topic}-{status.partition} between the log directories of broker {status.broker}"
-        for status in log_dir_statuses(plan.directories, log_dirs)
-        if status.moving
-    ]
+    statuses = log_dir_statuses(plan.directories, log_dirs)
+    changes += _log_dir_cancellations(status[:3] for status in statuses if status.moving)
     return dry_runs.report(changes if preserve_throttles else [*changes, "clear the throttles of the plan"])
 
 
 def _cancellations(moves: Iterable[Reassignment]) -> list[str]:
     return [f"cancel the move of {move.topic}-{move.partition}" for move in moves if move.adding or move.removing]
+
+
+def _log_dir_cancellations(replicas: Iterable[ReplicaKey]) -> list[str]:
+    return [
+        f"cancel the move of {topic}-{partition} between the log directories of broker {broker}"
+        for topic, partition, broker in replicas
+    ]
 
 
 def _cancel_reassignments(
@@ -104,9 +109,11 @@ def _cancel_reassignments(
 def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     """Cancel all reassignments in progress, whoever has started them: the partitions keep their former replicas."""
     moves = [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
+    relocating = log_dir_moves_in_progress(admin)
+    changes = [*_cancellations(moves), *_log_dir_cancellations(relocating)]
     if dry_run:
-        return dry_runs.report([*_cancellations(moves), "clear the throttles"] if moves else [])
-    if not moves:
+        return dry_runs.report([*changes, "clear the throttles"] if changes else [])
+    if not changes:
         lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
         return Report("No partition is moving.\n", {"action": "cancel", **lists, "clearedThrottles": None})
     targets = tuple(
@@ -116,11 +123,27 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         for move in moves
     )
     lines = [f"  {render.name(target.key)} stays on {','.join(map(str, target.replicas))}" for target in targets]
-    subject = confirmation.Subject(admin, {move.topic for move in moves})
+    lines += [f"  {render.name(key[:2])} stays in {path} on broker {key[2]}" for key, path in relocating.items()]
+    subject = confirmation.Subject(admin, {move.topic for move in moves} | {topic for topic, _, _ in relocating})
     confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
-    plan = ReassignmentPlan(targets)
-    data, error = _cancel_reassignments(admin, plan, admin.list_partition_reassignments(), controllers=False)
+    return _stop(admin, targets, relocating.keys())
+
+
+def _stop(admin: Admin, targets: tuple[TargetReplicas, ...], relocating: Collection[ReplicaKey]) -> Report:
+    """Cancel those of these moves that are still in progress, now that the user has answered."""
+    in_progress = log_dir_moves_in_progress(admin) if relocating else {}
+    present_directories = {key: path for key, path in in_progress.items() if key in relocating}
+    if present_directories:
+        move_log_dirs(admin, present_directories, LOG_DIRS_TIMEOUT_MS, is_shown=False)
+        print_text(f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n")
+    data: dict[str, object] = {"action": "cancel", "cancelled": [], "failed": [], "clearedThrottles": None}
+    error = ""
+    if targets:
+        moves = admin.list_partition_reassignments()
+        data, error = _cancel_reassignments(admin, ReassignmentPlan(targets), moves, controllers=False)
+    data["logDirMoves"] = render.log_dir_moves_data(present_directories)
     if error:
         return Report(error, data, failed=True)
-    cleared = clear_throttles(admin, plan)
+    in_place = tuple(TargetReplicas(topic, partition, (broker,)) for topic, partition, broker in relocating)
+    cleared = clear_throttles(admin, ReassignmentPlan(targets + in_place))
     return Report("", {**data, "clearedThrottles": cleared.data}, cleared.remaining)

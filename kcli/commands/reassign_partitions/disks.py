@@ -10,16 +10,20 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
 from kcli.errors import Failure, Usage, few_of
+from kcli.reassignments import render
+from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.output import print_text
 from kcli.reassignments.plan import replica_placement
+from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
 from kcli.reassignments.plan.disks import DiskMove, balance_directories, drain_directories
+from kcli.reassignments.plan.partition_status import replica_sizes
 from kcli.report import Report
 from kcli.text.tables import table_text
-from kcli.text.units import count_of, format_size
+from kcli.text.units import count_of, format_duration, format_size
 
 HEADINGS = ("BROKER", "DIRECTORY", "REPLICAS", "SIZE", "CAPACITY")
-THROTTLE_ADVICE = "Write a --plan-file, and give it to 'kcli reassign --execute --replica-alter-log-dirs-throttle'."
+SNAPSHOT_ADVICE = "Take a snapshot with 'kcli reassign snapshot', which has them."
 
 
 class DirectoryChange(NamedTuple):
@@ -38,6 +42,8 @@ def drain_disks(admin: Admin | None, paths_by_broker: Cordons, plan_options: Pla
         raise Failure(
             f"The log directories of broker {min(missing)} are unknown", "To see the brokers:", command=("brokers",)
         )
+    if admin is None:
+        _check_snapshot(cluster, paths_by_broker)
     moves = [
         move for broker, paths in paths_by_broker.items() for move in drain_directories(broker, log_dirs[broker], paths)
     ]
@@ -48,6 +54,10 @@ def drain_disks(admin: Admin | None, paths_by_broker: Cordons, plan_options: Pla
 
 def balance_disks(admin: Admin | None, topic: str | None, max_bytes: int | None, plan_options: PlanOptions) -> Report:
     cluster, log_dirs = _read_directories(admin, plan_options)
+    if not log_dirs:
+        raise Failure("The log directories of all brokers are unknown", SNAPSHOT_ADVICE if admin is None else None)
+    if admin is None:
+        _check_snapshot(cluster, log_dirs)
     topics = None if topic is None else replica_placement.matching_topics(cluster.layout, topic)
     moves = balance_directories(log_dirs, topics, math.inf if max_bytes is None else max_bytes)
     shown = {broker: directories for broker, directories in log_dirs.items() if len(directories) > 1}
@@ -57,12 +67,25 @@ def balance_disks(admin: Admin | None, topic: str | None, max_bytes: int | None,
 def _read_directories(
     admin: Admin | None, plan_options: PlanOptions
 ) -> tuple[ClusterLayout, dict[int, tuple[LogDirectory, ...]]]:
-    if admin is None or plan_options.add_brokers:
-        raise Usage("Moves between log directories are planned without --snapshot and --add-brokers")
-    if plan_options.apply_options.is_throttled:
-        raise Usage("--throttle limits only what is copied between brokers", THROTTLE_ADVICE)
+    if plan_options.add_brokers:
+        raise Usage("--add-brokers does not go with moves between log directories", "These stay within their brokers.")
     cluster, _ = read_cluster(admin, plan_options)
     return cluster, {broker: directories for broker, directories in cluster.log_dirs.items() if directories}
+
+
+def _check_snapshot(cluster: ClusterLayout, brokers: Iterable[int]) -> None:
+    """Refuse a snapshot that does not tell where the replicas of these brokers are, or how large they are."""
+    log_dirs = {broker: cluster.log_dirs[broker] or () for broker in brokers}
+    stored = replica_sizes(log_dirs)
+    # The replicas in an offline directory are listed nowhere.
+    online = {broker for broker, directories in log_dirs.items() if not any(row.error_code for row in directories)}
+    complete = {broker for broker in online if len(log_dirs[broker]) > 1}
+    for key, replicas in cluster.layout.partitions.items():
+        for broker in complete.intersection(replicas):
+            if (*key, broker) not in stored or key not in cluster.layout.sizes:
+                field = "directories" if (*key, broker) not in stored else "bytes"
+                message = f"The snapshot lacks the '{field}' of {render.name(key)}, which is on broker {broker}"
+                raise Failure(message, SNAPSHOT_ADVICE)
 
 
 def _show_and_execute(
@@ -77,7 +100,16 @@ def _show_and_execute(
 ) -> Report:
     moves, failures = _possible_moves(cluster, moves)
     changes = _directory_changes(log_dirs, moves)
-    print_text(_preview_text(title, moves, changes))
+    rates, apply_options = cluster.layout.rates, plan_options.apply_options
+    copies = [
+        Copy(move.key, None, frozenset(), 0, move.size, rates.get(move.key, 0), frozenset({move.broker}))
+        for move in moves
+    ]
+    print_text(_preview_text(title, _costs(copies, apply_options), changes))
+    # A run warns by itself, with the present write rates.
+    if apply_options.throttle > 0 and not plan_options.is_carried_out:
+        for warning in throttle_warnings(copies, apply_options.throttle):
+            print_text(f"\nWarning: {warning}\n")
     destinations = defaultdict[TopicPartition, dict[int, str]](dict)
     for move in moves:
         destinations[move.key][move.broker] = move.destination
@@ -125,10 +157,19 @@ def _directory_changes(
     return changes
 
 
-def _preview_text(title: str, moves: Sequence[DiskMove], changes: Sequence[DirectoryChange]) -> str:
+def _costs(copies: Sequence[Copy], apply_options: ApplyOptions) -> str:
+    if not copies:
+        return "nothing has to move"
+    costs = f"{count_of(len(copies), 'replica')} to move, {format_size(sum(copy.size for copy in copies))} to copy"
+    throttle = apply_options.throttle
+    if throttle > 0 and (seconds := copy_seconds(copies, throttle, apply_options.pace.moves_per_broker)):
+        costs += f", at least {format_duration(seconds)} at {format_size(throttle)}/s"
+    return costs
+
+
+def _preview_text(title: str, costs: str, changes: Sequence[DirectoryChange]) -> str:
     if not changes:
         return f"{title}: nothing has to move, since no broker has more than one log directory.\n"
-    summary = f"{count_of(len(moves), 'replica')} to move, {format_size(sum(move.size for move in moves))} to copy"
     rows = [
         (
             str(change.broker),
@@ -139,7 +180,7 @@ def _preview_text(title: str, moves: Sequence[DiskMove], changes: Sequence[Direc
         )
         for change in changes
     ]
-    return f"{title}: {summary if moves else 'nothing has to move'}.\n\n{table_text(HEADINGS, rows)}"
+    return f"{title}: {costs}.\n\n{table_text(HEADINGS, rows)}"
 
 
 def _change_data(change: DirectoryChange) -> dict[str, object]:

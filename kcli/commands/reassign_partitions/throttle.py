@@ -9,6 +9,7 @@ from kcli.client.admin import Admin
 from kcli.command_line import dry_runs, options
 from kcli.errors import Failure
 from kcli.reassignments import queries, throttles
+from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.plan.throttles import replication_routes, topic_throttles
 from kcli.report import Report
 from kcli.text.quantities import parse_rate
@@ -32,19 +33,22 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     """
     bytes_per_s = _parse_positive_rate(rate)
     moves = admin.list_partition_reassignments()
+    relocating = {replica[:2] for replica in log_dir_moves_in_progress(admin)}
+    count = len(relocating | {(move.topic, move.partition) for move in moves})
     # A run has moments in which its last moves have ended, and the next have not begun.
-    if not moves and not throttles.find_throttles(admin).topics:
+    if not count and not throttles.find_throttles(admin).topics:
         raise Failure("No reassignment is in progress", "To throttle a new one, start it with --throttle.")
     if dry_run:
-        moving = count_of(len(moves), "moving partition")
+        moving = count_of(count, "moving partition")
         return dry_runs.report([f"set the throttle to {format_size(bytes_per_s)}/s, for {moving}"])
     routes = replication_routes(moves, (), {})
     queries.change_settings(admin, topic_throttles(routes))
     # All brokers get the rate, since the later moves of a run may use any of them.
-    brokers = _set_and_confirm(admin, {broker.id for broker in admin.describe_cluster().brokers}, bytes_per_s)
+    alive = {broker.id for broker in admin.describe_cluster().brokers}
+    brokers = _set_and_confirm(admin, alive, bytes_per_s, log_dirs=bool(relocating) or not moves)
     throttles.warn_of_write_rates(admin, routes, bytes_per_s)
-    text = f"The throttle is {format_size(bytes_per_s)}/s now, for {count_of(len(moves), 'moving partition')}.\n"
-    data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(brokers), "partitions": len(moves)}
+    text = f"The throttle is {format_size(bytes_per_s)}/s now, for {count_of(count, 'moving partition')}.\n"
+    data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(brokers), "partitions": count}
     return Report(text, data)
 
 
@@ -61,10 +65,10 @@ def _parse_positive_rate(text: str) -> int:
     return rate
 
 
-def _set_and_confirm(admin: Admin, alive: Collection[int], bytes_per_s: int) -> frozenset[int]:
+def _set_and_confirm(admin: Admin, alive: Collection[int], bytes_per_s: int, *, log_dirs: bool) -> frozenset[int]:
     """Returns the brokers that have the rate."""
     for _ in range(ATTEMPTS):
-        brokers = throttles.set_rates(admin, alive, bytes_per_s, alive)
+        brokers = throttles.set_rates(admin, alive, bytes_per_s, alive, log_dirs=log_dirs)
         time.sleep(CONFIRM_S)
         others = sorted(broker for broker, rate in throttles.query_rates(admin, brokers).items() if rate != bytes_per_s)
         if not others:

@@ -28,10 +28,11 @@ TOLERATED_SHARE, TOLERATED_BYTES = 0.2, 1_000_000
 
 
 class ReplicaSizes(NamedTuple):
-    """The bytes of replicas at a moment of a monotonic clock."""
+    """The bytes of replicas, and of their copies in other log directories, at a moment of a monotonic clock."""
 
     time_ms: int
     sizes: Mapping[ReplicaKey, int]
+    futures: Mapping[ReplicaKey, int] = {}
 
 
 class Traffic(NamedTuple):
@@ -111,4 +112,9 @@ def busiest_copy_rate(copies: Collection[Copy], before: ReplicaSizes, after: Rep
             copied[broker, "receives"] += growth
             if copy.leader is not None:
                 copied[copy.leader, "sends"] += growth
+        for broker in copy.relocating:
+            replica = (*copy.key, broker)
+            # A copy that is complete has taken the place of its replica.
+            size = after.futures.get(replica, after.sizes.get(replica, 0) if replica in before.futures else 0)
+            copied[broker, "relocates"] += max(0, size - before.futures.get(replica, 0))
     return 1000 * max(copied.values(), default=0) // (after.time_ms - before.time_ms)

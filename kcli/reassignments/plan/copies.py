@@ -25,17 +25,18 @@ SMALL_BYTES = 1_000_000
 MAX_WRITE_SHARE = 0.5
 MAX_NAMED = 5
 
-# A broker, and one of the two directions that its throttle limits.
-Link = tuple[int, Literal["sends", "receives"]]
+# A broker, and one of the three ways that its throttle limits: out, in, and between its own log directories.
+Link = tuple[int, Literal["sends", "receives", "relocates"]]
 
 
 class Copy(NamedTuple):
-    """The copying of one partition from its leader to its new replicas.
+    """The copying of one partition from its leader to its new replicas, and between the log directories of brokers.
 
     leader      None if the partition has none
     followers   the number of its present followers
     size        bytes of the leader's replica; 0 if unknown
     write_rate  bytes per second; 0 if unknown
+    relocating  the brokers that copy their replica to another log directory
     """
 
     key: TopicPartition
@@ -44,6 +45,12 @@ class Copy(NamedTuple):
     followers: int = 0
     size: int = 0
     write_rate: int = 0
+    relocating: frozenset[int] = frozenset()
+
+    @property
+    def receivers(self) -> frozenset[int]:
+        """The brokers on which a new copy of the log grows."""
+        return self.destinations | self.relocating
 
     @property
     def links(self) -> dict[Link, int]:
@@ -51,7 +58,7 @@ class Copy(NamedTuple):
         links: dict[Link, int] = {(broker, "receives"): 1 for broker in self.destinations}
         if links and self.leader is not None:
             links[self.leader, "sends"] = len(self.destinations)
-        return links
+        return links | {(broker, "relocates"): 1 for broker in self.relocating}
 
     @property
     def writes(self) -> dict[Link, int]:

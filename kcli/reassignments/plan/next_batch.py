@@ -78,6 +78,7 @@ class RunState(NamedTuple):
     write_rates    bytes per second that are written to each partition, as far as they are known
     min_isr        min.insync.replicas of each topic
     throttle       bytes per second that each broker may send, and receive; None: no limit
+    relocating     for each partition, the brokers that have to copy it to another of their log directories
     """
 
     targets: tuple[TargetReplicas, ...]
@@ -90,15 +91,16 @@ class RunState(NamedTuple):
     write_rates: Mapping[TopicPartition, int] = {}
     min_isr: Mapping[str, int] = {}
     throttle: int | None = None
+    relocating: Mapping[TopicPartition, frozenset[int]] = {}
 
     def copy_of(self, target: TargetReplicas, replicas: Replicas, cluster: ClusterState) -> Copy:
         """What has to be copied to get a partition from these replicas to its target."""
         key = target.key
         followers = max(0, cluster.in_sync.get(key, len(replicas)) - 1)
         size, write_rate = self.sizes.get(key, 0), self.write_rates.get(key, 0)
-        return Copy(
-            key, cluster.leaders.get(key), frozenset(target.replicas) - {*replicas}, followers, size, write_rate
-        )
+        destinations = frozenset(target.replicas) - {*replicas}
+        relocating = self.relocating.get(key, frozenset()) - destinations
+        return Copy(key, cluster.leaders.get(key), destinations, followers, size, write_rate, relocating)
 
     def after_submission(self, keys: Iterable[TopicPartition], refused: Mapping[TopicPartition, str]) -> "RunState":
         """The state after these partitions were submitted, and some of them refused."""
@@ -196,12 +198,12 @@ def next_batch(
         if target.key in moving_keys:
             copy = state.copy_of(target, cluster.replicas.get(target.key, ()), cluster)
             slots.add(copy)
-            moving_bytes += copy.size * len(copy.destinations)
+            moving_bytes += copy.size * len(copy.receivers)
     offline = {broker for key in moving for broker in cluster.offline_brokers.get(key, ())}
     batch = list[TargetReplicas]()
     for target in sorted(remaining, key=lambda target: _urgency(target, state, cluster)):
         copy = state.copy_of(target, cluster.replicas.get(target.key, ()), cluster)
-        size, count = copy.size * len(copy.destinations), len(moving) + len(batch)
+        size, count = copy.size * len(copy.receivers), len(moving) + len(batch)
         is_too_large = pace.max_moving_bytes is not None and moving_bytes + size > pace.max_moving_bytes
         if count >= pace.batch_size or (count and is_too_large):
             break
@@ -219,9 +221,14 @@ def _urgency(target: TargetReplicas, state: RunState, cluster: ClusterState) -> 
     return target.key not in cluster.destinations, spare_replicas
 
 
-def bytes_to_copy(target: TargetReplicas, replicas: Replicas, sizes: Mapping[TopicPartition, int]) -> int:
-    """The bytes that a partition with these replicas has to copy to reach its target."""
-    return sizes.get(target.key, 0) * len({*target.replicas} - {*replicas})
+def relocating_brokers(log_dirs: Iterable[DirectoryMoveStatus]) -> dict[TopicPartition, frozenset[int]]:
+    """For each partition, the brokers that have it in another log directory than the plan wants."""
+    brokers = dict[TopicPartition, frozenset[int]]()
+    for status in log_dirs:
+        if status.current not in (None, status.target):
+            key = (status.topic, status.partition)
+            brokers[key] = brokers.get(key, frozenset()) | {status.broker}
+    return brokers
 
 
 def cluster_state(

@@ -94,6 +94,17 @@ def replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
     }
 
 
+def future_replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
+    """The bytes of the copies that are made for moves between log directories."""
+    return {
+        (stored.topic, stored.partition, broker): stored.size
+        for broker, directories in log_dirs.items()
+        for directory in directories or ()
+        for stored in directory.replicas
+        if stored.future
+    }
+
+
 def copy_progress(
     moves: Collection[Reassignment], leaders: Mapping[TopicPartition, int | None], log_dirs: LogDirs
 ) -> CopyProgress:

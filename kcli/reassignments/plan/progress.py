@@ -83,25 +83,32 @@ class ProgressMeter:
         previous, self._moving = self._moving, {}
         for copy in moving:
             size = None if copy.leader is None else sizes.sizes.get((*copy.key, copy.leader))
-            if size is None or not copy.destinations:
+            if size is None or not copy.receivers:
                 continue
-            lacking = 0
-            for replica in ((*copy.key, broker) for broker in copy.destinations):
-                if replica in sizes.sizes:
-                    self._new_replica_sizes[replica] = sizes.sizes[replica]
-                elif replica in self._new_replica_sizes:
-                    self._overall = Readings()
-                lacking += max(0, size - self._new_replica_sizes.get(replica, 0))
-            self._totals[copy.key], self._lacking[copy.key] = size * len(copy.destinations), lacking
+            lacking = sum(max(0, size - self._copied_bytes(copy, broker, sizes)) for broker in copy.receivers)
+            self._totals[copy.key], self._lacking[copy.key] = size * len(copy.receivers), lacking
             readings = previous[copy.key][1] if copy.key in previous else Readings()
             readings.add(Reading(sizes.time_ms, self._totals[copy.key], lacking))
             if readings.span_ms >= MIN_WINDOW_MS:
-                copy = copy._replace(write_rate=readings.write_rate // len(copy.destinations))
+                copy = copy._replace(write_rate=readings.write_rate // len(copy.receivers))
             self._moving[copy.key] = copy._replace(size=size), readings
         self._lacking.update(dict.fromkeys(done, 0))
         self._done = len(done)
         self._last = Reading(sizes.time_ms, sum(self._totals.values()), sum(self._lacking.values()))
         self._overall.add(self._last)
+
+    def _copied_bytes(self, copy: Copy, broker: int, sizes: ReplicaSizes) -> int:
+        replica = (*copy.key, broker)
+        has_begun = replica in self._new_replica_sizes
+        if replica not in sizes.sizes:
+            if has_begun:
+                self._overall = Readings()
+        elif replica in sizes.futures and broker in copy.relocating:
+            self._new_replica_sizes[replica] = sizes.futures[replica]
+        elif has_begun or broker in copy.destinations:
+            # A copy in another log directory takes the place of its replica when it is complete.
+            self._new_replica_sizes[replica] = sizes.sizes[replica]
+        return self._new_replica_sizes.get(replica, 0)
 
     def restart(self) -> None:
         """Measure all rates anew, because those so far belong to another throttle."""

@@ -68,9 +68,9 @@ def brokers_on(routes: Routes) -> set[int]:
     return {broker for route in routes.values() for brokers in route for broker in brokers}
 
 
-def broker_throttles(brokers: Collection[int], bytes_per_s: int) -> Changes:
-    """The settings of brokers that send or receive throttled replicas."""
-    changes = [SettingChange(LEADER_RATE, str(bytes_per_s)), SettingChange(FOLLOWER_RATE, str(bytes_per_s))]
+def broker_throttles(brokers: Collection[int], bytes_per_s: int, *, log_dirs: bool = False) -> Changes:
+    """The settings of brokers that send or receive throttled replicas; with `log_dirs`, also among their disks."""
+    changes = [SettingChange(name, str(bytes_per_s)) for name in (BROKER_SETTINGS if log_dirs else RATE_SETTINGS)]
     return {ConfigResource("broker", str(broker)): changes for broker in sorted(brokers)}
 
 

@@ -2,7 +2,8 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from statistics import median_low
 from typing import Any
 
@@ -128,7 +129,8 @@ def _are_broker_ids(value: Any) -> bool:
 
 def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
     """The cluster of a document that matches the schema. It fails if the document contradicts itself."""
-    _check_references(document, name)
+    _check_brokers(document["brokers"], name)
+    _check_partitions(document, name)
     rows = {(row["topic"], row["partition"]): row for row in document["partitions"]}
     alive = {row["id"]: row for row in document["brokers"] if row.get("alive", True)}
     sizes = {key: row["bytes"] for key, row in rows.items() if row.get("bytes") is not None}
@@ -161,7 +163,7 @@ def _log_dirs(
     brokers: Mapping[int, Row], partitions: Mapping[TopicPartition, Row]
 ) -> dict[int, tuple[LogDirectory, ...] | None]:
     """A replica for which the snapshot names no directory is in the only one of its broker, or in none."""
-    paths = {broker: [entry["path"] for entry in row.get("directories", ())] for broker, row in brokers.items()}
+    paths = {broker: _paths(row) for broker, row in brokers.items()}
     only_paths = {broker: own_paths[0] for broker, own_paths in paths.items() if len(own_paths) == 1}
     stored = defaultdict[tuple[int, str], list[StoredReplica]](list)
     for key, row in sorted(partitions.items()) if any(paths.values()) else ():
@@ -187,27 +189,42 @@ def _log_dirs(
     }
 
 
-def _check_references(document: Mapping[str, Any], name: str) -> None:
-    def invalid(place: str, problem: str) -> Setup:
-        return Setup(f"{name} is invalid\n{place}: {problem}")
+def _invalid(name: str, place: str, problem: str) -> Setup:
+    return Setup(f"{name} is invalid\n{place}: {problem}")
 
-    broker_places, partition_places = dict[int, int](), dict[TopicPartition, int]()
-    for index, row in enumerate(document["brokers"]):
-        if (first := broker_places.setdefault(row["id"], index)) != index:
-            raise invalid(f"brokers[{index}].id", f"broker {row['id']} is at brokers[{first}] already")
-    if not any(row.get("alive", True) for row in document["brokers"]):
-        raise invalid("brokers", "none of them is alive")
+
+def _check_brokers(brokers: Sequence[Row], name: str) -> None:
+    places = dict[int, int]()
+    for index, row in enumerate(brokers):
+        if (first := places.setdefault(row["id"], index)) != index:
+            raise _invalid(name, f"brokers[{index}].id", f"broker {row['id']} is at brokers[{first}] already")
+        if repeated := [path for path, count in Counter(_paths(row)).items() if count > 1]:
+            raise _invalid(name, f"brokers[{index}].directories", f"{repeated[0]} is listed twice")
+    if not any(row.get("alive", True) for row in brokers):
+        raise _invalid(name, "brokers", "none of them is alive")
+
+
+def _paths(broker: Row) -> list[str]:
+    return [entry["path"] for entry in broker.get("directories", ())]
+
+
+def _check_partitions(document: Mapping[str, Any], name: str) -> None:
+    invalid = partial(_invalid, name)
+    paths, partition_places = {row["id"]: _paths(row) for row in document["brokers"]}, dict[TopicPartition, int]()
     for index, row in enumerate(document["partitions"]):
         topic, partition, replicas = row["topic"], row["partition"], row["replicas"]
         if (first := partition_places.setdefault((topic, partition), index)) != index:
             raise invalid(f"partitions[{index}]", f"{topic}-{partition} is at partitions[{first}] already")
-        if unknown := [broker for broker in replicas if broker not in broker_places]:
+        if unknown := [broker for broker in replicas if broker not in paths]:
             problem = f"{topic}-{partition} is on broker {unknown[0]}, which is not among the brokers"
             raise invalid(f"partitions[{index}].replicas", problem)
         if "isr" in row and (strangers := [broker for broker in row["isr"] if broker not in replicas]):
             raise invalid(f"partitions[{index}].isr", f"broker {strangers[0]} has no replica of {topic}-{partition}")
         if len(row.get("directories", replicas)) != len(replicas):
             raise invalid(f"partitions[{index}].directories", f"{topic}-{partition} needs one for each replica")
+        for broker, path in zip(replicas, row.get("directories", ()), strict=False):
+            if path and paths[broker] and path not in paths[broker]:
+                raise invalid(f"partitions[{index}].directories", f"broker {broker} has no directory {path}")
 
 
 def with_added_brokers(layout: ReplicaLayout, count: int) -> ReplicaLayout:

@@ -15,6 +15,8 @@ from tests.support.world import Script
 def script(tmp_path: Path) -> Script:
     script = Script(tmp_path)
     script("broker 1 2 3")
+    for node in (1, 2, 3):
+        script(f"voter {node} 1700000000000")
     return script
 
 

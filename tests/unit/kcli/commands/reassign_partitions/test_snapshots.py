@@ -77,6 +77,14 @@ def test_without_free_bytes_a_disk_holds_only_its_replicas():
         (snapshot(ROW | {"isr": [2]}), "partitions[0].isr: broker 2 has no replica of t-0"),
         (snapshot(ROW | {"directories": []}), "partitions[0].directories: t-0 needs one for each replica"),
         (snapshot(ROW | {"replicas": [ROW]}), f"partitions[0].replicas[0]: {ROW} is not of type 'integer'"),
+        (
+            snapshot(ROW | {"directories": ["/b"]}, brokers=[{"id": 1, "directories": [{"path": "/a"}]}]),
+            "partitions[0].directories: broker 1 has no directory /b",
+        ),
+        (
+            snapshot(brokers=[{"id": 1, "directories": [{"path": "/a"}, {"path": "/a"}]}]),
+            "brokers[0].directories: /a is listed twice",
+        ),
         (snapshot(brokers=[ROW]), "brokers[0]: 'id' is a required property"),
         (snapshot(brokers=[{"id": 1}, {"id": 1}]), "brokers[1].id: broker 1 is at brokers[0] already"),
         (snapshot(brokers=[{"id": 1, "alive": False}]), "brokers: none of them is alive"),
