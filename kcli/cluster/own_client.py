@@ -14,12 +14,17 @@ from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 def connect_to_running(cluster: LocalCluster, settings: Mapping[str, str] = {}) -> admin_client.Admin:
     """An admin client of the running brokers, with all rights and free of fault rules. Raises Failure: none runs."""
+    return admin_client.connect(own_connection(cluster, settings))
+
+
+def own_connection(cluster: LocalCluster, settings: Mapping[str, str] = {}) -> Connection:
+    """The connection of `connect_to_running`, for callers that open it themselves."""
     nodes = [read_node(folder) for folder in cluster.folders() if folder.state().status == RUNNING]
     brokers = [node for node in nodes if node.port is not None]
     if not brokers:
         raise not_running(cluster)
     addresses = tuple(map(node_settings.address, brokers))
-    return admin_client.connect(Connection(addresses, {**brokers[0].login, **settings, "client.id": CONTROL_CLIENT_ID}))
+    return Connection(addresses, {**brokers[0].login, **settings, "client.id": CONTROL_CLIENT_ID})
 
 
 def not_running(cluster: LocalCluster) -> Failure:

@@ -25,27 +25,27 @@ def groups(connection: Connection) -> list[str]:
         return [group.id for group in admin.list_groups()]
 
 
-def complete(ctx: click.Context, incomplete: str, list_names: Names, prefix: str | None = None) -> list[str]:
+def complete(
+    ctx: click.Context, incomplete: str, list_names: Names, find_cluster: Callable[[], Connection] | None = None
+) -> list[str]:
     """The names that begin like this; of a list with commas, the last name is completed.
 
-    prefix  that of the options which name a second cluster, as in --to-context: it is asked if the line has them
+    find_cluster  the cluster to ask, or raises Failure. Default: that of the line's connection options
     """
     before, comma, beginning = incomplete.rpartition(",")
+    timeouts = dict.fromkeys(TIMEOUTS, str(TIMEOUT_MS))
     try:
         # Warnings would garble the prompt.
         with ctx.scope(cleanup=False), contextlib.redirect_stderr(io.StringIO()):
-            connection = _connection(ctx, prefix)
-            names = list_names(connection._replace(settings={**connection.settings, **_timeouts()}))
+            connection = find_cluster() if find_cluster else named_cluster(ctx)
+            names = list_names(connection._replace(settings={**connection.settings, **timeouts}))
     except Failure:
         return []
     return [f"{before}{comma}{name}" for name in sorted(names) if name.startswith(beginning)]
 
 
-def _timeouts() -> dict[str, str]:
-    return dict.fromkeys(TIMEOUTS, str(TIMEOUT_MS))
-
-
-def _connection(ctx: click.Context, prefix: str | None) -> Connection:
+def named_cluster(ctx: click.Context, prefix: str | None = None) -> Connection:
+    """The cluster of the options with a prefix, as in --to-context, if the line has them; else the command's own."""
     typed = ctx.params
     context, address, config = (typed.get(f"{prefix}_{name}") for name in ("context", "bootstrap_server", "config"))
     if prefix is None or not (context or address or config):

@@ -156,14 +156,18 @@ def topic_names(ctx: click.Context, param: click.Parameter, incomplete: str, pre
     # Only a shell's completion needs this.
     from kcli.command_line import completed_names
 
-    return completed_names.complete(ctx, incomplete, completed_names.topics, prefix)
+    return completed_names.complete(
+        ctx, incomplete, completed_names.topics, lambda: completed_names.named_cluster(ctx, prefix)
+    )
 
 
 def group_names(ctx: click.Context, param: click.Parameter, incomplete: str, prefix: str | None = None) -> list[str]:
     """Complete the name of a group, as `topic_names` does."""
     from kcli.command_line import completed_names
 
-    return completed_names.complete(ctx, incomplete, completed_names.groups, prefix)
+    return completed_names.complete(
+        ctx, incomplete, completed_names.groups, lambda: completed_names.named_cluster(ctx, prefix)
+    )
 
 
 def deprecation_notice(old: str, new: str) -> str:

@@ -11,7 +11,8 @@ from kcli.cluster import known_clusters, node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import NodeFolder
-from kcli.command_line import protection
+from kcli.cluster.own_client import own_connection
+from kcli.command_line import completed_names, protection
 from kcli.errors import Failure, Setup
 from kcli.report import Report
 
@@ -43,6 +44,20 @@ def config_option(function: Function) -> Function:
 def nodes_argument(function: Function) -> Function:
     """Add NODE...; the function gets the ids as `nodes`."""
     return click.argument("nodes", metavar="NODE...", nargs=-1, required=True, type=int)(function)
+
+
+def local_topics(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete the name of a topic in the cluster of --dir."""
+    return _local_names(ctx, incomplete, completed_names.topics)
+
+
+def local_groups(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete the name of a group in the cluster of --dir."""
+    return _local_names(ctx, incomplete, completed_names.groups)
+
+
+def _local_names(ctx: click.Context, incomplete: str, list_names: completed_names.Names) -> list[str]:
+    return completed_names.complete(ctx, incomplete, list_names, lambda: own_connection(cluster_at(ctx.params["path"])))
 
 
 def cluster_at(path: str | None) -> LocalCluster:

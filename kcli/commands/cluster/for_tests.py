@@ -13,7 +13,13 @@ from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import NOTHING_CHANGED, ask
 from kcli.command_line.seconds import Seconds
 from kcli.commands.cluster import cluster_folder
-from kcli.commands.cluster.cluster_folder import cluster_to_change, dir_option, existing_cluster
+from kcli.commands.cluster.cluster_folder import (
+    cluster_to_change,
+    dir_option,
+    existing_cluster,
+    local_groups,
+    local_topics,
+)
 from kcli.errors import Setup, Usage
 from kcli.manifests.option import manifest_option
 from kcli.report import Report
@@ -48,7 +54,15 @@ timeout_option = click.option(
 
 
 @click.command(cls=argparse4j.Tool, examples=COMPACT_EXAMPLES)
-@click.option("--topic", "topics", multiple=True, required=True, metavar="TOPIC", help="The topic; repeatable.")
+@click.option(
+    "--topic",
+    "topics",
+    multiple=True,
+    required=True,
+    metavar="TOPIC",
+    shell_complete=local_topics,
+    help="The topic; repeatable.",
+)
 @click.option(
     "--retention", is_flag=True, help="Apply retention.ms and retention.bytes instead: delete the oldest records."
 )
@@ -123,7 +137,9 @@ def _planned_reset(cluster: LocalCluster, *, has_manifest: bool) -> Iterator[str
 
 
 @click.command(cls=argparse4j.Tool, examples=WAIT_EXAMPLES)
-@click.option("--group", required=True, metavar="GROUP", help="The consumer, share or streams group.")
+@click.option(
+    "--group", required=True, metavar="GROUP", shell_complete=local_groups, help="The consumer, share or streams group."
+)
 @click.option(
     "--members",
     type=options.INT,
@@ -136,6 +152,7 @@ def _planned_reset(cluster: LocalCluster, *, has_manifest: bool) -> Iterator[str
     "topics",
     multiple=True,
     metavar="TOPIC",
+    shell_complete=local_topics,
     help="With --consumed: a topic that it has to read; repeatable. Default: those of its offsets and its members.",
 )
 @timeout_option

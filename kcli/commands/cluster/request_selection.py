@@ -6,7 +6,7 @@ import click
 
 from kcli.cluster.fault_plan import REQUEST_NAMES
 from kcli.command_line import options
-from kcli.commands.cluster.cluster_folder import Function
+from kcli.commands.cluster.cluster_folder import Function, local_groups, local_topics
 from kcli.errors import Usage
 from kcli.text.quantities import parse_duration_ms
 
@@ -23,9 +23,9 @@ def selection_options(function: Function) -> Function:
             shell_complete=_complete_request,
             help="Only requests of this API, such as Produce or OffsetCommit; repeatable. Default: all.",
         ),
-        click.option("--topic", metavar="TOPIC", help="Only requests for this topic."),
+        click.option("--topic", metavar="TOPIC", shell_complete=local_topics, help="Only requests for this topic."),
         click.option("--partition", type=options.INT, metavar="N", help="Only requests for this partition."),
-        click.option("--group", metavar="GROUP", help="Only requests for this group."),
+        click.option("--group", metavar="GROUP", shell_complete=local_groups, help="Only requests for this group."),
         click.option("--transactional-id", metavar="ID", help="Only requests for this transactional id."),
         click.option("--client-id", metavar="ID", help="Only requests of clients with this client.id."),
         click.option("--node", type=options.INT, metavar="N", help="Only requests that this broker receives."),
