@@ -72,7 +72,7 @@ SECTIONS = {
         "consumer-perf-test": "Measure how fast records are read.",
         "share-consumer-perf-test": "Measure how fast a share group reads.",
         "e2e-latency": "Measure the time from writing to reading.",
-        "perf": "Compare, plot and sweep measured runs.",
+        "perf": "Find the highest rate; compare and merge runs.",
         "jmx": "Show the metrics of a server.",
     },
     "Look inside": {

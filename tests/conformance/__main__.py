@@ -43,6 +43,7 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("kafka-producer-perf-test on our broker", checks.perf_test),
     ("kcli perf max under a quota of our broker", ceilings.quota(Broker)),
     ("kcli perf max under a quota of Kafka's broker", ceilings.quota(KafkaBroker)),
+    ("kcli perf max under a delay of our broker", ceilings.delay),
     ("kafka-configs on our broker", checks.configs),
     ("kafka-dump-log on our files", checks.dump_log),
     ("other tools of Kafka on our broker", checks.other_tools),

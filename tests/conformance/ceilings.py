@@ -1,4 +1,4 @@
-"""`kcli perf max` at its full length, on brokers with a known ceiling. Each check takes up to five minutes."""
+"""`kcli perf max` at its full length, on brokers with a known ceiling. A check takes minutes."""
 
 import json
 from collections.abc import Callable
@@ -7,11 +7,12 @@ from typing import Any
 from tests.conformance.checks import Bench
 from tests.support.broker import kcli
 from tests.support.nodes import Node
+from tests.support.waiting import free_port
 
 QUOTA_BYTES = 4_000_000
 # Pauses of a busy machine stay below this limit.
 GENEROUS_P99 = "2s"
-SECONDS = 600
+SECONDS = 1200
 
 
 def search(bootstrap: str, p99: str, exit_code: int) -> Any:
@@ -35,3 +36,20 @@ def quota(kind: type[Node]) -> Callable[[Bench], str]:
         return f"{result['bytes_per_second']:,} bytes/s after {len(result['steps'])} steps"
 
     return check
+
+
+def delay(bench: Bench) -> str:
+    """No rate meets a limit that is shorter than a delay of every response."""
+    folder, port = ("--dir", str(bench.folder / "delayed")), free_port()
+    try:
+        for words in (
+            ("up", "--port", str(port), "--controller-port", str(free_port())),
+            ("fault", "--request", "Produce", "--delay", "2s"),
+        ):
+            done = kcli("cluster", *words, *folder)
+            assert done.returncode == 0, done.stderr.decode()
+        result = search(f"localhost:{port}", "50ms", exit_code=2)
+    finally:
+        kcli("cluster", "down", *folder)
+    assert (result["records_per_second"], result["limited_by"]) == (None, "cluster"), result["reason"]
+    return f"no rate after {len(result['steps'])} steps"

@@ -31,7 +31,11 @@ def find_bottleneck(missed: Step, steps: Sequence[Step], *, runs_here: bool, lac
         return _bottleneck(Cause.QUOTA, missed.plan.rate, "the brokers throttled this client")
     if nearby := [rate for rate in throttled_rates if missed.plan.rate <= rate <= NEARBY * missed.plan.rate]:
         return _bottleneck(Cause.QUOTA, min(nearby), "the brokers throttled this client")
-    own_cause = _own_cause(missed, runs_here, depends_on_rate=any(step.is_met for step in steps))
+    depends_on_rate = any(step.is_met for step in steps)
+    if missed.outcome is Outcome.BEHIND and not depends_on_rate:
+        # The step has given up on responses that are late at any rate.
+        missed = missed._replace(outcome=Outcome.SLOW)
+    own_cause = _own_cause(missed, runs_here, depends_on_rate=depends_on_rate)
     cause, symptom = own_cause or _other_cause(missed, runs_here, lacks_producers)
     return _bottleneck(cause, missed.plan.rate, symptom)
 

@@ -56,6 +56,7 @@ def test_no_rate_meets_a_limit_below_the_shortest_latency(latency_ms: int) -> No
     result = result_of(cluster)
     assert (result["records_per_second"], result["steps"][-1]["records_per_second"]) == (None, 1)
     assert "No rate meets the limit of 50 ms for the 99th percentile.\n" in render.search_text(result, None)
+    assert result["reason"] == "At 1 record/s, the brokers answered too slowly."
     assert cluster.now_ms < MINUTE_MS
 
 
