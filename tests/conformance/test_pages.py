@@ -42,6 +42,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         ],
     },
     "three brokers": {
+        "docs/guides/faults.md": [r"^plain\nplain\nidempotent$", r"^Removed fault 3, which fired \d+ times?: random"],
         "docs/guides/doctor.md": [r"^\w+ +(brokers|listeners): Broker 2 ", r"^The exit code is 2\.$"],
         "docs/guides/monitor.md": [r"^brokers +3 up, controller: \d$"],
         "docs/guides/add-or-retire-a-broker.md": [
