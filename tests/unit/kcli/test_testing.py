@@ -103,6 +103,7 @@ def read(cluster, topic):
         records = []
         while not (record := consumer.poll(30)).error():
             records.append((record.key(), record.value()))
+        assert record.error().name() == "_PARTITION_EOF"
         return records
 
 
@@ -269,6 +270,7 @@ def test_after_a_reset_there_is_only_what_the_manifest_says(cluster, admin):
     with closing(Consumer({**cluster.client_config(), "group.id": "billing", "log_level": 0})) as consumer:
         consumer.subscribe(["orders"])
         cluster.wait_for_group("billing")
+        cluster.fault("Fetch", error="TOPIC_AUTHORIZATION_FAILED")
         cluster.pause(0)
 
         cluster.reset()
@@ -277,7 +279,7 @@ def test_after_a_reset_there_is_only_what_the_manifest_says(cluster, admin):
         assert (admin.list_groups(), admin.list_transactions(), read(cluster, "orders")) == ((), (), [])
     assert sorted(admin.describe_user_scram_credentials()) == ["admin", "node", "user"]
     assert register_schema(cluster, "a", '"string"') == 1
-    assert "ERROR" not in cluster.log(0)
+    assert "] ERROR " not in cluster.log(0)
     with pytest.raises(KafkaException):
         producer.commit_transaction(30)
 

@@ -34,6 +34,13 @@ def test_a_changed_quota_includes_earlier_use():
     assert found.client_meter("ann", "one").record_produced(0, 0) == 10_000
 
 
+def test_forgotten_usage_throttles_nobody():
+    quota_meters = meters(producer_byte_rate=100.0)
+    assert quota_meters.client_meter("ann", "one").record_produced(1100, 0) == 1000
+    quota_meters.forget_usage()
+    assert quota_meters.client_meter("ann", "one").record_produced(900, 0) == 0
+
+
 def test_a_fetch_counts_only_the_bytes_it_returns():
     meter = meters(consumer_byte_rate=100.0).client_meter("ann", "one")
     assert meter.max_fetch_bytes == 1000
