@@ -17,7 +17,6 @@ from kcli.commands.perf.max_rate.model import StepPlan
 from kcli.commands.perf.max_rate.plan.timeline import Arrivals, ConsumerReport, ProducerReport, Timeline
 from kcli.commands.perf.max_rate.probes import ConnectionProbe, ProcessorProbe
 from kcli.errors import Failure
-from kcli.perf.limits import ENDLESS
 from kcli.perf.payloads import Payloads
 from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK
 
@@ -142,7 +141,7 @@ def consume(
     group: int,
     member: int,
 ) -> ConsumerReport:
-    """Count the new records of one member's share of the partitions, and check their CRCs.
+    """Count the new records of one member's share of the partitions. The fetcher checks their CRCs.
 
     Members get their partitions without a coordinator, so that no rebalance disturbs a step.
     """
@@ -153,6 +152,6 @@ def consume(
     with suppress(Stopped):
         while (remaining_ms := start_ms + plan.writing_ms - network.now_ms()) > 0 and not network.throttled:
             stop.check()
-            count, _ = fetcher.count_records(remaining_ms, ENDLESS)
-            arrivals.add(count.records, network.now_ms() - start_ms)
+            batches, _ = fetcher.poll(remaining_ms)
+            arrivals.add(sum(batch.count for batch in batches), network.now_ms() - start_ms)
     return ConsumerReport(group, arrivals, network.now_ms() - start_ms, network.throttled, processors.process_busy())

@@ -20,6 +20,7 @@ from kcli.commands.perf.max_rate.plan.timeline import ConsumerReport, ProducerRe
 from kcli.errors import Failure
 from kcli.perf.parallel_producers import signals_of_a_child
 from kcli.perf.producer_run import wait_for_topics
+from kcli_protocol.records.batch import crc32c
 
 TICK_S = 0.2
 
@@ -41,6 +42,8 @@ def measure(
     clients: list[Client] = [produce] * plan.producers
     clients += [partial(consume, group=group, member=member) for group in range(workload.groups) for member in members]
     children: dict[Pipe, BaseProcess] = {}
+    # The first call imports a library, which would otherwise delay every client in the measured time.
+    crc32c(b"")
     try:
         with signals_blocked():
             for client in clients:
