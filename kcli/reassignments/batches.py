@@ -19,7 +19,7 @@ from kcli.errors import Failure, Refused, Setup, Unreachable
 from kcli.reassignments import cordons, queries, render, render_batches, throttles
 from kcli.reassignments.copy_watch import CopyWatch
 from kcli.reassignments.journal import JOURNAL, record, record_cordons
-from kcli.reassignments.log_dir_moves import LOG_DIRS_TIMEOUT_MS, move_log_dirs
+from kcli.reassignments.log_dir_moves import LOG_DIRS_TIMEOUT_MS, cancel_log_dir_moves, move_log_dirs
 from kcli.reassignments.model import ReplicaMove, Replicas
 from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan import checks, next_batch
@@ -104,7 +104,7 @@ def carry_out(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task:
     cluster = admin.describe_cluster()
     if not options.force:
         checks.check_cluster(plan, cluster.id)
-    checks.check_brokers(plan, {broker.id for broker in cluster.brokers})
+    _check_brokers(admin, plan, cluster)
     queries.current_replicas(admin, plan)
     checks.check_log_dirs(plan, queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories}))
     run = _Run(admin, plan, options, cluster, task)
@@ -114,6 +114,12 @@ def carry_out(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task:
     with StopRequests() as stop_requests:
         outcome, exit_code = run.run(stop_requests)
     return run.report(outcome, exit_code)
+
+
+def _check_brokers(admin: Admin, plan: ReassignmentPlan, cluster: Cluster) -> None:
+    alive = {broker.id for broker in cluster.brokers}
+    if not all(alive.issuperset(target.replicas) for target in plan.targets):
+        checks.check_brokers(plan, alive, {broker.id for broker in admin.describe_cluster(fenced=True).brokers})
 
 
 class _Run:
@@ -422,11 +428,11 @@ class _Run:
             for status in self._observation.log_dirs
             if status.moving and status.current is not None and status[:2] in moving
         }
-        if relocating:
-            move_log_dirs(self._admin, relocating, LOG_DIRS_TIMEOUT_MS, is_shown=False)
         responses: Mapping[TopicPartition, Refused | None] = {}
         if moving:
             responses = self._admin.alter_partition_reassignments(dict.fromkeys(moving))
+        if relocating:
+            cancel_log_dir_moves(self._admin, relocating)
         cancelled_log_dirs = {replica[:2] for replica in relocating}
         cancelled = [key for key in moving if responses.get(key) is None or key in cancelled_log_dirs]
         if decision.under_replicated:

@@ -1,7 +1,8 @@
 """Cordon what a plan drains, so that no new partition is placed there, and lift that cordon in a rollback."""
 
+import contextlib
 import time
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.brokers.cordons import cordoned_log_dirs
@@ -91,11 +92,27 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
 
 def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> None:
     for change in changes:
-        _set_cordons(admin, change)
-        deadline = time.monotonic() + LIFT_TIMEOUT_S
-        while _is_still_cordoned(admin, change) and time.monotonic() < deadline:
-            time.sleep(LIFT_POLL_S)
+        _lift(admin, change)
         print_message(f"Lifted the cordon of {change.name}.")
+
+
+@contextlib.contextmanager
+def without_cordons(admin: Admin, directories: Collection[tuple[int, str]]) -> Iterator[None]:
+    """Lift the cordons of these directories, each a broker and a path, for the time of a `with` block."""
+    with contextlib.ExitStack() as restoring:
+        for broker, before in cordoned_log_dirs(admin, sorted({broker for broker, _ in directories})).items():
+            after = tuple(path for path in before if path != ALL_LOG_DIRS and (broker, path) not in directories)
+            if after != before:
+                restoring.callback(_set_cordons, admin, CordonChange(broker, after, before))
+                _lift(admin, CordonChange(broker, before, after))
+        yield
+
+
+def _lift(admin: Admin, change: CordonChange) -> None:
+    _set_cordons(admin, change)
+    deadline = time.monotonic() + LIFT_TIMEOUT_S
+    while _is_still_cordoned(admin, change) and time.monotonic() < deadline:
+        time.sleep(LIFT_POLL_S)
 
 
 def _is_still_cordoned(admin: Admin, change: CordonChange) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReplicaKey
 from kcli.errors import Failure, Refused
-from kcli.reassignments import queries, render
+from kcli.reassignments import cordons, queries, render
 from kcli.reassignments.output import PlainFailure, print_text
 from kcli.reassignments.plan.partition_status import future_replica_sizes, log_dir_statuses
 from kcli_protocol.errors import ErrorCode
@@ -36,7 +36,6 @@ def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
 def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int, *, is_shown: bool = True) -> None:
     """Have brokers move replicas to other log directories. Retries for replicas that the broker does not have yet.
 
-    A move to a replica's present directory cancels the one in progress.
     Raises PlainFailure: some moves have not started in time; Failure: a broker refuses.
     """
     pending, deadline = dict(moves), time.monotonic() + timeout_ms / 1000
@@ -58,3 +57,15 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
         if time.monotonic() >= deadline:
             raise PlainFailure(render.log_dir_moves_timed_out([*pending]))
         time.sleep(RETRY_S)
+
+
+def cancel_log_dir_moves(
+    admin: Admin, present: Mapping[ReplicaKey, str], timeout_ms: int = LOG_DIRS_TIMEOUT_MS, *, is_shown: bool = False
+) -> None:
+    """Cancel the moves of replicas away from their present directories.
+
+    A broker cancels a move when it is told to move the replica to where it is. It refuses that for a cordoned
+    directory, such as one that is being drained, so the cordon is lifted for a moment.
+    """
+    with cordons.without_cordons(admin, {(broker, path) for (_, _, broker), path in present.items()}):
+        move_log_dirs(admin, present, timeout_ms, is_shown=is_shown)

@@ -181,6 +181,8 @@ class Moving:
     def _placed_on_disk(self, key: tuple[str, int, int], path: str) -> Refused | None:
         if path not in self._disks(key[2]):
             return Refused(DIR_NOT_FOUND)
+        if self._directory(key[2], path).is_cordoned:
+            return Refused(BAD_ASSIGNMENT)
         if self.lag:
             self.lag -= 1
             return Refused(REPLICA_NOT_AVAILABLE)

@@ -10,7 +10,7 @@ from kcli.client.model.moves import ReassignmentPlan, ReplicaKey, TargetReplicas
 from kcli.command_line import confirmation, dry_runs, options
 from kcli.reassignments import queries, render
 from kcli.reassignments.journal import record_cancellation
-from kcli.reassignments.log_dir_moves import LOG_DIRS_TIMEOUT_MS, log_dir_moves_in_progress, move_log_dirs
+from kcli.reassignments.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
 from kcli.reassignments.output import print_text, with_kafka_errors
 from kcli.reassignments.plan.partition_status import log_dir_statuses
 from kcli.reassignments.throttles import clear_throttles
@@ -32,14 +32,13 @@ def cancel(
     if error:
         return Report(error, data, failed=True)
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
-    # A broker cancels the move of a replica when it is told to move it to its present directory.
     present_directories = {
         (status.topic, status.partition, status.broker): status.current
         for status in log_dir_statuses(plan.directories, log_dirs)
         if status.moving and status.current is not None
     }
     if present_directories:
-        move_log_dirs(admin, present_directories, timeout_ms)
+        cancel_log_dir_moves(admin, present_directories, timeout_ms, is_shown=True)
         data["logDirMoves"] = render.log_dir_moves_data(present_directories)
     else:
         print_text(render.NO_MOVES if not preserve_throttles else f"{render.NO_MOVES}\n")
@@ -131,16 +130,16 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
 
 def _stop(admin: Admin, targets: tuple[TargetReplicas, ...], relocating: Collection[ReplicaKey]) -> Report:
     """Cancel those of these moves that are still in progress, now that the user has answered."""
-    in_progress = log_dir_moves_in_progress(admin) if relocating else {}
-    present_directories = {key: path for key, path in in_progress.items() if key in relocating}
-    if present_directories:
-        move_log_dirs(admin, present_directories, LOG_DIRS_TIMEOUT_MS, is_shown=False)
-        print_text(f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n")
     data: dict[str, object] = {"action": "cancel", "cancelled": [], "failed": [], "clearedThrottles": None}
     error = ""
     if targets:
         moves = admin.list_partition_reassignments()
         data, error = _cancel_reassignments(admin, ReassignmentPlan(targets), moves, controllers=False)
+    in_progress = log_dir_moves_in_progress(admin) if relocating else {}
+    present_directories = {key: path for key, path in in_progress.items() if key in relocating}
+    if present_directories:
+        cancel_log_dir_moves(admin, present_directories)
+        print_text(f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n")
     data["logDirMoves"] = render.log_dir_moves_data(present_directories)
     if error:
         return Report(error, data, failed=True)

@@ -34,9 +34,15 @@ def _repeated(replicas: Sequence[int]) -> str:
     return ",".join(str(broker) for broker, count in sorted(Counter(replicas).items()) if count > 1)
 
 
-def check_brokers(plan: ReassignmentPlan, alive: Collection[int]) -> None:
-    """Raise Failure for a broker that is not alive."""
+def check_brokers(plan: ReassignmentPlan, alive: Collection[int], registered: Collection[int] = ()) -> None:
+    """Raise Failure for a broker that is not alive. One that is still `registered` may come back."""
     unknown = sorted({broker for target in plan.targets for broker in target.replicas} - {*alive})
+    if unknown and unknown[0] in registered:
+        raise Failure(
+            f"Broker {unknown[0]} is not alive, and the plan has replicas on it",
+            "Start it, and repeat the command. If it is lost for good:",
+            command=("reassign", "drain", str(unknown[0])),
+        )
     if unknown:
         raise Failure(
             f"Unknown broker id {unknown[0]}", f"The brokers that are alive: {', '.join(map(str, sorted(alive)))}."
