@@ -40,8 +40,7 @@ def check_brokers(plan: ReassignmentPlan, alive: Collection[int], registered: Co
     if unknown and unknown[0] in registered:
         raise Failure(
             f"Broker {unknown[0]} is not alive, and the plan has replicas on it",
-            "Start it, and repeat the command. If it is lost for good:",
-            command=("reassign", "drain", str(unknown[0])),
+            "Start it, and repeat the command. If it is lost, make a new plan; 'drain' replaces its replicas.",
         )
     if unknown:
         raise Failure(

@@ -10,7 +10,7 @@ Source: KIP-73; "Limiting Bandwidth Usage during Data Migration" in Kafka's oper
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from math import ceil
 from typing import Literal, NamedTuple
 
@@ -152,8 +152,11 @@ def _groups(link: Link, copies: Iterable[Copy], throttle: int, moves_per_broker:
     yield group
 
 
-def throttle_warnings(copies: Iterable[Copy], throttle: int) -> Iterator[str]:
+def throttle_warnings(copies: Collection[Copy], throttle: int) -> Iterator[str]:
     """Warnings about partitions that are written too fast for this throttle, with a rate that is enough."""
+    if not throttle and any(copy.size and copy.receivers for copy in copies):
+        yield "this can never end at a throttle of 0, which copies nothing. Leave out --throttle for no limit."
+        return
     too_fast = [copy for copy in copies if copy.write_rate and max(copy.writes.values(), default=0) >= throttle]
     too_fast.sort(key=lambda copy: -copy.write_rate)
     endless = [copy for copy in too_fast if copy.is_endless(throttle)]

@@ -12,6 +12,7 @@ import jsonschema
 import pytest
 
 from kcli.command_line.progress import write_stderr
+from kcli.reassignments.plan.throttles import DIRECTORY_RATE
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from tests.support.world import Script, World, run
 
@@ -341,3 +342,14 @@ def test_a_signal_is_raised_only_once_and_between_requests() -> None:
         signal.raise_signal(signal.SIGINT)
         with pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGINT)
+
+
+@pytest.mark.parametrize(("throttle", "rate"), [("5MB", "5000000"), ("auto", "10000001")])
+def test_the_drain_of_a_disk_is_throttled_while_it_runs(throttle, rate, script, tmp_path) -> None:
+    script("dirs 2 /a /b\nsettle")
+    run_json("drain 2:/a --plan-file plan.json", script.world, tmp_path)
+    rates = []
+    script.world.later(2, lambda: rates.append(script.world.settings["2"].get(DIRECTORY_RATE)))
+    data, code = run_json(f"apply plan.json --throttle {throttle} --interval 1", script.world, tmp_path)
+    assert (code, data["bytes"], rates) == (0, 3000, [rate])
+    assert set_settings(script.world) == {"2": {"cordoned.log.dirs": "/a"}}

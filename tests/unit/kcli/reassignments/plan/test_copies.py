@@ -53,3 +53,10 @@ def test_partitions_that_all_move_at_once_can_be_too_much_together():
         "this may never end at a throttle of 5.0 MB/s: on one broker, the writes to the moving partitions take up to "
         "6.0 MB/s of it. Use a higher throttle, or move fewer at a time."
     ]
+
+
+def test_a_throttle_of_zero_is_named_even_if_nothing_is_written():
+    copies = [Copy(("orders", 0), 1, frozenset({2}), size=1000)]
+    assert [*throttle_warnings(copies, 0)] == [
+        "this can never end at a throttle of 0, which copies nothing. Leave out --throttle for no limit."
+    ]

@@ -72,3 +72,13 @@ def test_a_new_replica_on_a_broker_that_stops_answering_keeps_what_it_has_copied
     assert meter.progress(None) == PlanProgress(0, 1, 60 * MB, 100 * MB, None, None)
     record(meter, 12, 100 * MB, 65 * MB)
     assert meter.progress(None) == PlanProgress(0, 1, 65 * MB, 100 * MB, 5 * MB, 7)
+
+
+def test_a_copy_to_another_log_directory_is_complete_when_it_has_replaced_its_replica():
+    key, replica = ("orders", 0), ("orders", 0, 2)
+    meter, copy = ProgressMeter({key: 1000}), Copy(key, 1, frozenset(), relocating=frozenset({2}))
+    copied = []
+    for second, futures in enumerate([{}, {replica: 400}, {}]):
+        meter.record([copy], (), ReplicaSizes(1000 * second, {(*key, 1): 1000, replica: 1000}, futures))
+        copied.append(meter.progress(None).copied)
+    assert copied == [0, 400, 1000]
