@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 R = TypeVar("R")
 Paths = Path | str | Sequence[Path | str]
+Topics = str | Iterable[str]
 
 
 def _fails_at_caller(method: Callable[P, R]) -> Callable[P, R]:
@@ -216,26 +217,26 @@ class Cluster:
         members  exactly so many; None: at least one; 0: wait until all have left
         timeout  in seconds; then a Failure says what the state of the group was
         """
-        waiting.wait_for_group(self._cluster, group, members, timeout)
+        waiting.wait_for_group(self._cluster, group, members, _checked(timeout))
 
     @_fails_at_caller
-    def wait_until_consumed(self, group: str, topics: str | Iterable[str] = (), *, timeout: float = TIMEOUT_S) -> None:
+    def wait_until_consumed(self, group: str, topics: Topics = (), *, timeout: float = TIMEOUT_S) -> None:
         """Wait until a group has committed (a share group: acknowledged) all records that its topics have now.
 
         topics   by default, those for which it has committed offsets, and those that are assigned to its members
         timeout  in seconds; then a Failure names the partitions that are not consumed
         """
-        waiting.wait_until_consumed(self._cluster, group, [topics] if isinstance(topics, str) else [*topics], timeout)
+        waiting.wait_until_consumed(self._cluster, group, _names([topics]), _checked(timeout))
 
     @_fails_at_caller
-    def compact(self, *topics: str, timeout: float = TIMEOUT_S) -> None:
+    def compact(self, *topics: Topics, timeout: float = TIMEOUT_S) -> None:
         """Let the log cleaner compact all records that the topics have now, on all running replicas."""
-        log_cleanup.clean_up(self._cluster, topics, log_cleanup.COMPACT_POLICY, timeout)
+        log_cleanup.clean_up(self._cluster, _names(topics), log_cleanup.COMPACT_POLICY, _checked(timeout))
 
     @_fails_at_caller
-    def apply_retention(self, *topics: str, timeout: float = TIMEOUT_S) -> None:
+    def apply_retention(self, *topics: Topics, timeout: float = TIMEOUT_S) -> None:
         """Delete the oldest records of topics as far as retention.ms and retention.bytes allow that now."""
-        log_cleanup.clean_up(self._cluster, topics, log_cleanup.DELETE_POLICY, timeout)
+        log_cleanup.clean_up(self._cluster, _names(topics), log_cleanup.DELETE_POLICY, _checked(timeout))
 
     @_fails_at_caller
     def reset(self, *, timeout: float = TIMEOUT_S) -> None:
@@ -243,7 +244,7 @@ class Cluster:
 
         It ends all faults, removes all that clients have created, and applies the manifest again.
         """
-        resetting.reset_cluster(self._cluster, timeout)
+        resetting.reset_cluster(self._cluster, _checked(timeout))
         if self._manifest:
             self._manifest.fill(self._cluster)
 
@@ -264,6 +265,16 @@ class Cluster:
             if node not in self._nodes:
                 raise Failure(f"The cluster has no node {node}: it has {', '.join(map(str, self._nodes))}.")
         return [self._nodes[node] for node in nodes]
+
+
+def _names(arguments: Iterable[Topics]) -> list[str]:
+    return [name for topics in arguments for name in ([topics] if isinstance(topics, str) else topics)]
+
+
+def _checked(timeout: float) -> float:
+    if not isinstance(timeout, int | float) or not timeout >= 0:
+        raise Failure(f"The timeout must be a number of seconds from 0 on, not {timeout!r}.")
+    return timeout
 
 
 def _read_manifest(paths: Paths) -> "InitialManifest":

@@ -13,7 +13,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.by_hand import ALL
 from kcli_server.interception import random_faults
 from kcli_server.interception.rules import Effect, Rule
-from kcli_server.interception.selector import CLIENT_APIS, Selector, is_exempt
+from kcli_server.interception.selector import CLIENT_APIS, Selector, is_reserved
 from kcli_server.interception.subjects import KINDS, subject_kinds
 
 REQUEST_NAMES = tuple(CLIENT_APIS)
@@ -21,8 +21,17 @@ MAX_WAIT_S = 3600
 # The nodes count these with one byte each.
 MAX_COUNT = 1_000_000
 MAX_PARTITION = (1 << 31) - 1
-# Names of errors before Kafka 2.6, which librdkafka and kafka-python still use.
-OLD_ERROR_NAMES = {"NOT_LEADER_FOR_PARTITION": "NOT_LEADER_OR_FOLLOWER", "UNKNOWN": "UNKNOWN_SERVER_ERROR"}
+# The names that librdkafka has for some errors, which its users read in their logs.
+LIBRDKAFKA_ERROR_NAMES = {
+    "INVALID_MSG": "CORRUPT_MESSAGE",
+    "INVALID_MSG_SIZE": "INVALID_FETCH_SIZE",
+    "MSG_SIZE_TOO_LARGE": "MESSAGE_TOO_LARGE",
+    "NOT_LEADER_FOR_PARTITION": "NOT_LEADER_OR_FOLLOWER",
+    "STALE_CTRL_EPOCH": "STALE_CONTROLLER_EPOCH",
+    "TOPIC_EXCEPTION": "INVALID_TOPIC_EXCEPTION",
+    "UNKNOWN": "UNKNOWN_SERVER_ERROR",
+    "UNKNOWN_TOPIC_OR_PART": "UNKNOWN_TOPIC_OR_PARTITION",
+}
 
 
 def checked_selector(selector: Selector, brokers: Collection[int]) -> Selector:
@@ -37,8 +46,8 @@ def checked_selector(selector: Selector, brokers: Collection[int]) -> Selector:
     if selector.partition is not None:
         _check_whole_number("The partition", selector.partition, 0, MAX_PARTITION)
     if selector.node is not None and selector.node not in brokers:
-        raise Failure(f"The cluster has no broker {selector.node}: it has {', '.join(map(str, brokers))}.")
-    if is_exempt(selector.client_id):
+        raise Failure(f"The cluster has no broker {selector.node!r}: it has {', '.join(map(str, brokers))}.")
+    if is_reserved(selector.client_id):
         raise Failure(
             f"The client id {selector.client_id} belongs to the cluster itself, whose requests are left alone.",
             "Give your client another id.",
@@ -80,11 +89,11 @@ def error_name(typed: str | int) -> str:
         _plain(spelled): name
         for spelled, name in (
             *((spelled, code.name) for code in codes for spelled in (code.exception, code.name)),
-            *OLD_ERROR_NAMES.items(),
+            *LIBRDKAFKA_ERROR_NAMES.items(),
         )
     }
     numbers = {str(int(code)): code.name for code in codes}
-    text = str(int(typed)) if isinstance(typed, int) else str(typed).strip()
+    text = str(int(typed)) if isinstance(typed, int) and not isinstance(typed, bool) else str(typed).strip()
     name = numbers.get(text) or names.get(_plain(text))
     if name is None:
         advice = spelling.did_you_mean(text, numbers.values()) or "Give one of Kafka's, such as NOT_ENOUGH_REPLICAS."

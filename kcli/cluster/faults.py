@@ -137,16 +137,22 @@ def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> l
         _write_rules(cluster, last_id, kept)
         node_commands.reload_nodes([folder for folder in cluster.folders() if folder.has_channel])
         removed = [CountedRule(rule, fired_count(cluster, rule)) for rule in rules if rule not in kept]
-        kept_names = {RULES.partition(".")[0], *(str(rule.id) for rule in kept)}
-        with writing(_path(cluster)):
-            for name in os.listdir(_path(cluster)):
-                if name.partition(".")[0] not in kept_names:
-                    os.remove(_path(cluster, name))
+        _remove_counts(cluster, last_id, kept)
     return removed
 
 
+def _remove_counts(cluster: LocalCluster, last_id: int, kept: Sequence[Rule]) -> None:
+    """How often the newest rules have fired stays known: a `with` block may end after a reset has removed its rule."""
+    kept_ids = {str(rule.id) for rule in kept}
+    kept_names = {RULES, *(f"{last_id - age}{FIRED_SUFFIX}" for age in range(MAX_RULES))}
+    with writing(_path(cluster)):
+        for name in os.listdir(_path(cluster)):
+            if name not in kept_names and name.partition(".")[0] not in kept_ids:
+                os.remove(_path(cluster, name))
+
+
 def fired_count(cluster: LocalCluster, rule: Rule) -> int:
-    """How often a rule that has not been removed has fired on all nodes together. Raises Failure."""
+    """How often a rule has fired on all nodes together. Raises Failure."""
     path = _path(cluster, f"{rule.id}{FIRED_SUFFIX}")
     try:
         with reading(path), open(path, "rb") as file:
@@ -172,15 +178,15 @@ class Fault:
     def fired(self) -> int:
         """How often it has fired so far, in the whole cluster."""
         if not self._is_cleared:
-            # The count is gone if something else has removed the rule.
+            # The count of a rule that something else has removed is gone after many further rules.
             self._fired = max(self._fired, fired_count(self._cluster, self.rule))
         return self._fired
 
     def clear(self) -> None:
         """End the rule on all nodes."""
         if not self._is_cleared:
-            for removed in remove_rules(self._cluster, [self.rule.id]):
-                self._fired = removed.fired
+            removed = remove_rules(self._cluster, [self.rule.id])
+            self._fired = removed[0].fired if removed else self.fired
             self._is_cleared = True
 
     def __enter__(self) -> Self:

@@ -6,6 +6,7 @@ themselves are in `kcli_server/local_control/controlled_node.py`.
 
 import json
 import os
+import shlex
 import signal
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -62,9 +63,10 @@ def check_channels(folders: Sequence[NodeFolder]) -> None:
     """Raise Failure if a node runs that an earlier release of kcli has started: it receives no commands."""
     for folder in folders:
         if not folder.has_channel and folder.is_alive:
+            option = f"--dir {shlex.quote(os.path.dirname(folder.path))}"
             raise Failure(
                 f"Node {folder.node} was started by an earlier release of kcli, and cannot do this.",
-                "Restart the nodes: kcli cluster rolling-restart",
+                f"Restart the nodes: kcli cluster down {option} && kcli cluster up {option}",
             )
 
 

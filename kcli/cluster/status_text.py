@@ -123,9 +123,11 @@ def clusters(rows_by_path: Mapping[str, Sequence[NodeRow]]) -> str:
 
 
 def _wrapped(lines: str) -> str:
+    """A line with a command for a folder stays whole, so that the command can be copied."""
     import textwrap
 
-    return "".join(f"{textwrap.fill(line, WIDTH, subsequent_indent='  ')}\n" for line in lines.splitlines())
+    wrapper = textwrap.TextWrapper(WIDTH, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
+    return "".join(f"{line if ' --dir ' in line else wrapper.fill(line)}\n" for line in lines.splitlines())
 
 
 def summary(

@@ -37,9 +37,8 @@ def wait_for_group(cluster: LocalCluster, group: str, members: int | None, timeo
 
     members  how many it has to have; None: at least one; 0: it has to be empty
     """
-
-    if members is not None and members < 0:
-        raise Failure(f"A group cannot have {members} members.")
+    if members is not None and (not isinstance(members, int) or members < 0):
+        raise Failure(f"A group cannot have {members!r} members.")
 
     def check() -> GroupState:
         state = _describe(admin, group)

@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from kcli_protocol.ids import TopicIdPartition
+from kcli_server.model import software_names
 from kcli_server.quotas.quota_meters import ClientQuotaMeter
 
 ANONYMOUS = "User:ANONYMOUS"
@@ -26,7 +27,7 @@ class ClientConnection:
     listener: str
     principal: str = ANONYMOUS
     authenticated_by_token: bool = False
-    software_name: str = "unknown"
+    software_name: str = software_names.UNKNOWN
     software_version: str = "unknown"
     on_disconnect: list[Callable[[], None]] = field(default_factory=list, repr=False, compare=False)
     mute: Callable[[float], None] = field(default=lambda seconds: None, repr=False, compare=False)

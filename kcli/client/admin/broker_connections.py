@@ -268,19 +268,23 @@ class BrokerConnections:
             for broker, address in self._broker_addresses.items()
             if address not in self._connection.bootstrap
         }
+        failures: Sequence[Failure] = ()
         while True:
             attempts = [partial(self._open, address, deadline, brokers.get(address)) for address in self._addresses()]
             opened = parallel.first_success(attempts, self._report_silence)
             if isinstance(opened, BlockingConnection):
                 return opened
+            # Attempts that the deadline has cut short say less about the cause than those before them.
+            if not failures or self.clock() < deadline:
+                failures = opened
             hung_up = any(isinstance(failure, HungUp) for failure in opened)
             retry_s = RETURN_S if was_connected else HANG_UP_S if hung_up else 0.0
             if self.clock() >= min(deadline, start_s + retry_s):
                 break
             self.ports.sleep(PAUSE_S)
-        if len(opened) == 1:
-            raise NoSuchBroker(opened[0].message, opened[0].advice or NO_BROKER) from opened[0]
-        raise NoSuchBroker(f"No broker answers at {self._connection.named}", NO_BROKER) from opened[-1]
+        if len(failures) == 1:
+            raise NoSuchBroker(failures[0].message, failures[0].advice or NO_BROKER) from failures[0]
+        raise NoSuchBroker(f"No broker answers at {self._connection.named}", NO_BROKER) from failures[-1]
 
     def _report_silence(self) -> None:
         """Tell the user that no broker has answered yet: it may be busy, or this is another kind of server."""

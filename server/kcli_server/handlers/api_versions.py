@@ -26,10 +26,9 @@ from kcli_protocol.messages.api_versions import (
 )
 from kcli_server.broker.broker import Broker
 from kcli_server.model.features import KRAFT_VERSION, SUPPORTED
+from kcli_server.model.software_names import COMMANDS, NODES
 from kcli_server.request_context import RequestContext
 
-# How our nodes and our commands name themselves.
-NODES, COMMANDS = "kcli-kafka", "kcli"
 GET_REPLICA_LOG_INFO = 10966  # served to our nodes only, because Apache Kafka does not have it
 # Nodes of version 0.2 send GetReplicaLogInfo with this key. Without the key in the response, they do not send it.
 FORMER_GET_REPLICA_LOG_INFO = 93

@@ -6,19 +6,33 @@ from typing import Any, NamedTuple, Self
 
 from kcli_protocol.messages.by_hand import ALL
 from kcli_server.interception.subjects import KINDS, Subject
+from kcli_server.model import software_names
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 # The APIs that only nodes use, on the listeners of controllers or of brokers.
 NODE_APIS = frozenset({52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 83, 84, 85, 86, 87, 10966})
 # The key of each API that clients use, by Kafka's name of it.
 CLIENT_APIS: Mapping[str, int] = {name: key for key, (_, name, *_) in ALL.items() if key not in NODE_APIS}
-# Nodes connect to the same listeners as clients. Only their client ids tell them apart.
-NODE_CLIENT_ID = re.compile(r"broker-\d+(-(fetcher-\d+|groups|dead-letters|schemas))?|unclean-recovery-\d+")
+LOG_IN_APIS = CLIENT_APIS["SaslHandshake"], CLIENT_APIS["SaslAuthenticate"]
+# A follower has this client id in Apache Kafka, too.
+FOLLOWER_CLIENT_ID = re.compile(r"broker-\d+-fetcher-\d+")
+OTHER_NODE_CLIENT_ID = re.compile(r"broker-\d+(-(groups|dead-letters|schemas))?|unclean-recovery-\d+")
 
 
-def is_exempt(client_id: str | None) -> bool:
-    """Whether this is a node or `kcli cluster` itself, whose requests neither fail nor are recorded."""
-    return client_id == CONTROL_CLIENT_ID or NODE_CLIENT_ID.fullmatch(client_id or "") is not None
+def is_reserved(client_id: str | None) -> bool:
+    """Whether this is the client id of `kcli cluster` or of a follower, which no application has."""
+    return client_id == CONTROL_CLIENT_ID or FOLLOWER_CLIENT_ID.fullmatch(client_id or "") is not None
+
+
+def is_exempt(api_key: int, client_id: str | None, software_name: str) -> bool:
+    """Whether a node or `kcli cluster` itself has sent a request, so that it neither fails nor is recorded.
+
+    Nodes connect to the same listeners as clients. They log in before they name their software, so until then only
+    their client ids tell them apart.
+    """
+    if api_key in LOG_IN_APIS and software_name == software_names.UNKNOWN:
+        return is_reserved(client_id) or OTHER_NODE_CLIENT_ID.fullmatch(client_id or "") is not None
+    return is_reserved(client_id) or software_name == software_names.NODES
 
 
 class Selector(NamedTuple):

@@ -8,14 +8,16 @@ import asyncio
 import logging
 import os
 from collections.abc import Awaitable
+from contextlib import suppress
 from functools import partial
 from typing import Protocol
 
+from kcli_protocol import api as wire
 from kcli_protocol.codec import Malformed
 from kcli_protocol.errors import Rejected
-from kcli_protocol.frames import decode_request_header
+from kcli_protocol.frames import RequestHeader, decode_request_header
 from kcli_server import apis
-from kcli_server.authentication import LogIn
+from kcli_server.authentication import API_VERSIONS, LogIn
 from kcli_server.broker.broker import Broker
 from kcli_server.dispatch import ClientSession
 from kcli_server.interception.selector import is_exempt
@@ -123,11 +125,22 @@ class InterceptedService:
             header, body_at = decode_request_header(frame)
         except Rejected:
             return None
-        self._is_exempt = is_exempt(header.client_id)
         route = apis.route(apis.BROKER, header.api_key, header.version)
-        if route is None or self._is_exempt:
+        if route is None:
+            return None
+        self._is_exempt = is_exempt(header.api_key, header.client_id, self._software_name(header, frame, body_at))
+        if self._is_exempt:
             return None
         return Exchange(self._interceptor.broker, self._service.client, route, header, bytes(frame), body_at)
+
+    def _software_name(self, header: RequestHeader, frame: memoryview, body_at: int) -> str:
+        """The name that the client gives in this request, or has given before."""
+        name = self._service.client.software_name
+        if header.api_key == API_VERSIONS:
+            # The service reports a request that cannot be decoded.
+            with suppress(Malformed):
+                name = wire.decode_request(API_VERSIONS, header.version, frame, body_at).client_software_name or name
+        return name
 
     def _fire_rules(self, exchange: Exchange) -> FaultyCall | None:
         """None: no rule has fired. Raises Malformed."""

@@ -25,13 +25,14 @@ from kcli_protocol.codec import Malformed
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import RequestHeader, decode_response_header, request_frame
 from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from kcli_server.model import software_names
 from kcli_server.ports import Network
 
 SIZE = Struct(">i")
 ID_BYTES = 4  # of the correlation id, with which every response begins
 API_VERSIONS = 18
 INTRODUCTION_VERSION = 3  # of ApiVersions: every Kafka since 2.4 knows it
-SOFTWARE = ("kcli-kafka", "1")
+SOFTWARE = (software_names.NODES, "1")
 
 
 class Unreachable(Exception):

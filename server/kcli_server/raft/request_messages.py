@@ -22,6 +22,7 @@ from kcli_protocol.messages import (
     update_raft_voter,
     vote,
 )
+from kcli_server.model import software_names
 from kcli_server.raft import rpc
 from kcli_server.raft.rpc import OffsetAndEpoch
 from kcli_server.raft.voters import Endpoint, ReplicaKey, Voter
@@ -65,7 +66,7 @@ def to_message(request: rpc.Request, cluster_id: str | None, max_bytes: int = MA
             topic = fetch_snapshot.RequestTopicSnapshot(METADATA_TOPIC, [piece])
             return fetch_snapshot.FetchSnapshotRequest(cluster_id, replica.id, max_bytes, [topic])
         case rpc.SupportRequest():
-            return api_versions.ApiVersionsRequest("kcli-kafka", "1")
+            return api_versions.ApiVersionsRequest(software_names.NODES, "1")
         case _:
             return _change(request, cluster_id)
 

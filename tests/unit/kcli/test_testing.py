@@ -309,3 +309,11 @@ def test_the_commands_do_the_same_for_other_languages(cluster, admin, manifest, 
         == cluster.bootstrap
     )
     assert len(admin.list_topics()) == 3
+
+
+def test_topics_may_be_a_list_and_bad_arguments_are_named(shared_cluster) -> None:
+    shared_cluster.compact(["users"])
+    with pytest.raises(Failure, match="The timeout must be a number of seconds from 0 on, not None"):
+        shared_cluster.wait_until_consumed("billing", timeout=None)
+    with pytest.raises(Failure, match="A group cannot have '2' members"):
+        shared_cluster.wait_for_group("billing", members="2")

@@ -3,11 +3,13 @@
 import re
 
 import pytest
+from confluent_kafka import KafkaError
 
 from kcli.cluster import fault_plan, faults
 from kcli.cluster.fault_text import rule_text
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.errors import Failure
+from kcli_protocol.errors import ErrorCode
 
 
 @pytest.fixture
@@ -29,12 +31,19 @@ def test_an_error_has_several_spellings(typed) -> None:
     assert fault_plan.error_name(typed) == "NOT_LEADER_OR_FOLLOWER"
 
 
+def test_each_error_can_be_given_by_its_name_in_librdkafka() -> None:
+    numbers = {name: getattr(KafkaError, name) for name in dir(KafkaError) if name.isupper() and name[0] != "_"}
+    del numbers["NO_ERROR"]
+    assert {name: ErrorCode[fault_plan.error_name(name)] for name in numbers} == numbers
+
+
 @pytest.mark.parametrize(
     ("request_name", "options", "lines"),
     [
         ("Prodcue", {"delay": 1}, "There is no request 'Prodcue'. Did you mean Produce?"),
         ("BrokerHeartbeat", {"delay": 1}, "Only nodes send BrokerHeartbeat requests"),
         ("Produce", {"error": "NOT_ENOUGH_REPLICA"}, "Did you mean NOT_ENOUGH_REPLICAS?"),
+        ("Produce", {"error": True}, "There is no error 'True'."),
         ("Produce", {"error": "NONE"}, "There is no error 'NONE'."),
         (
             "Fetch",
@@ -105,3 +114,12 @@ def test_damaged_rules_are_reported_and_can_be_cleared(cluster, tmp_path) -> Non
     with pytest.raises(Failure, match=r"rules\.json is damaged"):
         faults.list_rules(cluster)
     assert faults.remove_rules(cluster) == faults.list_rules(cluster) == []
+
+
+def test_only_the_counts_of_the_newest_removed_rules_are_kept(cluster, tmp_path) -> None:
+    faults.Fault(cluster, "Produce", delay=1)
+    (tmp_path / "faults" / "rules.json").write_text('{"last_id": 101, "rules": []}')
+    for name in ("1.fired", "2.fired", "2.times"):
+        (tmp_path / "faults" / name).touch()
+    faults.remove_rules(cluster)
+    assert sorted(path.name for path in (tmp_path / "faults").iterdir()) == ["2.fired", "rules.json"]

@@ -83,3 +83,8 @@ def test_endpoints_of_brokers_have_a_state() -> None:
         "ID         HOST      PORT       RACK       ENDPOINT_TYPE  \n"
         "0          localhost 29092      null       controller     \n"
     )
+
+
+def test_a_command_with_a_long_folder_stays_on_one_line() -> None:
+    advice = f"End the faults with: kcli cluster fault --clear --dir /tmp/{'long-name/' * 5}\n"
+    assert advice in status_text.status(ROWS, "/c", "localhost:9092", advice)

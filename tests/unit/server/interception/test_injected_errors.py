@@ -139,6 +139,20 @@ def test_an_error_after_the_work_replaces_the_served_row_which_has_both_a_name_a
     assert response.cluster_id == "c"
 
 
-def test_only_the_client_ids_of_nodes_and_of_kcli_cluster_are_exempt() -> None:
-    assert all(map(is_exempt, ("broker-0", "broker-12-fetcher-0", "broker-1-schemas", "kcli-cluster")))
-    assert not any(map(is_exempt, (None, "", "kcli", "broker-monitor", "broker-1-monitor", "my-broker-1")))
+@pytest.mark.parametrize(
+    ("request_name", "client_id", "software_name", "expected"),
+    [
+        ("Metadata", "kcli-cluster", "kcli", True),
+        ("Metadata", "kcli", "kcli", False),
+        ("Fetch", "broker-12-fetcher-0", "apache-kafka-java", True),
+        ("Produce", "broker-1-schemas", "kcli-kafka", True),
+        ("Produce", "broker-1", "librdkafka", False),
+        ("Produce", "broker-1", "unknown", False),
+        ("SaslHandshake", "broker-1", "unknown", True),
+        ("SaslHandshake", "broker-1", "librdkafka", False),
+        ("SaslHandshake", "broker-1-proxy", "unknown", False),
+        ("SaslHandshake", None, "unknown", False),
+    ],
+)
+def test_only_nodes_and_kcli_cluster_are_exempt(request_name, client_id, software_name, expected) -> None:
+    assert is_exempt(CLIENT_APIS[request_name], client_id, software_name) == expected

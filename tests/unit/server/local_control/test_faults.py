@@ -4,8 +4,10 @@ import asyncio
 
 import pytest
 
+from kcli.cluster.faults import remove_rules
 from kcli_protocol import api
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.api_versions import ApiVersionsRequest
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
 from kcli_protocol.messages.list_groups import ListGroupsRequest
@@ -242,3 +244,20 @@ async def test_a_login_can_fail(tmp_path) -> None:
             await world.send(SaslHandshakeRequest("PLAIN"))
             results.append(await errors(world, SaslAuthenticateRequest(b"\0ann\0secret")))
         assert results == [{"SASL_AUTHENTICATION_FAILED": []}, {}]
+
+
+async def test_a_node_is_left_alone_from_the_request_in_which_it_names_its_software(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault(error="REQUEST_TIMED_OUT")
+        assert await errors(world, ApiVersionsRequest("librdkafka", "2"), 3) == {"REQUEST_TIMED_OUT": []}
+        await world.connect()
+        assert await errors(world, ApiVersionsRequest("kcli-kafka", "1"), 3) == {}
+        assert await failures(world, 1) == "."
+
+
+async def test_a_block_knows_that_its_fault_has_fired_if_something_else_has_removed_it(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        with world.fault("Produce", error=REFUSED) as fault:
+            assert await failures(world, 2) == "xx"
+            remove_rules(world.cluster)
+        assert fault.fired == 2

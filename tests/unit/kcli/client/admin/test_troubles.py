@@ -198,6 +198,17 @@ def test_a_broker_that_always_hangs_up_is_given_up() -> None:
         assert "security.protocol" in (unreachable.value.advice or "")
 
 
+def test_a_last_attempt_without_time_does_not_hide_that_the_broker_hangs_up() -> None:
+    turns, time = [HANG_UP], Hasty()
+    time.ports = time.ports._replace(sleep=lambda seconds: time.slept.append(3600))
+    with (
+        ScriptedBroker({"ApiVersions": lambda _: turns.pop() if turns else SILENCE}) as broker,
+        admin(broker, time=time) as kafka,
+        pytest.raises(Unreachable, match="closed the connection"),
+    ):
+        kafka.list_topics()
+
+
 @pytest.mark.parametrize(
     "junk",
     [
