@@ -33,7 +33,7 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
     storage, free_bytes, check_ms = list[TopicStorage](), None, disk_use.DEFAULT_RETENTION_CHECK_MS
     try:
         with options.open_admin(connection) as admin, admin.within(LOOK_MS):
-            storage = _topic_storage(admin, topics)
+            storage = topic_storage(admin, topics)
             brokers = admin.describe_cluster().brokers
             space = free_space(admin, brokers) if runs_here(brokers) else None
             if space and space.is_local:
@@ -48,8 +48,8 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
     return room
 
 
-def _topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
-    """A missing topic counts as the brokers would create it."""
+def topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
+    """How the topics store records. A missing topic counts as the brokers would create it."""
     existing = [topic for topic in admin.describe_topics(names) if topic.partitions]
     resources = [ConfigResource("topic", topic.name) for topic in existing]
     settings = admin.describe_configs(resources, disk_use.TOPIC_SETTINGS) if resources else {}

@@ -129,6 +129,8 @@ def is_incomplete(shared: ConsumerOptions, records: int, elapsed_ms: float) -> b
 
 def idle_notice(shared: ConsumerOptions, last_record_ms: float, elapsed_ms: float) -> str | None:
     """The notice if a run has waited out its --duration at the end of a topic, which lowers its rate."""
+    if not last_record_ms and elapsed_ms >= shared.limits.duration_ms:
+        return "No records came during the run."
     idle_ms = elapsed_ms - last_record_ms
     if elapsed_ms < shared.limits.duration_ms or idle_ms < max(IDLE_SHARE * elapsed_ms, MIN_IDLE_MS):
         return None

@@ -115,7 +115,7 @@ class ProduceAndConsumeRun:
     def _produce_and_consume(
         self, producer: Producer, fetcher: Fetcher, count: int, pace: Pace, duration_ms: float
     ) -> None:
-        now_ms, count = self._network.now_ms, pace.records_in(duration_ms, count)
+        now_ms, max_count, count = self._network.now_ms, count, pace.records_in(duration_ms, count)
         chunk = max(1, min(MAX_CHUNK, self._settings.batch_size // (self._size + RECORD_OVERHEAD)))
         deadline_ms = now_ms() + QUIET_MS
         # Records may be read before they are acknowledged.
@@ -142,6 +142,9 @@ class ProduceAndConsumeRun:
                 deadline_ms = now_ms() + QUIET_MS
             elif now_ms() > deadline_ms:
                 raise Failure(f"{count - self._read.records - self._failed} records were sent but not read back")
+        # Without the time after the last record, the rate would be above the pace.
+        while count < max_count and (remaining_ms := self._stats.start_ms + duration_ms - now_ms()) > 0:
+            producer.poll(remaining_ms)
 
     def _on_batch(self, batch: FetchedBatch) -> None:
         now_ns = time.monotonic_ns()

@@ -204,6 +204,9 @@ class ProducerRun:
             topic_index += 1
             if now_ms >= end_ms:
                 return
+        # Without the time after the last record, the rate would be above the pace.
+        while records < load.records and (remaining_ms := end_ms - self._now()) > 0:
+            producer.poll(remaining_ms)
 
     def _send_chunk(self, producer: Producer, topic: str, values: list[bytes], mark: SentRecords) -> None:
         make_keys, headers = self._load.payloads.keys, self._load.headers

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from itertools import combinations, pairwise
 from math import ceil
-from typing import Any
+from typing import Any, NamedTuple
 
 from kcli.commands.perf import render
 from kcli.errors import Setup
@@ -28,14 +28,29 @@ MIN_OVERLAP = 0.8
 ADDED_OPTIONS = ("num_records", "throughput", "producers", "warmup_records")
 
 
+class _SingleRun(NamedTuple):
+    """A run of one machine, which the file `source` holds, alone or merged. It was first read from `file`."""
+
+    source: str
+    file: str
+    started_ms: int
+    elapsed_ms: float
+    records: int
+    bytes: int
+
+    @property
+    def identity(self) -> tuple[float, ...]:
+        return self.started_ms, self.elapsed_ms, self.records, self.bytes
+
+
 def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
     """Join results, each with the name of its file. Raises Setup if they do not belong together."""
     _check_mergeable(runs)
-    results = [result for _, result in runs]
-    starts_ms = [_started_ms(name, result) for name, result in runs]
-    offsets_ms = [start_ms - min(starts_ms) for start_ms in starts_ms]
-    ends_ms = [offset_ms + result["elapsed_ms"] for offset_ms, result in zip(offsets_ms, results, strict=True)]
-    windows = [window for run in zip(results, offsets_ms, strict=True) for window in _windows(*run)]
+    results, single_runs = [result for _, result in runs], _single_runs(runs)
+    started_ms = min(run.started_ms for run in single_runs)
+    offsets_ms = [run.started_ms - started_ms for run in single_runs]
+    ends_ms = [run.started_ms - started_ms + run.elapsed_ms for run in single_runs]
+    windows = [window for name, result in runs for window in _windows(result, _started_ms(name, result) - started_ms)]
     series = json_results.series(_regrouped(windows, _edges(windows, max(ends_ms))))
     overlap = None
     if max(offsets_ms) < min(ends_ms):
@@ -50,19 +65,15 @@ def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
         "versions": results[0]["versions"],
         "run": _options([result["run"] for result in results]),
         "client": _common([result["client"] for result in results]),
-        "started_ms": min(starts_ms),
+        "started_ms": started_ms,
         **json_results.rates(_total(results, "records"), _total(results, "bytes"), max(ends_ms)),
     }
     if latencies:
         merged |= {"latency_ms": json_results.latency_data(latencies), "histogram": json_results.histogram(latencies)}
     merged |= _producer_fields(runs, series) if merged["tool"] == PRODUCER else _consumer_fields(results, series)
     rows = [
-        {
-            "file": name,
-            "start_ms": offset_ms,
-            **json_results.rates(result["records"], result["bytes"], result["elapsed_ms"]),
-        }
-        for (name, result), offset_ms in zip(runs, offsets_ms, strict=True)
+        {"file": run.file, "start_ms": offset_ms, **json_results.rates(run.records, run.bytes, run.elapsed_ms)}
+        for run, offset_ms in zip(single_runs, offsets_ms, strict=True)
     ]
     cautions = _cautions(runs, merged, overlap)
     return merged | {"merged": {"runs": rows, "overlap": overlap, "cautions": cautions}}
@@ -91,13 +102,24 @@ def _check_mergeable(runs: Sequence[NamedResult]) -> None:
                 f"{first_name} is a result of {first['tool']}, {second_name} of {second['tool']}",
                 "Only runs of the same tool can be merged.",
             )
-        if first == second:
-            raise Setup(f"{first_name} and {second_name} are the same run", "Name each run once.")
         if first.get("measured", "count") != second.get("measured", "count"):
             raise Setup(
                 f"One of {first_name} and {second_name} created each record, and the other only counted them",
                 "Repeat the runs with --count-only in all of them, or in none.",
             )
+
+
+def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
+    """The runs in these results, which may be merged ones. Raises Setup if one would be counted twice."""
+    by_identity: dict[tuple[float, ...], _SingleRun] = {}
+    for name, result in runs:
+        for row in result.get("merged", {}).get("runs") or [{**result, "file": name, "start_ms": 0}]:
+            started_ms = _started_ms(name, result) + round(row["start_ms"])
+            run = _SingleRun(name, row["file"], started_ms, row["elapsed_ms"], row["records"], row["bytes"])
+            if former := by_identity.get(run.identity):
+                raise Setup(f"{former.source} and {name} hold the same run", "Name each run once.")
+            by_identity[run.identity] = run
+    return [*by_identity.values()]
 
 
 def _started_ms(name: str, result: Result) -> int:
@@ -123,7 +145,7 @@ def _options(rows: Sequence[Result]) -> dict[str, Any]:
     added = [
         name for name in ADDED_OPTIONS if all(isinstance(row.get(name), int | float) and row[name] > 0 for row in rows)
     ]
-    return _common(rows) | {name: _total(rows, name) for name in added}
+    return _common(rows) | {name: sum(row[name] for row in rows) for name in added}
 
 
 def _windows(result: Result, offset_ms: float) -> list[StatsWindow]:
@@ -217,6 +239,8 @@ def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | Non
     for field, subject in (("latency_ms", "latencies"), ("corrected_latency_ms", "corrected latencies")):
         if not merged.get(field) and any(result.get(field) for _, result in runs):
             cautions.append(f"The {subject} are left out, since not every run has a histogram of them.")
+    if failed_names := [name for name, result in runs if result.get("failed")]:
+        cautions.append(f"Some records of {', '.join(failed_names)} were not accepted; the latencies leave them out.")
     if any(result.get("steady") for _, result in runs):
         cautions.append("The result includes the records of the warm-up.")
     return cautions

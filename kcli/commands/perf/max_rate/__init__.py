@@ -10,7 +10,8 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import options
+from kcli.command_line import confirmation, options
+from kcli.command_line.jopt_simple import YES
 from kcli.command_line.options import INT, Given
 from kcli.command_line.printing import terminal_columns
 from kcli.commands.perf.max_rate import render
@@ -30,6 +31,7 @@ from kcli.perf.model import Latencies
 from kcli.perf.progress import ProgressBar
 from kcli.report import Report
 from kcli.text.units import count_of
+from kcli.text.wrapping import wrap_sentence
 
 CLIENT_ID = "perf-producer-client"
 RECORD_BYTES = 1000
@@ -116,13 +118,16 @@ def command(connection: Connection, request: MaxRequest) -> Report:
             partitions=request.partitions,
             replication_factor=request.replication_factor,
         )
+        _confirm_loss(topic)
         with topic:
             runner = StepRunner(workload, topic, line)
             search = Search(_goal(admin, request, topic, runner.record_bytes), runner.measure, runner.report)
-            line.notice(_introduction(request, topic, workload))
+            for sentence in _introduction(request, topic, workload):
+                line.notice("\n".join(wrap_sentence(sentence, terminal_columns())))
             runner.announce_search(search.goal)
             try:
                 search.run()
+                topic.refresh_brokers()
             except (Failure, KeyboardInterrupt) as error:
                 if isinstance(error, Failure) and not search.steps:
                     raise
@@ -157,6 +162,16 @@ def _workload(connection: Connection, request: MaxRequest) -> Workload:
     return Workload(connection, producer, FetchSettings.of(connection.settings), values, request.groups)
 
 
+def _confirm_loss(topic: SearchTopic) -> None:
+    """Ask before a search pushes records out of the user's topic. Raises Failure."""
+    if topic.would_lose_records():
+        confirmation.require_confirmation(
+            [f"Topic {topic.name} has retention.bytes, so new records can push out those that it holds."],
+            "Write to it anyway?",
+            yes=click.get_current_context().meta[YES],
+        )
+
+
 def _goal(admin: Admin, request: MaxRequest, topic: SearchTopic, record_bytes: int) -> Goal:
     windows = disk_check.broker_number(admin, topic.brokers[0], "quota.window.num", QUOTA_WINDOWS)
     window_s = disk_check.broker_number(admin, topic.brokers[0], "quota.window.size.seconds", QUOTA_WINDOW_S)
@@ -174,14 +189,14 @@ def _goal(admin: Admin, request: MaxRequest, topic: SearchTopic, record_bytes: i
     )
 
 
-def _introduction(request: MaxRequest, topic: SearchTopic, workload: Workload) -> str:
+def _introduction(request: MaxRequest, topic: SearchTopic, workload: Workload) -> list[str]:
     layout = f"{count_of(topic.partitions, 'partition')} and {count_of(topic.replication_factor, 'replica')}"
-    place = f"a temporary topic with {layout}" if topic.is_own else f"topic {topic.name}, which keeps the records"
+    place = f"a temporary topic with {layout}" if topic.is_own else f"topic {topic.name}, and leaving the records there"
     text = f"Searching for the highest rate with a 99th percentile of {format_amount(request.p99, 'ms')}, in {place}."
     if request.p99 <= workload.producer.linger_ms:
         linger = f"Records wait up to {workload.producer.linger_ms} ms for their batch"
-        return f"{text}\n{linger}. For so low a limit, add: --command-property linger.ms=0"
-    return text
+        return [text, f"{linger}. For so low a limit, add: --command-property linger.ms=0"]
+    return [text]
 
 
 def _report(
@@ -189,7 +204,9 @@ def _report(
 ) -> Report:
     data = {
         "tool": MAX_TOOL,
-        **render.search_data(search, request.record_size, runs_here=disk_check.runs_here(topic.brokers)),
+        **render.search_data(
+            search, request.record_size, runs_here=disk_check.runs_here(topic.brokers), lost_brokers=topic.lost_brokers
+        ),
         **json_results.machine_data(),
         "run": {
             "topic": request.topic,

@@ -21,6 +21,8 @@ from kcli.perf.payloads import Payloads
 from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK
 
 LOOK_MS = 50.0
+# A producer that wakes up later by less than this has not paused.
+MIN_PAUSE_MS = 1.0
 # How long a producer waits for the responses to its first records, and to its last ones after it has given up.
 GREETING_MS, DRAIN_MS = 3000.0, 2000.0
 
@@ -54,7 +56,8 @@ class _StepProducer:
         }
         self._timeline = Timeline(plan)
         self._connections = ConnectionProbe()
-        self._start_ms = self._longest_pause_ms = 0.0
+        self._start_ms = 0.0
+        self._pauses_ms: list[float] = []
 
     def run(self, wait_for_start: WaitForStart, stop: DeferredStop) -> ProducerReport:
         """Write until the step is over, hopeless or throttled. Raises Failure if the brokers refuse a record."""
@@ -76,7 +79,7 @@ class _StepProducer:
             self._network.throttled,
             process_busy,
             machine_busy,
-            self._longest_pause_ms,
+            self._pauses_ms,
             self._connections.places,
             self._connections.round_trip_ms,
         )
@@ -111,7 +114,9 @@ class _StepProducer:
             else:
                 wait_ms = max((min(send_ms, look_ms) if may_send else look_ms) - elapsed_ms, 0.0)
                 producer.poll(wait_ms)
-                self._longest_pause_ms = max(self._longest_pause_ms, self._elapsed_ms() - elapsed_ms - wait_ms)
+                pause_ms = self._elapsed_ms() - max(elapsed_ms + wait_ms, self._plan.warmup_ms)
+                if pause_ms >= MIN_PAUSE_MS:
+                    self._pauses_ms.append(pause_ms)
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         elapsed_ms = self._elapsed_ms()

@@ -5,6 +5,7 @@ from kcli.commands.perf.max_rate.model import Outcome
 from kcli.perf import plot
 
 SIZE_INCHES = 9, 5
+PLAIN_NUMBER = "{x:,.10g}"
 
 
 def draw_curve(result: render.Row, path: str) -> None:
@@ -24,7 +25,11 @@ def draw_curve(result: render.Row, path: str) -> None:
     axes.axhline(result["p99_limit_ms"], color="gray", linestyle="--", label="limit")
     if rate := result["records_per_second"]:
         axes.axvline(rate, color="green", linestyle=":", label=f"highest: {rate:,}")
-    axes.set(title="Latency over rate", xlabel="records/s", ylabel="latency, ms", yscale="log", xlim=(0, None))
+    axes.set(title="Latency over rate", xlabel="records/s", ylabel="latency, ms", xlim=(0, None))
+    axes.set_yscale("log", subs=(2, 5))
+    for axis in (axes.xaxis, axes.yaxis):
+        axis.set_major_formatter(PLAIN_NUMBER)
+    axes.yaxis.set_minor_formatter(PLAIN_NUMBER)
     axes.grid(visible=True, alpha=0.3)
     axes.legend()
     plot.save(figure, path)

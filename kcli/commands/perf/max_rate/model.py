@@ -64,17 +64,17 @@ class StepPlan(NamedTuple):
 class Evidence(NamedTuple):
     """What this machine saw of itself and of its connections during a step. None is unknown.
 
-    machine_busy      the share of the time of all processors that was used, by any program
-    process_busy      the share of one processor that the busiest producer or consumer used
-    longest_pause_ms  by how much a producer woke up later than it had asked for
-    congested         how often requests waited in this machine for the network, as a share of the looks at them
-    at_brokers        how often they had arrived, or waited for a broker to read them
-    round_trip_ms     the shortest round trip to the most distant broker
+    machine_busy   the share of the time of all processors that was used, by any program
+    process_busy   the share of one processor that the busiest producer or consumer used
+    delayed_here   the share of the records that waited half of the 99th percentile for their producer to wake up
+    congested      how often requests waited in this machine for the network, as a share of the looks at them
+    at_brokers     how often they had arrived, or waited for a broker to read them
+    round_trip_ms  the shortest round trip to the most distant broker
     """
 
     machine_busy: float | None = None
     process_busy: float = 0.0
-    longest_pause_ms: float = 0.0
+    delayed_here: float = 0.0
     congested: float | None = None
     at_brokers: float | None = None
     round_trip_ms: float | None = None

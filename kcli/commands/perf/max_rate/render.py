@@ -1,6 +1,6 @@
 """The result of a search as data, and the texts that are made from the data."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from math import log
 from typing import Any
 
@@ -60,8 +60,10 @@ def _rounded(value: float | None, places: int) -> float | None:
     return None if value is None else round(value, places)
 
 
-def search_data(search: Search, record_size: int, *, runs_here: bool) -> dict[str, Any]:
-    """`runs_here` says whether the brokers are on this machine."""
+def search_data(
+    search: Search, record_size: int, *, runs_here: bool, lost_brokers: Collection[int] = ()
+) -> dict[str, Any]:
+    """`runs_here` says whether the brokers are on this machine; `lost_brokers` have left during the search."""
     result = search.confirmed
     bottleneck = _bottleneck(search, runs_here) if search.is_finished else None
     return {
@@ -76,7 +78,13 @@ def search_data(search: Search, record_size: int, *, runs_here: bool) -> dict[st
         "finished": search.is_finished,
         "limited_by": bottleneck and bottleneck.cause.value,
         "reason": bottleneck and bottleneck.reason,
-        "cautions": _cautions(search),
+        "cautions": [
+            *(
+                f"Broker {broker} left the cluster during the search, which may have changed the result."
+                for broker in sorted(lost_brokers)
+            ),
+            *_cautions(search),
+        ],
         "steps": [step_data(step) for step in search.steps],
     }
 

@@ -26,6 +26,7 @@ class StepRunner:
         """Run a step. Raises Failure."""
         topic, size = self._topic, plan.records * self.record_bytes
         self._announce("The next step writes up to", size)
+        topic.refresh_brokers()
         topic.make_room(size, lambda: self._line.show("Waiting for the brokers to free disk space"))
         rest_end_s = time.monotonic() + plan.rest_ms / 1000
         while (remaining_s := rest_end_s - time.monotonic()) > 0:

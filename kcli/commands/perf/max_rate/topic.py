@@ -13,10 +13,11 @@ from typing import Self
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
+from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import options, suggestions
 from kcli.errors import Failure, Refused
-from kcli.perf.disk_check import free_space
+from kcli.perf.disk_check import free_space, topic_storage
 from kcli.text.units import format_size
 from kcli_protocol.errors import ErrorCode
 
@@ -40,7 +41,10 @@ DELETION_MS = 15_000
 
 
 class SearchTopic:
-    """The user's topic if there is a `name`; else one of its own, which the end of a `with` block deletes."""
+    """The user's topic if there is a `name`; else one of its own, which the end of a `with` block deletes.
+
+    lost_brokers  the ids of the brokers that have left the cluster since the start, even if only for a while
+    """
 
     def __init__(
         self,
@@ -57,6 +61,7 @@ class SearchTopic:
         self.brokers = admin.describe_cluster().brokers
         self.is_own, self.name = name is None, name or ""
         self.leftovers: list[str] = []
+        self.lost_brokers: set[int] = set()
         self._own_names: list[str] = []
         self._stored_bytes, self._freed_by_s = 0.0, 0.0
         if name is None:
@@ -97,6 +102,22 @@ class SearchTopic:
             for name in self.leftovers:
                 command = suggestions.suggest_command("topics", "--delete", "--topic", name)
                 self._notice(f"Topic {name} could not be deleted. Delete it with: {command}")
+
+    def would_lose_records(self) -> bool:
+        """Whether the user's topic holds records that new ones push out, because its size is limited."""
+        if self.is_own or all(storage.retention_bytes < 0 for storage in topic_storage(self._admin, [self.name])):
+            return False
+        keys = [(self.name, partition) for partition in range(self.partitions)]
+        starts, ends = (self._admin.list_offsets(dict.fromkeys(keys, place)) for place in (EARLIEST, LATEST))
+        return any(
+            isinstance(start, Refused) or isinstance(end, Refused) or start.offset < end.offset
+            for start, end in ((starts[key], ends[key]) for key in keys)
+        )
+
+    def refresh_brokers(self) -> None:
+        """Look up which brokers the cluster has now. Raises Failure."""
+        former, self.brokers = self.brokers, self._admin.describe_cluster().brokers
+        self.lost_brokers |= {broker.id for broker in former} - {broker.id for broker in self.brokers}
 
     def room_bytes(self) -> float | None:
         """How much a step may write now, before replication; None if the brokers do not say."""

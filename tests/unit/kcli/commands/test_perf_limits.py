@@ -84,6 +84,17 @@ def test_a_consumer_says_that_it_has_waited_at_the_end_of_the_topic(kcli: Kcli) 
     assert (err.startswith("No records came in the last "), code) == (True, 0)
 
 
+def test_a_consumer_that_reads_nothing_fails_and_says_why(kcli: Kcli) -> None:
+    _, err, code = kcli("consumer-perf-test --topic t --duration 100ms")
+    assert (err, code) == ("No records came during the run.\n", 1)
+
+
+@pytest.mark.parametrize("tool", ["producer-perf-test", "perf mixed"])
+def test_a_slow_pace_does_not_end_a_run_early_with_a_higher_rate(kcli: Kcli, tool: str) -> None:
+    out, _, code = kcli(f"{tool} --topic t --duration 200ms --throughput 1 --min-rate 6 --output json")
+    assert (json.loads(out)["records"], code) == (1, 2)
+
+
 def test_the_number_of_records_ends_a_run_before_its_duration(kcli: Kcli) -> None:
     _, err, code = kcli("producer-perf-test --topic t --num-records 7 --duration 1h --max-p99 1m --min-rate 0.01")
     assert (len(kcli.cluster.values()), err, code) == (7, "", 0)

@@ -11,6 +11,8 @@ from kcli.commands.perf.max_rate.model import Bottleneck, Cause, Outcome, Step
 # Shares of the time of all processors, and of one.
 BUSY_MACHINE, BUSY_PROCESS, IDLE_PROCESS = 0.9, 0.85, 0.1
 MOSTLY = 0.5
+# The share of the records that decides about the 99th percentile.
+SLOWEST = 0.01
 # A quota counts as the cause if it throttled at up to this many times the rate that was missed.
 NEARBY = 1.1
 SYMPTOMS = {
@@ -47,20 +49,20 @@ def _bottleneck(cause: Cause, rate: int, symptom: str) -> Bottleneck:
 def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple[Cause, str] | None:
     """The cause, if it lies with this machine or its network."""
     evidence = missed.measurement.evidence
-    median_ms, p99_ms = missed.measurement.latencies.percentiles((0.5, 0.99))
+    is_about_latency, p99_ms = missed.outcome is not Outcome.LAGGING, missed.measurement.latencies.p99_ms or 0.0
     if evidence.process_busy >= BUSY_PROCESS:
         return Cause.PROCESSORS, f"one process of kcli needed {evidence.process_busy:.0%} of a processor"
     if (evidence.congested or 0) >= MOSTLY:
         return Cause.NETWORK, f"requests waited for the network {evidence.congested:.0%} of the time"
-    if missed.outcome is not Outcome.LAGGING and (evidence.round_trip_ms or 0) >= MOSTLY * median_ms > 0:
+    if is_about_latency and (evidence.round_trip_ms or 0) >= MOSTLY * p99_ms > 0:
         return Cause.NETWORK, f"a round trip to a broker took {evidence.round_trip_ms:.1f} ms of the latency"
     # Other programs may keep the machine busy while the step hardly needs it.
     needs_processors = evidence.process_busy >= IDLE_PROCESS or runs_here
     if (evidence.machine_busy or 0) >= BUSY_MACHINE and needs_processors and depends_on_rate:
         shared = "; the brokers run on them, too" if runs_here else ""
         return Cause.PROCESSORS, f"they were {evidence.machine_busy:.0%} busy{shared}"
-    if missed.outcome is not Outcome.LAGGING and evidence.longest_pause_ms >= MOSTLY * p99_ms > 0:
-        return Cause.PROCESSORS, f"a producer had to wait up to {evidence.longest_pause_ms:.0f} ms for a processor"
+    if is_about_latency and evidence.delayed_here >= SLOWEST:
+        return Cause.PROCESSORS, f"{evidence.delayed_here:.0%} of the records waited long for a producer to get one"
     return None
 
 

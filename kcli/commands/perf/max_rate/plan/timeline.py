@@ -70,7 +70,10 @@ class Timeline:
 
 
 class ProducerReport(NamedTuple):
-    """`written` records were acknowledged when it stopped sending, after `elapsed_ms`."""
+    """`written` records were acknowledged when it stopped sending, after `elapsed_ms`.
+
+    pauses_ms  by how much it woke up later than it had asked for, each time after the warm-up
+    """
 
     timeline: Timeline
     written: int
@@ -78,13 +81,18 @@ class ProducerReport(NamedTuple):
     is_throttled: bool = False
     process_busy: float = 0.0
     machine_busy: float | None = None
-    longest_pause_ms: float = 0.0
+    pauses_ms: Sequence[float] = ()
     places: Sequence[str] = ()
     round_trip_ms: float | None = None
 
     @property
     def is_complete(self) -> bool:
         return self.written == self.timeline.planned
+
+    def delayed_share(self, delay_ms: float) -> float:
+        """The share of its measured records that were due at least this long before the end of a pause."""
+        measured_ms = max(self.elapsed_ms - self.timeline.arrivals.ends_ms[0], 1.0)
+        return min(sum(max(pause_ms - delay_ms, 0.0) for pause_ms in self.pauses_ms) / measured_ms, 1.0)
 
 
 class ConsumerReport(NamedTuple):
@@ -116,7 +124,7 @@ def join_reports(producers: Sequence[ProducerReport], consumers: Sequence[Consum
         read_per_s=min(read_rates, default=None),
         has_given_up=not is_complete,
         is_throttled=is_throttled,
-        evidence=_evidence(producers, consumers),
+        evidence=_evidence(producers, consumers, latencies.p99_ms or 0.0),
     )
 
 
@@ -131,13 +139,13 @@ def _sums(arrivals: Sequence[Arrivals]) -> list[int]:
     return [sum(totals) for totals in zip(*(row.totals() for row in arrivals), strict=True)]
 
 
-def _evidence(producers: Sequence[ProducerReport], consumers: Sequence[ConsumerReport]) -> Evidence:
+def _evidence(producers: Sequence[ProducerReport], consumers: Sequence[ConsumerReport], p99_ms: float) -> Evidence:
     places = Counter(place for producer in producers for place in producer.places)
     looks = places.total()
     return Evidence(
         machine_busy=max((row.machine_busy for row in producers if row.machine_busy is not None), default=None),
         process_busy=max([row.process_busy for row in producers] + [row.process_busy for row in consumers]),
-        longest_pause_ms=max(producer.longest_pause_ms for producer in producers),
+        delayed_here=sum(producer.delayed_share(p99_ms / 2) for producer in producers) / len(producers),
         congested=places[CONGESTED] / looks if looks else None,
         at_brokers=places[AT_BROKER] / looks if looks else None,
         round_trip_ms=max((row.round_trip_ms for row in producers if row.round_trip_ms is not None), default=None),

@@ -94,16 +94,30 @@ def test_a_result_of_an_earlier_release_is_placed_by_the_time_of_its_end() -> No
 
 def test_merged_results_can_be_merged() -> None:
     runs = result(0, 3, 100), result(100, 3, 50, 2000), result(200, 3, 10, 3000)
-    assert merged(merged(*runs[:2]), runs[2])["histogram"] == merged(*runs)["histogram"]
+    in_stages, at_once = merged(merged(*runs[:2]), runs[2]), merged(*runs)
+    assert in_stages["histogram"] == at_once["histogram"]
+    assert (len(in_stages["merged"]["runs"]), in_stages["merged"]["overlap"]["elapsed_ms"]) == (3, 2800)
+
+
+def test_a_run_that_a_merged_result_holds_is_not_counted_again() -> None:
+    runs = result(0, 3, 100), result(100, 3, 50)
+    with pytest.raises(Setup, match="hold the same run"):
+        merged(merged(*runs), runs[1])
+
+
+def test_a_run_with_failed_records_is_named() -> None:
+    assert merged(result(0, 3, 100), result(1, 3, 50) | {"failed": 7})["merged"]["cautions"] == [
+        "Some records of host2.json were not accepted; the latencies leave them out."
+    ]
 
 
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({}, "host1.json and host2.json are the same run"),
+        ({}, "host1.json and host2.json hold the same run"),
         ({"tool": "consumer-perf-test"}, "host1.json is a result of producer-perf-test, host2.json of consumer"),
         ({"tool": "perf max"}, "host2.json is a result of perf max"),
-        ({"histogram": {"unit": "us", "hdr": "?"}}, "The histogram of host2.json cannot be read"),
+        ({"records": 2, "histogram": {"unit": "us", "hdr": "?"}}, "The histogram of host2.json cannot be read"),
     ],
 )
 def test_results_that_do_not_belong_together_are_refused(changes: dict[str, Any], message: str) -> None:

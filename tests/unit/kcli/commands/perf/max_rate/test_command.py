@@ -59,9 +59,17 @@ def test_the_topic_is_removed_after_a_signal(broker: Node, number: int) -> None:
 def test_a_given_topic_keeps_its_records(broker: Node) -> None:
     place = ("--topic", "kept-by-perf-max", "--bootstrap-server", broker.bootstrap)
     assert kcli("perf", "max", *BRIEF, *place).stderr.startswith(b"Topic kept-by-perf-max does not exist\n")
-    kcli("topics", "--create", "--partitions", "1", *place)
+    kcli("topics", "--create", "--partitions", "1", "--config", "retention.bytes=1GB", *place)
     assert kcli("perf", "max", *BRIEF, *place).returncode == 0
     assert int(kcli("get-offsets", *place).stdout.rpartition(b":")[2]) >= 10
+    refused = kcli("perf", "max", *BRIEF, *place)
+    assert (refused.returncode, refused.stderr.decode().splitlines()) == (
+        1,
+        [
+            "Topic kept-by-perf-max has retention.bytes, so new records can push out those that it holds.",
+            "Nothing was changed. To do it, add --yes.",
+        ],
+    )
 
 
 @pytest.mark.parametrize(

@@ -117,6 +117,11 @@ def test_no_step_writes_more_than_fits_on_the_disks() -> None:
     assert result["cautions"][0].startswith("The confirmation was shorter than --duration")
 
 
+def test_a_broker_that_has_left_is_named() -> None:
+    result = render.search_data(ModelledCluster(3000).search(), 1000, runs_here=False, lost_brokers={2})
+    assert result["cautions"] == ["Broker 2 left the cluster during the search, which may have changed the result."]
+
+
 def test_the_curve_has_a_row_for_each_rate() -> None:
     assert render.search_text(result_of(ModelledCluster(3000)), 80).splitlines() == [
         "records/s  producers  p50 ms   p99 ms  p99, log scale",

@@ -85,7 +85,7 @@ def cause_of(outcome: Outcome, evidence: Evidence, *, runs_here: bool = False, l
         (Outcome.SLOW, {"machine_busy": 1.0, "process_busy": 0.01}, Cause.CLUSTER),
         (Outcome.BEHIND, {"process_busy": 0.95}, Cause.PROCESSORS),
         (Outcome.BEHIND, {"machine_busy": 0.97}, Cause.PROCESSORS),
-        (Outcome.SLOW, {"longest_pause_ms": 70}, Cause.PROCESSORS),
+        (Outcome.SLOW, {"delayed_here": 0.02}, Cause.PROCESSORS),
         (Outcome.BEHIND, {"congested": 0.8, "at_brokers": 0.1}, Cause.NETWORK),
         (Outcome.SLOW, {"round_trip_ms": 70, "at_brokers": 0.1}, Cause.NETWORK),
         (Outcome.BEHIND, {"congested": 0.2, "at_brokers": 0.3}, Cause.UNKNOWN),
@@ -95,6 +95,22 @@ def cause_of(outcome: Outcome, evidence: Evidence, *, runs_here: bool = False, l
 )
 def test_a_miss_is_blamed_only_on_evidence(outcome: Outcome, changes: dict[str, float], cause: Cause) -> None:
     assert cause_of(outcome, REMOTE._replace(**changes)) is cause
+
+
+def test_a_round_trip_that_explains_only_the_median_is_not_the_limit() -> None:
+    latencies = Latencies([(8000, 95), (80_000, 5)])
+    step = Step(
+        PLAN, Measurement(latencies, 0, [], [], 100, 5000, evidence=REMOTE._replace(round_trip_ms=6)), Outcome.SLOW
+    )
+    assert find_bottleneck(step, [step], runs_here=False, lacks_producers=False).cause is Cause.CLUSTER
+
+
+@pytest.mark.parametrize(("pauses_ms", "share"), [([60], 0.005), ([60] * 10, 0.05), ([30] * 50, 0)])
+def test_pauses_of_a_producer_count_as_far_as_they_explain_the_slowest_records(
+    pauses_ms: list[int], share: float
+) -> None:
+    measurement = join_reports([producer([80] * 500)._replace(pauses_ms=pauses_ms)], [])
+    assert measurement.evidence.delayed_here == pytest.approx(share)
 
 
 def test_brokers_on_this_machine_are_not_behind_a_network() -> None:
