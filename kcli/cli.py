@@ -226,7 +226,8 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
         return FAILED
     except click.UsageError as error:
         path = error.ctx.command_path if error.ctx else "kcli"
-        return _report(Usage(error.format_message(), f"Try '{path} --help'."), debug)
+        advice = _explain_leading_option(args) if isinstance(error, click.NoSuchOption) else None
+        return _report(Usage(error.format_message(), advice or f"Try '{path} --help'."), debug)
     except (click.Abort, KeyboardInterrupt):
         return INTERRUPTED
     except BrokenPipeError:
@@ -248,6 +249,14 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
         _discard_output()
         return _report(Failure(f"Cannot write: {error.strerror}", None), debug)
     return code
+
+
+def _explain_leading_option(args: Sequence[str]) -> str | None:
+    """Advice for `kcli --context prod topics list`, the order of other programs."""
+    command = next((word for word in args[1:] if word in COMMANDS or word in ALIASES), None)
+    if command is None or not args[0].startswith("-"):
+        return None
+    return f"Options come after the command. Write {args[0].partition('=')[0]} after '{command}'."
 
 
 def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Failure | None:

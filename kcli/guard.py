@@ -11,7 +11,7 @@ from kcli.errors import Setup
 
 
 class ChangeRefused(Setup):
-    """The cluster is read-only, or it is protected and the user has not agreed."""
+    """The cluster is read-only, or it is protected and the user has not agreed, or the command is a dry run."""
 
 
 class Guard(Protocol):

@@ -3,6 +3,9 @@
 Commands do not import one another, so the tools are looked up in the table of commands, and only those with entries.
 """
 
+import heapq
+import os
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
@@ -43,8 +46,20 @@ class ToolChange(NamedTuple):
 
 def entry_ids() -> list[tuple[str, str]]:
     """The tool and the id of every entry, the newest first. Raises Failure: a journal's folder cannot be read."""
-    entries = [(tool, entry) for tool in conventions.JOURNALED for entry in journal.entry_ids(tool)]
-    return sorted(entries, key=lambda named: journal.entry_order(named[1]), reverse=True)
+    journals = [[(tool, entry_id) for entry_id in journal.entry_ids(tool)] for tool in conventions.JOURNALED]
+    uses = Counter(entry_id for entries in journals for _, entry_id in entries)
+    # Earlier releases numbered the changes of one second for each tool separately. Then the files' times decide.
+    unclear_seconds = {journal.entry_order(entry_id)[0] for entry_id, count in uses.items() if count > 1}
+
+    def order(named: tuple[str, str]) -> tuple[tuple[str, ...], int, int]:
+        second, number = journal.entry_order(named[1])
+        return second, _written_ns(*named) if second in unclear_seconds else 0, number
+
+    return list(heapq.merge(*journals, key=order))[::-1]
+
+
+def _written_ns(tool: str, entry_id: str) -> int:
+    return os.stat(journal.entry_path(tool, entry_id)).st_mtime_ns
 
 
 def read_change(tool: str, entry_id: str) -> ToolChange:

@@ -122,7 +122,7 @@ class HistoryState(NamedTuple):
 
     last_is_undone  whether the last change has already been undone
     in_effect       the newest change that is in effect, if any
-    undone          the changes that have been undone
+    undone          the entries, also undos, that have been undone and not restored
     """
 
     last_is_undone: bool
@@ -167,15 +167,22 @@ def history_state(entries: Sequence[Entry]) -> HistoryState:
 
     Undoing an undo restores the change. Entries of older versions lack the change that they undo: it is the one before.
     """
+    targets = {
+        entry.id: entry.undoes or (entries[index - 1].id if index else "")
+        for index, entry in enumerate(entries)
+        if entry.what == UNDO
+    }
+    undos, taken_back = set[str](), set[str]()
+    for undo, target in targets.items():
+        if target not in undos:
+            undos.add(undo)
+            taken_back.add(target)
+    # An undo that restores a change stands for that change from then on.
+    in_effect = [entry.id for entry in entries if entry.id not in undos and entry.id not in taken_back]
     undone = set[str]()
-    undos = set[str]()
-    for index, entry in enumerate(entries):
-        if entry.what == UNDO:
-            target = entry.undoes or (entries[index - 1].id if index else None)
-            if target not in undos:
-                undos.add(entry.id)
-                undone.add(str(target))
-    in_effect = [entry.id for entry in entries if entry.id not in undos and entry.id not in undone]
+    for undo, target in reversed(targets.items()):
+        if undo not in undone:
+            undone.add(target)
     return HistoryState(
         bool(entries) and entries[-1].id in undos, in_effect[-1] if in_effect else None, frozenset(undone)
     )

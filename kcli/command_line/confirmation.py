@@ -13,6 +13,7 @@ import click
 from kcli import guard
 from kcli.client.admin import Admin
 from kcli.command_line import cluster_names, protection
+from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.options import output_format, print_notice
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused, Setup
@@ -23,7 +24,6 @@ if TYPE_CHECKING:
 
 # Longer plans are cut to so many lines.
 MAX_SHOWN = 40
-NOTHING_CHANGED = "Nothing was changed."
 
 
 class Subject(NamedTuple):

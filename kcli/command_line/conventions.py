@@ -75,7 +75,7 @@ SINCE = "--since"
 # These options mean the same in every command that has them, and show it by their metavar.
 SAME_MEANING = {"--last": "N", "--max": "N", "--since": "TIME", "--until": "TIME"}
 
-# The commands that change a cluster, other than by writing or reading records. Each has --dry-run and --yes.
+# The commands that have --dry-run and --yes: those that change a cluster. All others refuse --dry-run.
 CHANGES = {
     "topics", "configs", "configs copy", "acls", "delete-records", "copy", "dead-letters replay", "undo",
     "consumer-groups", "consumer-groups copy", "share-groups", "streams-groups", "streams-application-reset",
@@ -90,6 +90,7 @@ CHANGES = {
     "cluster add", "cluster remove", "cluster wipe", "cluster user", "cluster unregister",
     "cluster unregister-controller", "hosts up", "hosts start", "hosts stop", "hosts restart", "hosts add",
     "hosts drain", "hosts remove", "hosts upgrade", "cluster compact", "cluster reset",
+    "storage format", "console-producer",
 }  # fmt: skip
 # The parser gives these flags their help, wherever they are declared. All other commands accept --yes, too.
 FLAG_HELP = {
@@ -136,7 +137,7 @@ NEWER_OPTIONS: dict[str, tuple[str, ...]] = {
         (
             "transactions abort", "transactions forceTerminateTransaction", "connect-internal-topics create",
             "cluster add", "cluster remove", "cluster wipe", "cluster user", "cluster unregister",
-            "cluster unregister-controller", "hosts start", "hosts stop", "hosts restart",
+            "cluster unregister-controller", "hosts start", "hosts stop", "hosts restart", "storage format",
         ),
         ("--dry-run",),
     ),

@@ -42,6 +42,8 @@ class Given:
         self._values: dict[str, list[str]] = {}
         # The names and values, in the order of the line.
         self.typed: list[tuple[str, str]] = []
+        # The actions that were typed without dashes.
+        self.action_words: list[str] = []
 
     def add(self, name: str, value: str) -> None:
         self._values.setdefault(name, []).append(value)
@@ -189,7 +191,7 @@ class KafkaCommand(click.Command):
         given = Given()
         try:
             if self.purpose and not args:
-                raise Usage(self.purpose)
+                raise Usage(self.purpose, self._suggest_list(ctx))
             normalized = self._normalize(ctx, args, given)
             if given.has("help") or given.has("help-all"):
                 normalized = ["--help-all" if given.has("help-all") else "--help"]
@@ -220,13 +222,27 @@ class KafkaCommand(click.Command):
     def get_help(self, ctx: click.Context) -> str:
         return _help_text(ctx, complete=False)
 
+    def _suggest_list(self, ctx: click.Context) -> str | None:
+        """Advice for a call without arguments, which Kafka's tools refuse."""
+        if all("--list" not in param.opts for param in self.params):
+            return None
+        return f"Try '{ctx.command_path} list', or '{ctx.command_path} --help'."
+
     def _check_options(self, given: Given) -> None:
         if self.actions and sum(given.has(name) for name in self.actions) != 1:
             flags = [f"--{name}" for name in self.actions]
             choices = ", ".join(flags[:-1]) + f"{self.joint}{flags[-1]}" if flags[1:] else flags[0]
-            raise Usage(f"Command must include exactly one action: {choices}")
+            raise Usage(f"Command must include exactly one action: {choices}", self._explain_second_action(given))
         if self.check:
             self.check(given)
+
+    def _explain_second_action(self, given: Given) -> str | None:
+        """Advice for `topics describe list`: a topic or group may be named like an action."""
+        option = conventions.MAIN_OPTIONS.get(str(self.name))
+        if option is None or not given.action_words or given.has(option.lstrip("-")):
+            return None
+        word = given.action_words[-1]
+        return f"If '{word}' is a name, write {option} {word}."
 
     def _complete_failure(self, ctx: click.Context, failure: Failure, output: str) -> Failure:
         """Add to a failure what this tool prints with it: the prefix, and the advice to read the help."""
@@ -260,6 +276,7 @@ class KafkaCommand(click.Command):
                 return [*normalized, token, *rest]
             elif token in self.actions:
                 given.add(token, "")
+                given.action_words.append(token)
                 normalized.append(f"--{token}")
             elif previous and previous.multiple and previous.metavar == PAIR and "=" in token:
                 given.add(long_name(previous), token)
@@ -293,6 +310,7 @@ class KafkaCommand(click.Command):
             if token == "--yes" and not isinstance(self, click.Group):
                 given.add("yes", "")
                 return None
+            _refuse_negated_yes(token)
             # A line in Kafka's own spelling does not need the short forms.
             from kcli.command_line import short_forms
 
@@ -315,6 +333,8 @@ class KafkaCommand(click.Command):
 
     def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option], given: Given) -> str | None:
         """Advice for a plain word: it may be a mistyped action, or a topic or group without its option."""
+        if "=" in word and "--add-config" in by_spelling:
+            return f"Did you mean --add-config {properties.hide_secrets(word)}?"
         if "=" in word:
             return PAIR_ADVICE if "--command-property" in by_spelling and "--config" not in by_spelling else None
         if not word:
@@ -346,7 +366,7 @@ class KafkaCommand(click.Command):
         name = spelled.lstrip("-")
         known = [name for name in by_spelling if name.startswith("--")]
         current = old_names.current_option(name, known)
-        advice = f"--{name} is {current} now." if current else short_forms.explain_short_option(spelled, known)
+        advice = f"--{name} is {current} now." if current else short_forms.explain_missing_option(spelled, known)
         raise Usage(
             f"{name} is not a recognized option",
             advice or spelling.did_you_mean(name, known) or old_names.REMOVED.get(name),
@@ -425,6 +445,7 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
     """Take the option's value from `token` or from the front of `rest`; return both in click's form."""
     name, (_, equals, value) = long_name(option), token.partition("=")
     if option.is_flag or option.count:
+        _refuse_negated_yes(token)
         given.add(name, "")
         negative = [spelled for spelled in option.secondary_opts if spelled.lstrip("-") == token.lstrip("-")]
         return negative[0] if negative else f"--{name}"
@@ -450,6 +471,12 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
         value = short_forms.plain_value(option, value)
     given.add(name, value)
     return f"--{name}={value}"
+
+
+def _refuse_negated_yes(token: str) -> None:
+    """A flag's value is ignored, as in Kafka's tools. That must not turn a no into a yes."""
+    if token.lower() in ("--yes=false", "--yes=no", "--yes=0", "--yes="):
+        raise Usage("--yes takes no value", "To be asked, leave it out.")
 
 
 def _context_option() -> click.Option:

@@ -1,4 +1,7 @@
-"""The guard of a command line: it refuses changes of a read-only cluster, and asks before those of a protected one."""
+"""The guard of a command line.
+
+It refuses changes of a read-only cluster and those of a dry run, and asks before those of a protected cluster.
+"""
 
 import os
 import sys
@@ -12,7 +15,8 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Address, Connection
-from kcli.command_line.jopt_simple import YES
+from kcli.command_line.conventions import NOTHING_CHANGED
+from kcli.command_line.jopt_simple import DRY_RUN, YES
 from kcli.errors import Unreachable
 from kcli.guard import ChangeRefused
 
@@ -57,6 +61,8 @@ class CommandGuard:
 
     def approve(self, mark: "Mark | None") -> None:
         """Return if a cluster with this mark may be changed. Raises ChangeRefused."""
+        if self._call.meta.get(DRY_RUN):
+            raise ChangeRefused("This dry run cannot go on without changing the cluster", NOTHING_CHANGED)
         if mark is None:
             return
         refuse_read_only(mark)
@@ -64,7 +70,7 @@ class CommandGuard:
             if mark.context not in self._answers:
                 self._answers[mark.context] = self._is_approved(mark.context) or _ask_for_name(str(mark.context))
             if not self._answers[mark.context]:
-                raise ChangeRefused(f"That is not the name of the context '{mark.context}'", "Nothing was changed.")
+                raise ChangeRefused(f"That is not the name of the context '{mark.context}'", NOTHING_CHANGED)
 
     def _is_approved(self, context: str | None) -> bool:
         return bool(self._call.meta.get(YES)) or os.environ.get(APPROVED) == context

@@ -1,5 +1,7 @@
 """The long form of what was typed in a short form of `conventions`. The parser asks only if it would refuse a line."""
 
+import re
+import shlex
 from collections.abc import Collection, Container, Mapping, Sequence
 
 import click
@@ -7,6 +9,9 @@ import click
 from kcli.command_line import conventions
 from kcli.errors import Usage
 from kcli.text import quantities
+
+# As in kcat: -p0 -o-5
+ATTACHED_NUMBER = re.compile(r"(-[po])(-?[0-9]+)")
 
 
 def command_name(ctx: click.Context) -> str:
@@ -25,6 +30,8 @@ def long_form(ctx: click.Context, token: str, by_spelling: Mapping[str, click.Op
         return ["--output=json"]
     if option := short_option(spelled, by_spelling):
         return [f"{option}{equals}{value}"]
+    if (attached := ATTACHED_NUMBER.fullmatch(token)) and (option := short_option(attached[1], by_spelling)):
+        return [f"{option}={attached[2]}"]
     old_spellings = conventions.OLD_SPELLINGS.get(command_name(ctx), {})
     if spelled not in old_spellings:
         return None
@@ -43,8 +50,10 @@ def prints_json(output: click.Option | None) -> bool:
     return output is not None and isinstance(output.type, click.Choice) and "json" in output.type.choices
 
 
-def explain_short_option(spelled: str, options: Container[str]) -> str | None:
-    """Advice for a short spelling whose option the command lacks."""
+def explain_missing_option(spelled: str, options: Container[str]) -> str | None:
+    """Advice for an option of the conventions that a command lacks."""
+    if spelled == "--dry-run":
+        return f"This command has no dry run. {conventions.NOTHING_CHANGED}"
     if spelled not in conventions.SHORT_OPTIONS:
         return None
     name = conventions.SHORT_OPTIONS[spelled][0]
@@ -86,9 +95,10 @@ def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str])
     if any("=" in word or not word for word in words):
         return None
     if words[1:] and not option.multiple:
-        raise Usage(
-            f"'{words[1]}' is not understood here", f"'{words[0]}' is the value of {name}, which takes only one."
-        )
+        advice = f"'{words[0]}' is the value of {name}, which takes only one."
+        if command == "topics" and "create" not in typed:
+            advice += f" For several: {name} {shlex.quote(','.join(words))}"
+        raise Usage(f"'{words[1]}' is not understood here", advice)
     return [*tokens, *(f"{name}={word}" for word in words)]
 
 

@@ -9,7 +9,7 @@ import click
 
 from kcli.client.connection import properties
 from kcli.client.model import DirectoryMeta, FirstVoter, LogDir
-from kcli.command_line import argparse4j, options
+from kcli.command_line import argparse4j, dry_runs, options
 from kcli.errors import Failure
 from kcli.report import Report
 from kcli.server_files import plan, render
@@ -66,6 +66,7 @@ def info(config: str) -> Report:
 @click.option(
     "--initial-controllers", "-I", metavar="ID@HOST:PORT:UUID,...", help="The controllers of the dynamic quorum."
 )
+@options.dry_run
 @options.output
 def format_(
     config: str,
@@ -77,6 +78,7 @@ def format_(
     standalone: bool,
     no_initial_controllers: bool,
     initial_controllers: str | None,
+    dry_run: bool,
 ) -> Report:
     """Format the log directories of a server for a cluster."""
     from kcli.server_files import features
@@ -104,7 +106,7 @@ def format_(
     directories = [_inspect(path) for path in node.directories]
     plan.check_formatted(directories, cluster_id, node.id)
     first = files.FirstMetadata(levels, credentials, int(is_dynamic), voters, node.controller_listener)
-    return _format_directories(node, cluster_id, first, directories, ignore_formatted)
+    return _format_directories(node, cluster_id, first, directories, ignore_formatted=ignore_formatted, dry_run=dry_run)
 
 
 def _format_directories(
@@ -112,7 +114,9 @@ def _format_directories(
     cluster_id: str,
     first: "FirstMetadata",
     directories: Sequence[LogDir],
+    *,
     ignore_formatted: bool,
+    dry_run: bool,
 ) -> Report:
     """Format the unformatted directories, and report those that are files."""
     from kcli.server_files import new_id
@@ -129,10 +133,13 @@ def _format_directories(
             f"Log directory {formatted[0]} is already formatted. "
             "Use --ignore-formatted to ignore this directory and format the others."
         )
+    if to_format:
+        _warn_of_missing(node, directories)
+    if dry_run:
+        return dry_runs.report(f"format {path} for node {node.id} of the cluster {cluster_id}" for path in to_format)
     if not to_format:
         text += "All of the log directories are already formatted.\n"
         return Report(text, render.formatted_data([], unreadable, cluster_id, first.levels))
-    _warn_of_missing(node, directories)
     text += render.bootstrap(first.levels, first.credentials)
     rows = []
     for path in to_format:

@@ -288,8 +288,8 @@ def timestamp() -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
 
-def entry_order(entry: str) -> tuple[list[str], int]:
+def entry_order(entry: str) -> tuple[tuple[str, ...], int]:
     """The key that sorts ids by the time of their changes."""
     words = entry.split("-")
     number = words[2] if len(words) > 2 else "1"
-    return words[:2], int(number) if number.isdigit() else 0
+    return tuple(words[:2]), int(number) if number.isdigit() else 0

@@ -65,10 +65,25 @@ def test_up_changes_a_setting_on_all_nodes(cluster: Network) -> None:
     admin.sh("kcli hosts up --yes")
 
 
+def test_dry_runs_stop_and_start_no_node(cluster: Network) -> None:
+    admin = cluster.admin
+    before = pids(admin)
+    for line, changes in {
+        "stop h2": "Would stop the nodes of h2.\n",
+        "stop --yes": "".join(f"Would stop the nodes of {name}.\n" for name in NAMES),
+        "restart h2": "Would restart the nodes of h2.\n",
+        "restart --yes": "Would stop all nodes at once, and start them again.\n",
+        "start": "",
+    }.items():
+        assert admin.sh(f"kcli hosts {line} --dry-run") == f"{changes}Nothing was changed.\n"
+    assert pids(admin) == before
+
+
 def test_only_one_node_can_be_stopped(cluster: Network) -> None:
     admin = cluster.admin
     assert admin.sh("kcli hosts stop h2") == "h2  stopped\n"
     try:
+        assert admin.sh("kcli hosts start --dry-run") == "Would start the nodes of h2.\nNothing was changed.\n"
         refused = admin.run("kcli hosts stop h1")
         assert (refused.returncode, states(admin)) == (1, {"h1": "running", "h2": "stopped", "h3": "running"})
         rolling = admin.run("kcli hosts restart --rolling")

@@ -11,7 +11,7 @@ from kcli.cluster.fault_text import CountedRule
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import Given
-from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster
+from kcli.commands.cluster.cluster_folder import approve_change, dir_option, existing_cluster
 from kcli.commands.cluster.request_selection import SELECTION_OPTIONS, seconds_of, selection_options, split_requests
 from kcli.errors import Failure, Usage
 from kcli.report import Report
@@ -73,6 +73,7 @@ def fault(path: str | None, listing: bool, clear: bool, ids: Sequence[int], **ru
     if listing or not any(map(_is_given, rule.values())):
         rules = faults.list_rules(cluster)
         return Report(fault_text.rules_table(rules) if rules else "There are no faults.\n", _data(rules))
+    approve_change(cluster)
     return _add(cluster, rule)
 
 

@@ -10,7 +10,8 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import PAUSED, RUNNING
 from kcli.command_line import argparse4j, dry_runs, options
-from kcli.command_line.confirmation import NOTHING_CHANGED, ask
+from kcli.command_line.confirmation import ask
+from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.seconds import Seconds
 from kcli.commands.cluster import cluster_folder
 from kcli.commands.cluster.cluster_folder import (

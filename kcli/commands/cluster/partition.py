@@ -26,7 +26,7 @@ def partition(sides: Sequence[str], path: str | None) -> Report:
     reaches all others. The nodes simulate this themselves, so it needs no privileges. It stays in force when nodes are
     restarted, until the next partition or heal.
     """
-    cluster = existing_cluster(path)
+    cluster = cluster_folder.cluster_to_change(path)
     with cluster.locked():
         nodes = [local.read_node(folder) for folder in cluster.folders()]
         groups = network_partition.parse_sides(sides, {node.id for node in nodes})

@@ -12,6 +12,7 @@ from kcli.client.connection import properties
 from kcli.client.model import ConfigResource, Setting, TopicListing
 from kcli.client.model.quotas import NewScram
 from kcli.command_line import confirmation
+from kcli.command_line.notices import warn
 from kcli.command_line.printing import print_safely
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.describe import KINDS
@@ -79,6 +80,8 @@ class _Mode(NamedTuple):
         """Ask if necessary; return whether there is something to change. Raises Setup: the answer is no."""
         if self.undoes and edit.new == edit.former:
             return False
+        if self.undoes:
+            _warn_of_later_changes(self.undoes, edit)
         question = "Restore these values?" if self.undoes else "Change that?"
         subject = confirmation.Subject(admin, edit.entities.names if edit.entities.types[0] == "topics" else ())
         if not self.dry_run and deletes_records and internal_topics.is_internal(edit.entities.names[0]):
@@ -104,6 +107,18 @@ class _Mode(NamedTuple):
         # A user at a terminal has seen the lines with the question.
         shown = lines if self.undoes and not confirmation.is_interactive() else ""
         return Report(render.completed(edit.entities) + shown, data)
+
+
+def _warn_of_later_changes(change: Change, edit: SettingsEdit) -> None:
+    """Name the settings that no longer have the value which the change has set: its undo replaces the later one."""
+
+    def plain(value: object) -> str:
+        return str(value).lower().replace(" ", "").removesuffix(".0")
+
+    for name, value in (change.new or {}).items():
+        # Brokers do not report secrets.
+        if name in edit.former and not properties.SECRET.search(name) and plain(edit.former[name]) != plain(value):
+            warn(f"{name} was changed again after {change.id}. The undo replaces that later value.")
 
 
 def _alter_settings(

@@ -14,6 +14,7 @@ from kcli.client.model import NewTopic
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.commands.connect_internal_topics import plan
 from kcli.errors import Failure, Refused, Unreachable, Usage
+from kcli.guard import ChangeRefused
 from kcli.report import Report
 
 EXAMPLES = "kcli connect-internal-topics create --worker-config connect-distributed.properties"
@@ -69,6 +70,8 @@ def create(worker_config: str | None, dry_run: bool) -> Report:
 def _exit_code(code: int) -> Iterator[None]:
     try:
         yield
+    except ChangeRefused:
+        raise
     except Failure as failure:
         failure.exit_code = code
         raise

@@ -75,6 +75,7 @@ class ProducerRequest(NamedTuple):
     schema: str | None
     skip_message_on_error: bool
     print_offsets: bool
+    dry_run: bool
     line_reader: str
     reader_config: str | None
     reader_property: tuple[str, ...]
@@ -184,10 +185,14 @@ def check_options(given: Given) -> None:
 @click.option("--property", "old_property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --reader-property.")
 @click.option("--producer-property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --command-property.")
 @click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
+@options.dry_run
 @options.output
 @options.gathered(formats=FormatOptions, tuning=TuningOptions, request=ProducerRequest)
 def command(request: ProducerRequest) -> Report:
-    """Write lines of standard input to a topic."""
+    """Write lines of standard input to a topic.
+
+    A dry run only checks the lines, also against their schema. It asks no broker whether it would take them.
+    """
     if request.line_reader not in (*LINE_READERS, *confluent_scripts.READERS):
         raise Setup(request.line_reader, f"Choose from {', '.join((LINE_READERS[0], *confluent_scripts.READERS))}.")
     connection = options.connect_to(
@@ -197,7 +202,8 @@ def command(request: ProducerRequest) -> Report:
     )
     connection = connection._replace(settings=_settings(connection.settings, request.tuning))
     settings = ProducerSettings.of(connection.settings, transactions=True)
-    guard.approve_change(connection)
+    if not request.dry_run:
+        guard.approve_change(connection)
     texts = (properties.load(request.reader_config) if request.reader_config else {}) | {"topic": request.topic}
     texts |= properties.parse_pairs((*request.reader_property, *request.old_property))
     encoders = _encoders(request, texts, format_options.take_registry_settings(connection, texts))
@@ -209,7 +215,7 @@ def command(request: ProducerRequest) -> Report:
         prints_offsets=request.print_offsets,
         reports_json=options.output_format() == "json",
     )
-    return sender.run(connection, settings)
+    return sender.check() if request.dry_run else sender.run(connection, settings)
 
 
 def _encoders(request: ProducerRequest, texts: Mapping[str, str], connection: Connection) -> "Mapping[str, Encoder]":

@@ -15,12 +15,14 @@ from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_sig
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
+from kcli.command_line import dry_runs
 from kcli.command_line.notices import warn
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
 from kcli.errors import FAILED, Failure, Refused
 from kcli.records.plan import console as plan
 from kcli.report import Report
+from kcli.text.units import count_of
 
 MAX_REPORTED = 10  # failures, one by one
 EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
@@ -93,6 +95,18 @@ class LineSender:
             raise self._editor_error
         return self.report()
 
+    def check(self) -> Report:
+        """The dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
+        count = 0
+        for line in standard_input.all_lines(self._lines.splitter, warn):
+            self._line_number += 1
+            if record := self._parse(line):
+                count += 1
+                for warning in record.warnings:
+                    warn(warning)
+        self._count_left_out()
+        return dry_runs.report([f"write {count_of(count, 'record')} to {self._topic}"])
+
     def _send_input(self, network: Network, transactions: PeriodicTransactions) -> None:
         producer = transactions.producer
         transactions.before_send(network.now_ms())
@@ -153,9 +167,12 @@ class LineSender:
 
     def report(self) -> Report:
         data = {"topic": self._topic, "sent": self._sent, "failed": self._failed}
+        self._count_left_out()
+        return Report("", data, (self._summary,) if self._failed > 1 else (), failed=self._failed > 0)
+
+    def _count_left_out(self) -> None:
         if self._invalid > MAX_REPORTED:
             self._warn(f"{self._invalid} lines were left out.")
-        return Report("", data, (self._summary,) if self._failed > 1 else (), failed=self._failed > 0)
 
     @property
     def _summary(self) -> str:

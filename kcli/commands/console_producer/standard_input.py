@@ -50,6 +50,16 @@ def lines(
     network.unwatch(file)
 
 
+def all_lines(splitter: LineSplitter, notice: Callable[[str], None]) -> Iterator[bytes]:
+    """Yield the lines of the input, where no producer has to be served meanwhile. Raises Failure."""
+    while data := _read(STDIN):
+        yield from splitter.feed(data)
+        if splitter.notice:
+            notice(splitter.notice)
+            splitter.notice = None
+    yield from splitter.end()
+
+
 def _read(file: int) -> bytes:
     try:
         return os.read(file, CHUNK_BYTES)

@@ -22,6 +22,7 @@ OPTIONS = {
 RELEASED = Path(__file__).with_name("released_options.txt")
 # These ask before they read much, or mostly start and stop local nodes.
 ASK_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster pull"}
+NO_DRY_RUN = "This command has no dry run. Nothing was changed."
 NAMED_LIKE_A_QUANTITY = re.compile(
     r"(timeout|interval|-ms|-seconds|-period|duration|window|delay|pause|bytes|-size|throttle|memory|-rate)$"
 )
@@ -85,6 +86,12 @@ def test_every_change_has_a_dry_run_and_yes_with_one_help_text():
     assert {*commands_with("--yes")} == conventions.CHANGES | ASK_WITHOUT_DRY_RUN
     for flag, text in conventions.FLAG_HELP.items():
         assert {OPTIONS[name][flag].help for name in commands_with(flag)} == {text}
+
+
+def test_every_other_command_refuses_a_dry_run_and_says_so():
+    for name in CONTEXTS.keys() - conventions.CHANGES:
+        parsed = parse(f"{name} --dry-run")
+        assert (parsed.command, parsed.err.splitlines()[-1]) == (None, NO_DRY_RUN), name
 
 
 def test_every_command_accepts_yes():
@@ -160,6 +167,7 @@ def test_released_abbreviations_keep_their_meaning():
             "consume -p 1 -o -5 orders --max 2",
             "console-consumer --topic orders --partition 1 --offset -5 --max-messages 2",
         ),
+        ("consume orders -p0 -o-5", "console-consumer --topic orders --partition 0 --offset -5"),
         ("lag billing audit --interval 500ms", "lag --group billing --group audit --interval 0.5"),
         ("clone prod -t orders", "cluster up --from prod --topic orders"),
         ("consume orders --since 1h", "console-consumer --topic orders --since -1h"),
@@ -189,7 +197,17 @@ def test_an_old_spelling_works_with_a_notice():
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
-        ("topics delete orders pays", "'orders' is the value of --topic, which takes only one."),
+        (
+            "topics delete orders pays",
+            "'orders' is the value of --topic, which takes only one. For several: --topic orders,pays",
+        ),
+        ("topics create orders pays", "'orders' is the value of --topic, which takes only one."),
+        ("--context prod topics list", "Options come after the command. Write --context after 'topics'."),
+        ("topics describe list", "If 'list' is a name, write --topic list."),
+        ("groups", "Try 'kcli groups list', or 'kcli groups --help'."),
+        ("configs alter orders retention.ms=1h", "Did you mean --add-config retention.ms=1h?"),
+        ("topics delete orders --yes=false", "To be asked, leave it out."),
+        ("produce orders --yes=no", "To be asked, leave it out."),
         ("topics --delete --topic orders pays", "Try 'kcli topics --help'."),
         ("topics delete ''", "Is it a variable that is not set?"),
         ("topics -b a:1 undo", "undo comes first, before all options."),

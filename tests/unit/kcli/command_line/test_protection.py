@@ -168,15 +168,50 @@ def test_no_example_of_the_reference_changes_a_read_only_cluster(kcli, node):
             assert (result.code, "--dry-run" in line) == (1, False), line
             refused.add(ALIASES.get(line.split()[0], line.split()[0]))
             dry_run = line.replace(" --execute", "") if "--reset-offsets" in line else line
-            # Commands that write records have no dry run, and refuse the option.
-            assert "read-only" not in kcli(f"{dry_run} --dry-run").err, line
-        assert (contents(node), journal_entries()) == (before, entries), line
+            # A command without a dry run refuses the option.
+            assert not re.search("read-only|dry run cannot", kcli(f"{dry_run} --dry-run").err), line
+        assert "dry run cannot" not in result.err, line
+        assert journal_entries() == entries, line
+    assert contents(node) == before
     assert refused >= {
         *("topics", "configs", "acls", "schemas", "manifest", "features", "reassign-partitions", "delete-records"),
         *("consumer-groups", "share-groups", "console-share-consumer", "verifiable-consumer", "dead-letters", "copy"),
         *("console-producer", "verifiable-producer", "producer-perf-test", "e2e-latency", "perf", "transactions"),
         *("client-metrics", "delegation-tokens", "leader-election", "cluster"),
     }
+
+
+def test_a_dry_run_of_the_producer_checks_its_input(kcli, node):
+    Path("order.avsc").write_text(SCHEMA)
+    kcli("schemas register checked-value order.avsc")
+    before, line = contents(node), "produce checked --schema topic --dry-run"
+    lines = '{"status": "paid"}\n{"status": 5}'
+    refused = kcli(line, piped=lines)
+    assert (refused.code, refused.out, refused.err.startswith("Line 2")) == (1, "", True)
+    result = kcli(f"{line} --skip-message-on-error", piped=lines)
+    assert result[:2] == (0, "Would write 1 record to checked.\nNothing was changed.\n")
+    assert contents(node) == before
+
+
+def test_the_guard_lets_no_dry_run_change_a_cluster(kcli, node):
+    before = contents(node)
+    # Confluent's producer registers its schema before it reads a line.
+    result = kcli(f"avro-console-producer --topic registered --property value.schema='{SCHEMA}' --dry-run")
+    assert (result.code, result.err.splitlines()[-2:]) == (
+        1,
+        ["This dry run cannot go on without changing the cluster", "Nothing was changed."],
+    )
+    assert contents(node) == before
+
+
+def test_the_topics_of_connect_are_not_created_by_a_dry_run_or_on_a_read_only_cluster(kcli, node):
+    topics = "".join(f"{kind}.storage.topic={kind}\n" for kind in ("offset", "config", "status"))
+    Path("worker.properties").write_text(f"bootstrap.servers={node.bootstrap}\ngroup.id=connect\n{topics}")
+    before, line = contents(node), "connect-internal-topics create --worker-config worker.properties"
+    assert kcli(f"{line} --dry-run").out.count("Would create the topic") == 3
+    kcli("context set prod --read-only")
+    result = kcli(line)
+    assert (result.code, result.err, contents(node)) == (1, READ_ONLY, before)
 
 
 def test_records_can_be_read_but_no_topic_is_created_for_it(kcli, node):
@@ -279,7 +314,7 @@ def test_a_read_only_cluster_is_copied_and_cloned_but_is_no_target(kcli, node, t
         assert kcli("copy source --to-context staging --to-topic copied --create").code == 0
         assert kcli("copy copied --context staging --to-context prod --create").err == f"Target cluster: {READ_ONLY}"
         kcli("context set staging --read-only")
-        for line in ("pull", "up --from prod --topic source", "add", "wipe --yes"):
+        for line in ("pull", "up --from prod --topic source", "add", "wipe --yes", "fault --random", "partition 0 1"):
             assert kcli(f"cluster {line} {clone}") == (1, "", READ_ONLY.replace("prod", "staging")), line
     finally:
         kcli(f"cluster down {clone}")

@@ -1,6 +1,7 @@
 """kcli history and kcli undo, across the journals of several tools."""
 
 import json
+import os
 import shlex
 from pathlib import Path
 
@@ -120,3 +121,32 @@ def test_an_id_that_an_earlier_release_gave_to_two_tools_is_refused(kcli, tmp_pa
     path.rename(path.with_stem(reset["id"]))
     _, err, code = kcli(f"undo {reset['id']}")
     assert ([line.split()[1] for line in err.splitlines()[2:]], code) == (["configs", "consumer-groups"], 1)
+
+
+def test_changes_that_an_earlier_release_numbered_for_each_tool_keep_their_order(kcli, tmp_path):
+    for line in ("topics create a", "topics create b", "configs alter orders --add-config segment.ms=1h"):
+        kcli(line)
+    for seconds, (change, suffix) in enumerate(zip(reversed(history(kcli)), ("", "-2", ""), strict=True)):
+        path = journal_file(tmp_path, change)
+        os.utime(path.rename(path.with_stem(f"20260131-120000{suffix}")), (seconds, seconds))
+    assert [change["summary"][:9] for change in history(kcli)] == ["alter top", "created b", "created a"]
+    assert kcli("undo --dry-run --json")[0]["tool"] == "configs"
+
+
+def test_a_change_that_was_restored_is_not_listed_as_undone(kcli):
+    kcli("configs alter orders --add-config segment.ms=1h")
+    kcli("undo")
+    kcli(f"undo {history(kcli)[0]['id']}")
+    assert [change["undone"] for change in history(kcli)] == [False, True, False]
+    kcli("undo")
+    assert [change["undone"] for change in history(kcli)] == [False, True, False, True]
+
+
+def test_undo_says_that_it_replaces_a_setting_of_somebody_else(kcli, tmp_path):
+    kcli("configs alter orders --add-config segment.ms=1h")
+    assert "changed again" not in kcli("undo --dry-run")[1]
+    kcli("configs alter orders --add-config segment.ms=2h")
+    foreign, own = history(kcli)
+    journal_file(tmp_path, foreign).unlink()
+    warning = f"segment.ms was changed again after {own['id']}. The undo replaces that later value."
+    assert kcli("undo --dry-run")[1].splitlines()[-1] == warning
