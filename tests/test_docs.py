@@ -126,6 +126,7 @@ def test_what_docstrings_and_comments_mention_exists() -> None:
         ("`kcli topics describe orders`", "`kcli topic describe orders`"),
         ("```sh\nseq 3 | kcli produce a \\\n  --topic a\n```", "```sh\nseq 3 | kcli produce a \\\n  --group a\n```"),
         ("```console\n$ kcli cluster up\n```", "```console\n$ kcli cluster begin\n```"),
+        ("`kcli consume orders --max 1 --json`", "`kcli produce orders --max 1 --json`"),
         ("`--moves-per-broker 5`", "`--moves-per-node 5`"),
         ("`make sim SEED=7`", "`make simulation`"),
     ],

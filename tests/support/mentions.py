@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from kcli.cli import ALIASES, HIDDEN
-from kcli.command_line.conventions import SUBCOMMAND_ALIASES
+from kcli.command_line.conventions import JSON, SHORT_OPTIONS, SUBCOMMAND_ALIASES
 from tests.support.pages import ROOT
 from tests.support.reference import command_contexts
 
@@ -22,6 +22,7 @@ OPTION = re.compile(r"(?<![\w-])--[a-z][a-z0-9-]*[a-z0-9](?![\w*.-])")
 # The words after `kcli`, up to the end of the shell's command.
 COMMAND_LINE = re.compile(r"(?:^|[|;(&$] ?)kcli ([a-z][^|;&)#\n]*)", re.MULTILINE)
 QUOTED = re.compile(r"'[^']*'|\"[^\"]*\"")
+LONG_FORMS = {**SHORT_OPTIONS, JSON: ("--output",)}
 
 
 def without_prose(source: str) -> str:
@@ -129,4 +130,5 @@ def _is_known(line: str) -> bool:
         return False
     # Some tools of Kafka take their options before the sub-command.
     names = [name, *(f"{name} {SUBCOMMAND_ALIASES.get(name, {}).get(word, word)}" for word in words)]
-    return all(any(option in _options().get(name, ()) for name in names) for option in OPTION.findall(line))
+    known_options = {option for name in names for option in _options().get(name, ())}
+    return all(known_options & {option, *LONG_FORMS.get(option, ())} for option in OPTION.findall(line))
