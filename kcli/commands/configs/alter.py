@@ -112,8 +112,12 @@ class _Mode(NamedTuple):
 def _warn_of_later_changes(change: Change, edit: SettingsEdit) -> None:
     """Name the settings that no longer have the value which the change has set: its undo replaces the later one."""
 
-    def plain(value: object) -> str:
-        return str(value).lower().replace(" ", "").removesuffix(".0")
+    def plain(value: object) -> float | str:
+        """Brokers report a value in their own spelling: 0.5 for 0.50."""
+        try:
+            return float(str(value))
+        except ValueError:
+            return str(value).lower().replace(" ", "")
 
     for name, value in (change.new or {}).items():
         # Brokers do not report secrets.

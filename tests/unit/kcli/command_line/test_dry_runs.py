@@ -1,9 +1,11 @@
 """Dry runs change nothing, and on a terminal they all end with the same sentence."""
 
 import io
+import os
 
 import pytest
 
+from kcli.commands.hosts.plan.host_files import NODES
 from tests.support.nodes import CLUSTER_ID
 from tests.support.world import Script
 
@@ -43,3 +45,26 @@ def test_a_dry_run_formats_no_directory(tmp_path):
     printed = Script(tmp_path)(f"kcli storage format -t {CLUSTER_ID} -c server.properties --dry-run")
     assert printed.splitlines()[0].endswith(f"data for node 1 of the cluster {CLUSTER_ID}.")
     assert not data.exists()
+
+
+@pytest.mark.parametrize(
+    ("action", "changes"),
+    [
+        ("start", ["Would start the nodes of 127.0.0.1."]),
+        ("stop", []),
+        ("restart", ["Would stop all nodes at once, and start them again."]),
+    ],
+)
+def test_a_dry_run_only_reads_from_the_hosts(action, changes, tmp_path, monkeypatch):
+    # This ssh runs its last argument, the agent, on this machine.
+    (tmp_path / "ssh").write_text('#!/bin/sh\nfor command; do :; done\nexec sh -c "$command"\n')
+    (tmp_path / "ssh").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    home = tmp_path / "host"
+    home.mkdir()
+    (home / NODES).write_text("")
+    hosts = "hosts: {127.0.0.1: {id: 1, roles: [broker, controller]}}"
+    (tmp_path / "cluster.yaml").write_text(f"version: 1\ncluster_id: {CLUSTER_ID}\ndirectory: {home}\n{hosts}\n")
+    printed = Script(tmp_path)(f"kcli hosts {action} --yes --dry-run")
+    assert printed.splitlines() == [*changes, "Nothing was changed."]
+    assert os.listdir(home) == [NODES]
