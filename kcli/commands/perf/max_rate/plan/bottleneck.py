@@ -47,7 +47,7 @@ def _bottleneck(cause: Cause, rate: int, symptom: str) -> Bottleneck:
 
 
 def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple[Cause, str] | None:
-    """The cause, if it lies with this machine or its network."""
+    """The cause, if it may lie with this machine or its network."""
     evidence = missed.measurement.evidence
     is_about_latency, p99_ms = missed.outcome is not Outcome.LAGGING, missed.measurement.latencies.p99_ms or 0.0
     if evidence.process_busy >= BUSY_PROCESS:
@@ -57,12 +57,15 @@ def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple
     if is_about_latency and (evidence.round_trip_ms or 0) >= MOSTLY * p99_ms > 0:
         return Cause.NETWORK, f"a round trip to a broker took {evidence.round_trip_ms:.1f} ms of the latency"
     # Other programs may keep the machine busy while the step hardly needs it.
-    needs_processors = evidence.process_busy >= IDLE_PROCESS or runs_here
-    if (evidence.machine_busy or 0) >= BUSY_MACHINE and needs_processors and depends_on_rate:
+    is_machine_busy = (evidence.machine_busy or 0) >= BUSY_MACHINE and depends_on_rate
+    if is_machine_busy and evidence.process_busy >= IDLE_PROCESS:
         shared = "; the brokers run on them, too" if runs_here else ""
         return Cause.PROCESSORS, f"they were {evidence.machine_busy:.0%} busy{shared}"
     if is_about_latency and evidence.delayed_here >= SLOWEST:
         return Cause.PROCESSORS, f"{evidence.delayed_here:.0%} of the records waited long for a producer to get one"
+    if is_machine_busy and runs_here:
+        busy = f"this machine's processors were {evidence.machine_busy:.0%} busy, but hardly with kcli's clients"
+        return Cause.UNKNOWN, f"{SYMPTOMS[missed.outcome]}; {busy}"
     return None
 
 

@@ -113,6 +113,11 @@ def test_pauses_of_a_producer_count_as_far_as_they_explain_the_slowest_records(
     assert measurement.evidence.delayed_here == pytest.approx(share)
 
 
+def test_a_machine_that_other_programs_may_keep_busy_is_not_blamed() -> None:
+    evidence = REMOTE._replace(machine_busy=1.0, process_busy=0.01)
+    assert cause_of(Outcome.LAGGING, evidence, runs_here=True) is Cause.UNKNOWN
+
+
 def test_brokers_on_this_machine_are_not_behind_a_network() -> None:
     assert cause_of(Outcome.LAGGING, REMOTE._replace(at_brokers=0.1), runs_here=True) is Cause.CLUSTER
 
