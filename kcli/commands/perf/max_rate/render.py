@@ -5,7 +5,7 @@ from math import log
 from typing import Any
 
 from kcli.commands.perf.max_rate.model import Bottleneck, Cause, Outcome, Phase, Step, StepPlan
-from kcli.commands.perf.max_rate.plan.bottleneck import find_bottleneck
+from kcli.commands.perf.max_rate.plan.bottleneck import BUSY_MACHINE, find_bottleneck
 from kcli.commands.perf.max_rate.plan.search import Search
 from kcli.perf import json_results
 from kcli.perf.limits import format_amount
@@ -107,6 +107,12 @@ def _cautions(search: Search) -> list[str]:
         cautions.append(
             "Longer runs missed rates that short steps had met. The highest rate may lie anywhere between this one and "
             f"{_rate(search.missed.plan.rate)}."
+        )
+    first_plan, machine_busy = search.steps[0].plan, search.steps[0].measurement.evidence.machine_busy or 0
+    if search.missed and search.missed.outcome is not Outcome.THROTTLED and machine_busy >= BUSY_MACHINE:
+        cautions.append(
+            f"This machine's processors were {machine_busy:.0%} busy even at {_rate(first_plan.rate)}. Without other "
+            "programs on them, the rate may be higher, and its limit another one."
         )
     if plan.measured_ms < goal.confirm_ms:
         cautions.append("The confirmation was shorter than --duration, so that it fit on the brokers' disks.")

@@ -117,6 +117,11 @@ def test_no_step_writes_more_than_fits_on_the_disks() -> None:
     assert result["cautions"][0].startswith("The confirmation was shorter than --duration")
 
 
+def test_a_machine_that_is_busy_from_the_first_step_on_puts_the_result_in_doubt() -> None:
+    (caution,) = result_of(ModelledCluster(100_000, per_producer=1050, processors=1))["cautions"]
+    assert caution.startswith("This machine's processors were 95% busy even at 1,000 records/s.")
+
+
 def test_a_broker_that_has_left_is_named() -> None:
     result = render.search_data(ModelledCluster(3000).search(), 1000, runs_here=False, lost_brokers={2})
     assert result["cautions"] == ["Broker 2 left the cluster during the search, which may have changed the result."]
