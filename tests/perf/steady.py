@@ -7,26 +7,27 @@ All producers have Kafka's defaults: acks=all, idempotence, batches of 16 KB.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from typing import NamedTuple
 
 from tests.perf import tools
 from tests.perf.bench import Bench, Row, Table, each, in_turn, in_turns
 from tests.perf.measures import MB, WAIT_S, cpu_s, level, resident_mb
-from tests.perf.stock import StockKafka
+from tests.perf.stock import StockKafka, WarmTools
 from tests.perf.throughput import speeds, topic
-from tests.perf.tools import Command, Measurement
+from tests.perf.tools import Measurement, Tool
 from tests.perf.trio import Trio
 from tests.support.broker import Broker
 from tests.support.nodes import Node
 from tests.support.waiting import until
 
-RUN_S = 5
+RUN_S, WARM_UPS = 5, 2
 FIRST_RUN_BYTES = 100 * MB
 
 # What a run may write to all replicas together. With more, the disk would be measured.
 MAX_RUN_BYTES = 3_000 * MB
+READ_BYTES = 2_000 * MB
 PACE, PACED_S = 3_000, 7
 
 # A reader needs some intervals of its report, even at a small scale.
@@ -46,10 +47,10 @@ MANY_PARTITIONS = Load("12 partitions, 200 bytes", 12, 200)
 
 
 class System:
-    """The running nodes of one kind. Its topics have a replica on each of them."""
+    """The running nodes of one kind, and the tools that come with them. Its topics have a replica on each node."""
 
-    def __init__(self, cluster: Node | Trio) -> None:
-        self._cluster, self.bootstrap = cluster, cluster.bootstrap
+    def __init__(self, cluster: Node | Trio, tool: Tool) -> None:
+        self._cluster, self.bootstrap, self.tool = cluster, cluster.bootstrap, tool
         self.nodes: Sequence[Node] = cluster.nodes if isinstance(cluster, Trio) else [cluster]
 
     @contextmanager
@@ -70,7 +71,7 @@ class System:
 class Writer:
     """One tool that writes one load to one system. The rate of each run decides how many records the next one has."""
 
-    def __init__(self, bench: Bench, tool: Command, system: System, load: Load) -> None:
+    def __init__(self, bench: Bench, tool: Tool, system: System, load: Load) -> None:
         self._bench, self._tool, self._system, self._load = bench, tool, system, load
         self._stored_bytes = load.record_bytes * len(system.nodes)
         self._records = bench.records(FIRST_RUN_BYTES // self._stored_bytes)
@@ -93,14 +94,14 @@ class Writer:
 
 
 class Pairing(NamedTuple):
-    """Which tool works with which system's brokers."""
+    """Which system's tool works with which system's brokers."""
 
-    tool: Command
+    tool_kind: type[Node]
     kind: type[Node]
 
 
-ALL_OURS, ALL_KAFKAS = Pairing(tools.ours, Broker), Pairing(tools.theirs, StockKafka)
-OUR_BROKER, OUR_TOOL = Pairing(tools.theirs, Broker), Pairing(tools.ours, StockKafka)
+ALL_OURS, ALL_KAFKAS = Pairing(Broker, Broker), Pairing(StockKafka, StockKafka)
+OUR_BROKER, OUR_TOOL = Pairing(StockKafka, Broker), Pairing(Broker, StockKafka)
 
 # Each of these is compared with Kafka's tool on Kafka's broker.
 QUESTIONS = {Table.BROKER: OUR_BROKER, Table.TOOLS: OUR_TOOL, Table.BOTH: ALL_OURS}
@@ -124,23 +125,23 @@ def cluster(bench: Bench) -> Iterator[Row]:
 
 
 def _start(bench: Bench, new_cluster: Callable[[type[Node]], Node | Trio]) -> Systems:
-    return {kind: System(bench.stack.enter_context(new_cluster(kind))) for kind in (Broker, StockKafka)}
+    own_tools = {Broker: tools.ours, StockKafka: bench.stack.enter_context(closing(WarmTools()))}
+    return {kind: System(bench.stack.enter_context(new_cluster(kind)), tool) for kind, tool in own_tools.items()}
 
 
 def _written(bench: Bench, size: str, systems: Systems, tables: Mapping[Load, Sequence[Table]]) -> Iterator[Row]:
     """Warm the systems up with all loads, then measure each load for the questions of its tables."""
     writers = {
-        (load, pairing): Writer(bench, pairing.tool, systems[pairing.kind], load)
+        (load, pairing): Writer(bench, systems[pairing.tool_kind].tool, systems[pairing.kind], load)
         for load in tables
         for pairing in (*(QUESTIONS[table] for table in tables[load]), ALL_KAFKAS)
     }
 
-    # The first runs are short. Kafka's tool then loads both systems for a whole run.
+    # The first runs are short. Kafka's tool then loads both systems for whole runs.
     for writer in writers.values():
         writer.warm_up()
-    for (_, pairing), writer in writers.items():
-        if pairing.tool is tools.theirs:
-            writer.warm_up()
+    for writer in [writer for (_, pairing), writer in writers.items() if pairing.tool_kind is StockKafka] * WARM_UPS:
+        writer.warm_up()
     runs = in_turns(bench.rounds, {key: writer.measure for key, writer in writers.items()})
     for load in tables:
         for table in tables[load]:
@@ -149,17 +150,17 @@ def _written(bench: Bench, size: str, systems: Systems, tables: Mapping[Load, Se
 
 def _read(bench: Bench, size: str, systems: Systems) -> Iterator[Row]:
     load = ONE_PARTITION
-    records = max(MIN_READ_RECORDS, bench.records(MAX_RUN_BYTES // load.record_bytes))
+    records = max(MIN_READ_RECORDS, bench.records(READ_BYTES // load.record_bytes))
     with systems[Broker].topic(load) as our_topic, systems[StockKafka].topic(load) as kafkas_topic:
         topics = {Broker: our_topic, StockKafka: kafkas_topic}
 
-        def read(tool: Command, kind: type[Node]) -> Measurement:
-            system = systems[kind]
+        def read(tool_kind: type[Node], kind: type[Node]) -> Measurement:
+            tool, system = systems[tool_kind].tool, systems[kind]
             return system.measure(partial(tools.consume_steadily, tool, system.bootstrap, topics[kind], records))
 
         for kind, system in systems.items():
             tools.produce(tools.ours, system.bootstrap, topics[kind], records, DEFAULTS)
-            read(tools.ours, kind)
+            read(StockKafka, kind)
         level(0)
         pairings = (*QUESTIONS.values(), ALL_KAFKAS)
         runs = in_turns(bench.rounds, {pairing: partial(read, *pairing) for pairing in pairings})
@@ -172,11 +173,11 @@ def _rate(what: str, table: Table, ours: Sequence[Measurement], theirs: Sequence
 
 
 def _latency(bench: Bench, size: str, systems: Systems) -> Row:
-    records = bench.records(PACE * PACED_S)
+    records, tool = bench.records(PACE * PACED_S), systems[StockKafka].tool
 
     def paced(system: System) -> Measurement:
         with system.topic(ONE_PARTITION) as name:
-            return tools.produce(tools.theirs, system.bootstrap, name, records, DEFAULTS, throughput=PACE)
+            return tools.produce(tool, system.bootstrap, name, records, DEFAULTS, throughput=PACE)
 
     runs = in_turn(bench.rounds, *(partial(paced, system) for system in systems.values()))
 

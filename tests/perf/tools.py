@@ -12,11 +12,12 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.perf.measures import output
-from tests.perf.stock import tool_command
+from tests.perf.stock import WarmTools, tool_command
 
 WARMUP_SHARE = 3  # one in so many
 COUNT_ONLY = ("--count-only",)  # of ours: the broker is measured, not the consumer
 Command = Callable[..., list[str]]
+Tool = Command | WarmTools
 _PRODUCED = re.compile(
     r"^(\d+) steady state records sent, ([\d.]+) records/sec \(([\d.]+) MB/sec\), ([\d.]+) ms avg .* (\d+) ms 99th",
     re.MULTILINE,
@@ -47,7 +48,7 @@ theirs: Command = tool_command
 
 
 def produce(
-    tool: Command,
+    tool: Tool,
     bootstrap: str,
     topic: str,
     records: int,
@@ -59,13 +60,12 @@ def produce(
     """Run a producer-perf-test; all records have to arrive."""
     warmup = records // WARMUP_SHARE
     properties = (f"{name}={value}" for name, value in settings.items())
-    text, cpu_s = output(
-        tool(
-            "producer-perf-test",
-            *("--bootstrap-server", bootstrap, "--topic", topic, "--num-records", str(records)),
-            *("--throughput", str(throughput), "--warmup-records", str(warmup), *payload),
-            *("--command-property", *properties),
-        )
+    text, cpu_s = _run(
+        tool,
+        "producer-perf-test",
+        *("--bootstrap-server", bootstrap, "--topic", topic, "--num-records", str(records)),
+        *("--throughput", str(throughput), "--warmup-records", str(warmup), *payload),
+        *("--command-property", *properties),
     )
     match = _PRODUCED.search(text)
     assert match, f"no summary:\n{text[-2000:]}"
@@ -86,7 +86,7 @@ def with_backlog(result: Measurement, records: int) -> Measurement:
     return result._replace(mb_per_s=result.mb_per_s * factor, records_per_s=result.records_per_s * factor)
 
 
-def consume(tool: Command, bootstrap: str, topic: str, records: int, options: Sequence[str] = ()) -> Measurement:
+def consume(tool: Tool, bootstrap: str, topic: str, records: int, options: Sequence[str] = ()) -> Measurement:
     """Run a consumer-perf-test with its defaults and these further options."""
     rows, cpu_s = _consumed(tool, bootstrap, topic, records, options)
     row = rows[-1]
@@ -94,7 +94,7 @@ def consume(tool: Command, bootstrap: str, topic: str, records: int, options: Se
     return Measurement(float(row[_FETCH_RATE]), float(row[_FETCH_RATE + 1]), 0.0, cpu_s)
 
 
-def consume_steadily(tool: Command, bootstrap: str, topic: str, records: int) -> Measurement:
+def consume_steadily(tool: Tool, bootstrap: str, topic: str, records: int) -> Measurement:
     """Run a consumer-perf-test with its defaults, and take its rate from the reports after the warm-up."""
     rows, cpu_s = _consumed(tool, bootstrap, topic, records, _DETAILED)
     steady_rows = [row for row in rows if int(row[_RECORDS]) >= records // WARMUP_SHARE]
@@ -107,11 +107,15 @@ def consume_steadily(tool: Command, bootstrap: str, topic: str, records: int) ->
 
 
 def _consumed(
-    tool: Command, bootstrap: str, topic: str, records: int, options: Sequence[str]
+    tool: Tool, bootstrap: str, topic: str, records: int, options: Sequence[str]
 ) -> tuple[list[list[str]], float]:
     """The rows that a consumer-perf-test has printed, and its processor time."""
     source = ("--bootstrap-server", bootstrap, "--topic", topic, "--num-records", str(records))
-    text, cpu_s = output(tool("consumer-perf-test", *source, "--hide-header", *options))
+    text, cpu_s = _run(tool, "consumer-perf-test", *source, "--hide-header", *options)
     rows = [line.split(", ") for line in _CONSUMED.findall(text)]
     assert rows, f"no row:\n{text[-2000:]}"
     return rows, cpu_s
+
+
+def _run(tool: Tool, name: str, *args: str) -> tuple[str, float]:
+    return tool.run(name, *args) if isinstance(tool, WarmTools) else output(tool(name, *args))
