@@ -6,6 +6,7 @@ Each cluster has a file, named by its id. Several monitors may use it at the sam
 import os
 import sqlite3
 import threading
+import weakref
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from urllib.parse import quote
@@ -42,6 +43,7 @@ class History:
             self._database = sqlite3.connect(
                 path, timeout=LOCK_TIMEOUT_S, check_same_thread=False, isolation_level=None
             )
+            weakref.finalize(self, self._database.close)
             with self._transaction():
                 (format_,) = self._database.execute("pragma user_version").fetchone()
                 if not format_:

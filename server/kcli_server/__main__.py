@@ -188,7 +188,7 @@ def _run(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
     try:
         from uvloop import run
     except ImportError:  # it runs on asyncio's own loop as well, a little slower
-        from asyncio import run  # type: ignore[assignment]
+        from asyncio import run  # type: ignore[assignment, unused-ignore]
     return run(_serve(config, disk, options))
 
 

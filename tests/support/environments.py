@@ -27,6 +27,7 @@ IMPOSSIBLE_NAMES = ("a,b", "two\nlines", os.fsdecode(b"bad\xff"))
 MAC = """
 import builtins, errno, fcntl, io, os, select, signal, socket, sys, types
 
+os.process_cpu_count = os.cpu_count
 for module, names in (
     (os, "pidfd_open eventfd eventfd_read eventfd_write memfd_create splice copy_file_range getrandom pipe2 fdatasync "
          "posix_fallocate posix_fadvise sched_getaffinity sched_setaffinity setns unshare O_TMPFILE O_PATH O_DIRECT"),

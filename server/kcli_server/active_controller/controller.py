@@ -28,6 +28,7 @@ from kcli_server.ports import Clock
 from kcli_server.quorum.metadata_quorum import MetadataQuorum
 from kcli_server.raft.raft_node import QuorumDescription
 from kcli_server.raft.voters import RaftPeer, Voter
+from kcli_server.shared_futures import result_of
 
 logger = logging.getLogger(__name__)
 
@@ -157,7 +158,7 @@ class ActiveController:
             responses.append(decision.response)
         for last in dict.fromkeys(appended):  # all of them: a change of leadership in between may have lost the first
             if last is not None:
-                await asyncio.shield(last)
+                await result_of(last)
         return responses
 
     async def decide_by_rows(
@@ -198,7 +199,7 @@ class ActiveController:
         """Wait until everything appended so far is committed. Raises Rejected(NOT_CONTROLLER): it may never be."""
         if self._last is not None:
             # Many requests wait for one append: if one of them is cancelled, the others must still get the result.
-            await asyncio.shield(self._last)
+            await result_of(self._last)
 
     async def _append(self, records: Sequence[Record]) -> None:
         """Append `records` to the tail. If the image cannot replay them, they never reach the log."""

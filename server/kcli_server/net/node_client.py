@@ -27,6 +27,7 @@ from kcli_protocol.frames import RequestHeader, decode_response_header, request_
 from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from kcli_server.model import software_names
 from kcli_server.ports import Network
+from kcli_server.shared_futures import result_of
 
 SIZE = Struct(">i")
 ID_BYTES = 4  # of the correlation id, with which every response begins
@@ -181,7 +182,7 @@ class NodeClient:
             self._connecting = asyncio.get_running_loop().create_task(self._connect())
             self._connecting.add_done_callback(self._on_connected)
         try:
-            return await asyncio.shield(self._connecting)
+            return await result_of(self._connecting)
         except asyncio.CancelledError:
             task = asyncio.current_task()
             if task is not None and task.cancelling():  # this request was cancelled, not only the connection attempt
@@ -210,7 +211,7 @@ class NodeClient:
         except ConnectionRefusedError as e:
             raise Unreachable(f"{self} refuses connections", refused=True) from e
         except (OSError, TimeoutError) as e:
-            raise Unreachable(f"{self} cannot be reached: {e or 'no answer'}") from e
+            raise Unreachable(f"{self} cannot be reached: {str(e) or 'no answer'}") from e
         self._connection, self._failures = connection, 0
         return connection
 

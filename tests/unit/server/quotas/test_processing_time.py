@@ -54,7 +54,11 @@ def test_errors_and_cancellations_reach_the_caller_and_the_measured_coroutine():
         future.set_exception(KeyError())
         with pytest.raises(KeyError):
             await work.measure(request(future))
-        task = asyncio.create_task(work.measure(request(asyncio.Event().wait())))
+
+        async def measured_for_ever() -> None:
+            await work.measure(request(asyncio.Event().wait()))
+
+        task = asyncio.create_task(measured_for_ever())
         await asyncio.sleep(0)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):

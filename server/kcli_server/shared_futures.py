@@ -1,0 +1,30 @@
+"""Waiting for a future that others wait for, too."""
+
+import asyncio
+from typing import TypeVar
+
+T = TypeVar("T")
+
+
+def result_of(shared: "asyncio.Future[T]") -> "asyncio.Future[T]":
+    """A future with the same outcome, which can be cancelled without cancelling the shared one.
+
+    `asyncio.shield` does the same, but since Python 3.14 it logs a traceback if the shared future fails after a waiter
+    has given up. A connection that fails after a request's time-out is nothing unusual.
+    """
+    if shared.done():
+        return shared
+    own: asyncio.Future[T] = shared.get_loop().create_future()
+
+    def pass_on(_: object) -> None:
+        error = None if shared.cancelled() else shared.exception()
+        if shared.cancelled() or own.cancelled():
+            own.cancel()
+        elif error is not None:
+            own.set_exception(error)
+        else:
+            own.set_result(shared.result())
+
+    shared.add_done_callback(pass_on)
+    own.add_done_callback(lambda _: shared.remove_done_callback(pass_on))
+    return own
