@@ -49,7 +49,7 @@ def version() -> str:
 
 def librdkafka(bench: Bench) -> Iterator[Row]:
     version()
-    system = System(bench.stack.enter_context(Broker(bench.folder / "broker", QUICK_DELETION)))
+    system = System(bench.stack.enter_context(Broker(bench.folder / "broker", QUICK_DELETION)), tools.ours)
     count, bootstrap = bench.records(RECORDS), system.bootstrap
 
     def ours(settings: Mapping[str, object]) -> tuple[Measurement, Measurement]:

@@ -19,11 +19,14 @@ from tests.perf.throughput import speeds, topic
 from tests.perf.tools import Measurement, Tool
 from tests.perf.trio import Trio
 from tests.support.broker import Broker
+from tests.support.clients import produce
 from tests.support.nodes import Node
 from tests.support.waiting import until
 
-RUN_S, WARM_UPS = 5, 2
-FIRST_RUN_BYTES = 100 * MB
+RUN_S, WARM_UPS = 4, 2
+
+# A shorter run would hardly outlast the 32 MB that a producer buffers.
+MIN_RUN_BYTES = 100 * MB
 
 # What a run may write to all replicas together. With more, the disk would be measured.
 MAX_RUN_BYTES = 3_000 * MB
@@ -59,6 +62,10 @@ class System:
         with topic(self._cluster, load.partitions, len(self.nodes)) as name:
             if isinstance(self._cluster, Trio):
                 self._cluster.wait_in_sync(load.partitions, [name])
+
+            # Kafka's leaders and followers need up to a second for a new topic, and a warm tool would be there sooner.
+            for partition in range(load.partitions):
+                assert not produce(self.bootstrap, name, [b"ready"], partition=partition).errors
             yield name
         until(lambda: not any(any(node.data.glob(f"{name}-*")) for node in self.nodes), WAIT_S, f"the end of {name}")
 
@@ -74,7 +81,7 @@ class Writer:
     def __init__(self, bench: Bench, tool: Tool, system: System, load: Load) -> None:
         self._bench, self._tool, self._system, self._load = bench, tool, system, load
         self._stored_bytes = load.record_bytes * len(system.nodes)
-        self._records = bench.records(FIRST_RUN_BYTES // self._stored_bytes)
+        self._records = self._min_records = bench.records(MIN_RUN_BYTES // load.record_bytes)
 
     def warm_up(self) -> None:
         self._write()
@@ -89,7 +96,8 @@ class Writer:
         with system.topic(self._load) as name:
             run = partial(tools.produce, self._tool, system.bootstrap, name, self._records, DEFAULTS, payload=payload)
             result = system.measure(run)
-        self._records = self._bench.records(min(int(result.records_per_s * RUN_S), MAX_RUN_BYTES // self._stored_bytes))
+        records = self._bench.records(min(int(result.records_per_s * RUN_S), MAX_RUN_BYTES // self._stored_bytes))
+        self._records = max(records, self._min_records)
         return result
 
 
