@@ -76,5 +76,7 @@ def _run(count: int, settings: Mapping[str, object], *arguments: str) -> Measure
     properties = [word for name, value in settings.items() for word in ("-X", f"{name}={value}")]
     text, cpu_s = output([PROGRAM, *arguments, "-c", str(count), *properties])
     records, per_second = map(int, _RATE.findall(text)[-1])
-    assert records == count, text[-2000:]
+
+    # A consumer also gets the record that has shown the topic to be ready.
+    assert records >= count, text[-2000:]
     return Measurement(per_second * RECORD_BYTES / 2**20, per_second, 0.0, cpu_s)
