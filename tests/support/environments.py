@@ -25,8 +25,10 @@ IMPOSSIBLE_NAMES = ("a,b", "two\nlines", os.fsdecode(b"bad\xff"))
 
 # What Linux alone has, as far as Python shows it, is taken away, and a Mac's own is there.
 MAC = """
-import builtins, errno, fcntl, io, os, select, signal, socket, sys, types
+import builtins, errno, fcntl, io, os, select, signal, socket, sys, sysconfig, types
 
+# Python finds its own settings by the name of the platform, so they are read before that changes.
+sysconfig.get_config_vars()
 os.process_cpu_count = os.cpu_count
 for module, names in (
     (os, "pidfd_open eventfd eventfd_read eventfd_write memfd_create splice copy_file_range getrandom pipe2 fdatasync "
