@@ -133,17 +133,17 @@ def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> l
             if ids is not None:
                 raise
             last_id, rules = 0, []
-        kept = [rule for rule in rules if ids is not None and rule.id not in ids]
-        _write_rules(cluster, last_id, kept)
+        remaining = [rule for rule in rules if ids is not None and rule.id not in ids]
+        _write_rules(cluster, last_id, remaining)
         node_commands.reload_nodes([folder for folder in cluster.folders() if folder.has_channel])
-        removed = [CountedRule(rule, fired_count(cluster, rule)) for rule in rules if rule not in kept]
-        _remove_counts(cluster, last_id, kept)
+        removed = [CountedRule(rule, fired_count(cluster, rule)) for rule in rules if rule not in remaining]
+        _remove_counts(cluster, last_id, remaining)
     return removed
 
 
-def _remove_counts(cluster: LocalCluster, last_id: int, kept: Sequence[Rule]) -> None:
+def _remove_counts(cluster: LocalCluster, last_id: int, remaining: Sequence[Rule]) -> None:
     """How often the newest rules have fired stays known: a `with` block may end after a reset has removed its rule."""
-    kept_ids = {str(rule.id) for rule in kept}
+    kept_ids = {str(rule.id) for rule in remaining}
     kept_names = {RULES, *(f"{last_id - age}{FIRED_SUFFIX}" for age in range(MAX_RULES))}
     with writing(_path(cluster)):
         for name in os.listdir(_path(cluster)):

@@ -61,18 +61,14 @@ class StoredValues:
 
     def structure(self, path: Path) -> Structure:
         """json_group_structure needs memory for each row, so it gets only one example of each structure."""
-        examples = (
-            self._scalar_examples(path)
-            or f"""
-            SELECT any_value(item) AS item FROM ({self._items(path)}) GROUP BY json_structure(item)
-        """
-        )
+        by_structure = f"SELECT any_value(item) AS item FROM ({self._items(path)}) GROUP BY json_structure(item)"
+        examples = self._scalar_examples(path) or by_structure
         (text,) = self._ask(f"SELECT json_group_structure(item) FROM ({examples})")
         structure: Structure = UNKNOWN if text is None else orjson.loads(_cut_at_depth(text, MAX_DEPTH - len(path)))
         return structure
 
     def _scalar_examples(self, path: Path) -> str | None:
-        """A query for a value of each type of a field, if it has no objects or arrays. That takes a third as long."""
+        """A quicker query for one value of each type of a field; None if the field has objects or arrays."""
         if len(path) != 1 or not isinstance(field := path[0], str):
             return None
         by_type = f"""

@@ -140,7 +140,7 @@ class Search:
                     yield partition, broker
 
     def _spread_large_replicas(self) -> None:
-        """Small moves gain more per byte. Once they have filled an empty broker, no large replica fits there."""
+        """Move large replicas first. Small ones gain more per byte, and would fill an empty broker before them."""
         spread = self.spread
         large = [partition for partition in self._partitions if spread.efforts[partition] > _LARGE_EFFORT]
         for partition, source in [*self._movable(large)]:
