@@ -1,36 +1,44 @@
 """Our client beside librdkafka's own performance tool, both on our broker: how much does the interpreter cost?
 
-`rdkafka_performance` is an example in librdkafka's source, and must be on the PATH. Its times include its connection.
+`rdkafka_performance` is an example in librdkafka's source, and must be on the PATH. The first third of the records
+counts for neither tool, and so neither do its start and its connection.
 """
 
 import re
 import shutil
 import subprocess
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
 from tests.perf import tools
 from tests.perf.bench import Bench, Row, Table, in_turn
-from tests.perf.measures import output
-from tests.perf.steady import ONE_PARTITION, QUICK_DELETION, System
+from tests.perf.measures import level, output
+from tests.perf.steady import MIN_READ_RECORDS, ONE_PARTITION, QUICK_DELETION, System
 from tests.perf.throughput import LARGE, RECORD_BYTES, speeds
-from tests.perf.tools import Measurement
+from tests.perf.tools import WARMUP_SHARE, Measurement
 from tests.support.broker import Broker
 
-PROGRAM, RECORDS = "rdkafka_performance", 1_000_000
+PROGRAM = "rdkafka_performance"
+WRITTEN_RECORDS, READ_RECORDS = 400_000, 800_000
 IN_FLIGHT = "max.in.flight.requests.per.connection"
+Settings = Mapping[str, object]
 
 # Kafka's default, and so ours. librdkafka's is 1,000,000.
 DEFAULT_IN_FLIGHT = 5
-SMALL = {"acks": 1, "batch.size": 16_384, "linger.ms": 5}
-SETTINGS: Mapping[str, Mapping[str, object]] = {
-    "16 KB batches, 5 requests in flight": SMALL | {IN_FLIGHT: DEFAULT_IN_FLIGHT},
-    "16 KB batches, 100 requests in flight": SMALL | {IN_FLIGHT: 100},
-    "900 KB batches, 5 requests in flight": LARGE | {IN_FLIGHT: DEFAULT_IN_FLIGHT},
+SMALL: Settings = {"acks": 1, "batch.size": 16_384, "linger.ms": 5}
+WRITTEN: Mapping[str, Settings] = {
+    "16 KB batches, 5 requests in flight": {**SMALL, IN_FLIGHT: DEFAULT_IN_FLIGHT},
+    "16 KB batches, 100 requests in flight": {**SMALL, IN_FLIGHT: 100},
+    "900 KB batches, 5 requests in flight": {**LARGE, IN_FLIGHT: DEFAULT_IN_FLIGHT},
 }
+READ: Mapping[str, Settings] = {"16 KB batches": SMALL, "900 KB batches": LARGE}
+
 # Both check every CRC. By default librdkafka stops fetching for a second whenever its queue is full.
-READING = {"check.crcs": "true", "fetch.queue.backoff.ms": 1}
-_RATE = re.compile(r"^% (\d+) messages .* in \d+ms: (\d+) msgs/s", re.MULTILINE)
+CONSUMER_SETTINGS: Settings = {"check.crcs": "true", "fetch.queue.backoff.ms": 1}
+
+# The tool reports its progress every 10 ms. Without -T 0, it would also collect all its statistics that often.
+_REPORTING = ("-i", "10", "-T", "0")
+_PROGRESS = re.compile(r"(\d+) (?:delivered \(.*\)|messages \(.*\) consumed) in (\d+)ms")
 
 
 class Unavailable(Exception):
@@ -50,33 +58,51 @@ def version() -> str:
 def librdkafka(bench: Bench) -> Iterator[Row]:
     version()
     system = System(bench.stack.enter_context(Broker(bench.folder / "broker", QUICK_DELETION)), tools.ours)
-    count, bootstrap = bench.records(RECORDS), system.bootstrap
 
-    def ours(settings: Mapping[str, object]) -> tuple[Measurement, Measurement]:
-        with system.topic(ONE_PARTITION) as name:
-            written = tools.produce(tools.ours, bootstrap, name, count, settings)
-            return written, tools.consume(tools.ours, bootstrap, name, count)
-
-    def theirs(settings: Mapping[str, object]) -> tuple[Measurement, Measurement]:
-        with system.topic(ONE_PARTITION) as name:
-            place = ("-b", bootstrap, "-t", name, "-p", "0")
-            written = _run(count, settings, "-P", *place, "-s", str(RECORD_BYTES), "-a", str(settings["acks"]))
-            return written, _run(count, READING, "-C", *place, "-o", "beginning")
-
-    for what, settings in SETTINGS.items():
-        sides = partial(ours, settings), partial(theirs, settings)
-        our_runs, their_runs = in_turn(bench.rounds, *sides, written=count * RECORD_BYTES)
-        written, read = zip(zip(*our_runs, strict=True), zip(*their_runs, strict=True), strict=True)
-        yield speeds(f"written, {what}", written)._replace(table=Table.LIBRDKAFKA)
-        if settings[IN_FLIGHT] == DEFAULT_IN_FLIGHT:
-            yield speeds(f"read, {what.partition(',')[0]}", read)._replace(table=Table.LIBRDKAFKA)
+    # The topics that are read warm the broker up for the writers.
+    for what, settings in READ.items():
+        yield speeds(f"read, {what}", _read(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
+    for what, settings in WRITTEN.items():
+        yield speeds(f"written, {what}", _written(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
 
 
-def _run(count: int, settings: Mapping[str, object], *arguments: str) -> Measurement:
+def _read(bench: Bench, system: System, settings: Settings) -> tuple[list[Measurement], list[Measurement]]:
+    """Both tools read the same topic, which is written with these settings."""
+    records = max(MIN_READ_RECORDS, bench.records(READ_RECORDS))
+    with system.topic(ONE_PARTITION) as topic:
+        tools.produce(tools.ours, system.bootstrap, topic, records, settings)
+        level(0)
+        ours = partial(tools.consume_steadily, tools.ours, system.bootstrap, topic, records)
+        theirs = partial(_run, system.bootstrap, topic, records, CONSUMER_SETTINGS, "-C", "-o", "beginning")
+        return in_turn(bench.rounds, partial(system.measure, ours), partial(system.measure, theirs))
+
+
+def _written(bench: Bench, system: System, settings: Settings) -> tuple[list[Measurement], list[Measurement]]:
+    """Each run writes a new topic."""
+    records = bench.records(WRITTEN_RECORDS)
+
+    def ours(topic: str) -> Measurement:
+        return tools.with_backlog(tools.produce(tools.ours, system.bootstrap, topic, records, settings), records)
+
+    def theirs(topic: str) -> Measurement:
+        return _run(system.bootstrap, topic, records, settings, "-P", "-s", str(RECORD_BYTES))
+
+    def measure(write: Callable[[str], Measurement]) -> Measurement:
+        with system.topic(ONE_PARTITION) as topic:
+            return system.measure(partial(write, topic))
+
+    return in_turn(bench.rounds, partial(measure, ours), partial(measure, theirs), written=records * RECORD_BYTES)
+
+
+def _run(bootstrap: str, topic: str, records: int, settings: Settings, *options: str) -> Measurement:
+    """Run librdkafka's tool, and take its rate from the reports after the warm-up."""
     properties = [word for name, value in settings.items() for word in ("-X", f"{name}={value}")]
-    text, cpu_s = output([PROGRAM, *arguments, "-c", str(count), *properties])
-    records, per_second = map(int, _RATE.findall(text)[-1])
-
-    # A consumer also gets the record that has shown the topic to be ready.
-    assert records >= count, text[-2000:]
+    place = ("-b", bootstrap, "-t", topic, "-p", "0")
+    text, cpu_s = output([PROGRAM, *options, *place, "-c", str(records), *_REPORTING, *properties])
+    reports = [(int(count), int(elapsed_ms)) for count, elapsed_ms in _PROGRESS.findall(text)]
+    first_count, first_ms = next(report for report in reports if report[0] >= records // WARMUP_SHARE)
+    last_count, last_ms = reports[-1]
+    assert last_count >= records, f"{last_count} of {records} records:\n{text[-2000:]}"
+    assert last_count > first_count, f"{records} records are too few for a steady state"
+    per_second = (last_count - first_count) / (last_ms - first_ms) * 1000
     return Measurement(per_second * RECORD_BYTES / 2**20, per_second, 0.0, cpu_s)
