@@ -1,5 +1,6 @@
 """What every test may use: `--rewrite` for golden texts, and a broker of our own."""
 
+import fcntl
 import gc
 import inspect
 import os
@@ -9,6 +10,8 @@ from contextlib import closing
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
+from hypothesis.internal.constants_ast import Constants
 
 from tests.sim.loop import simulate
 from tests.support import kafka
@@ -16,7 +19,7 @@ from tests.support.broker import Broker
 from tests.support.calls import Calls
 from tests.support.forks import ForkServer
 from tests.support.nodes import Node
-from tests.support.thorough import tries
+from tests.support.thorough import IS_THOROUGH, tries
 
 GC_THRESHOLDS = 20_000, 10, 10
 
@@ -25,6 +28,9 @@ settings.register_profile(
     "kcli", max_examples=tries(30, thorough=100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
 settings.load_profile("kcli")
+if not IS_THOROUGH:
+    # Hypothesis parses all our modules in each worker, to mix their constants into its examples. It has no setting.
+    providers._get_local_constants = Constants
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -57,6 +63,16 @@ def pytest_collection() -> Iterator[None]:
         gc.freeze()
         gc.set_threshold(*GC_THRESHOLDS)
         gc.enable()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
+    """Let one worker at a time import a test file: the first rewrites its assertions, the others find the result."""
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with collector.path.open() as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        return (yield)
 
 
 @pytest.hookimpl(tryfirst=True)

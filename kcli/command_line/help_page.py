@@ -130,18 +130,18 @@ def _example(line: str) -> Example:
 
 
 def _options(ctx: click.Context) -> Iterator[OptionHelp]:
-    by_spelling = options_by_spelling(ctx)
+    by_spelling, main = options_by_spelling(ctx), main_option(ctx)
     for option in dict.fromkeys(by_spelling.values()):
         spellings = [spelling for spelling, other in by_spelling.items() if other is option]
         spellings.sort(key=lambda spelling: spelling.startswith("--"))
         sentences = [*(option.help or "").split(), *_limits(option), *(["Required."] if option.required else [])]
         spelled = (*spellings, *option.secondary_opts)
-        yield OptionHelp(spelled, _placeholder(option), " ".join(sentences), _kind(option, ctx))
+        yield OptionHelp(spelled, _placeholder(option), " ".join(sentences), _kind(option, ctx, is_main=option is main))
         if "--output" in option.opts and short_forms.prints_json(option) and conventions.JSON not in by_spelling:
             yield OptionHelp((conventions.JSON,), "", "The same as --output json.", Kind.MAIN)
 
 
-def _kind(option: click.Option, ctx: click.Context) -> Kind:
+def _kind(option: click.Option, ctx: click.Context, *, is_main: bool) -> Kind:
     name = _long_name(option)
     if name in actions(ctx):
         return Kind.ACTION
@@ -150,7 +150,7 @@ def _kind(option: click.Option, ctx: click.Context) -> Kind:
         return Kind.CONNECTION
     if name in GENERAL_OPTIONS and not option.expose_value:
         return Kind.GENERAL
-    return Kind.MAIN if option.required or option is main_option(ctx) else Kind.RARE
+    return Kind.MAIN if option.required or is_main else Kind.RARE
 
 
 def _is_used(option: OptionHelp, used: set[str]) -> bool:

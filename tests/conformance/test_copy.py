@@ -4,7 +4,6 @@ import json
 from contextlib import closing
 
 import confluent_kafka
-import jsonschema
 import kafka
 import pytest
 
@@ -12,6 +11,7 @@ from kcli.commands.copy import copier
 from tests.support.broker import Broker
 from tests.support.clients import consume, create_topic, librdkafka_admin, produce
 from tests.support.copy_output import SCHEMA
+from tests.support.schemas import validate
 from tests.support.secured import Secured
 
 VALUES = [b"value-%03d" % number for number in range(100)]
@@ -31,7 +31,7 @@ def copy(kcli):
     def call(line: str, exit_code: int = 0) -> dict:
         out, err, code = kcli(f"copy {line} --output json")
         assert code == exit_code, err
-        jsonschema.validate(data := json.loads(out), SCHEMA)
+        validate(data := json.loads(out), SCHEMA)
         return data
 
     return call

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 import confluent_kafka
-import jsonschema
 import pytest
 
 from kcli.records.registry import AVRO, Reference, Schema
@@ -15,6 +14,7 @@ from kcli.records.serialization.decoder import RecordDecoder
 from tests.support.broker import Broker
 from tests.support.clients import consume, create_topic, produce
 from tests.support.copy_output import SCHEMA
+from tests.support.schemas import validate
 from tests.support.waiting import free_port
 
 
@@ -70,7 +70,7 @@ def copy(calls, source, target, tmp_path):
         assert result.returncode == exit_code, result.stderr
         if not result.stdout:
             return result.stderr.decode()
-        jsonschema.validate(data := json.loads(result.stdout), SCHEMA)
+        validate(data := json.loads(result.stdout), SCHEMA)
         return data
 
     return call

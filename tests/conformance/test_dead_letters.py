@@ -4,13 +4,13 @@ import json
 import random
 from pathlib import Path
 
-import jsonschema
 import pytest
 
 from kcli.client.connection import Connection
 from kcli.records.ranges.source import RangeSource
 from tests.support.clients import consume, create_topic, produce
 from tests.support.nodes import HOST, OPEN_WITH_ACLS
+from tests.support.schemas import validate
 
 SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/dead-letters.schema.json").read_text())
 NOISE = random.Random(0).randbytes(2000)
@@ -28,7 +28,7 @@ def kcli(calls, broker, tmp_path):
         assert result.returncode == exit_code, result.stderr
         data = json.loads(result.stdout)
         if line.startswith("dead-letters"):
-            jsonschema.validate(data, SCHEMA)
+            validate(data, SCHEMA)
         return data
 
     return call

@@ -5,7 +5,6 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import jsonschema
 import kafka
 import kafka.errors
 import pytest
@@ -16,6 +15,7 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsReq
 from kcli_protocol.messages.list_groups import ListGroupsRequest
 from tests.support.asking import Asking
 from tests.support.clients import WAIT_S, consume, create_topic, librdkafka_consumer, produce
+from tests.support.schemas import validate
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.timeout(300)
@@ -206,7 +206,7 @@ def kcli(cluster, calls, tmp_path):
 
 def validated(schema_name, text):
     document = json.loads(text)
-    jsonschema.validate(document, json.loads((SCHEMAS / f"{schema_name}.schema.json").read_text()))
+    validate(document, json.loads((SCHEMAS / f"{schema_name}.schema.json").read_text()))
     return document
 
 

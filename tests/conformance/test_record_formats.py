@@ -6,7 +6,6 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 from uuid import UUID
 
-import jsonschema
 import pytest
 from confluent_kafka import Producer
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
@@ -20,6 +19,7 @@ from kcli.testing import Cluster
 from kcli_schemas.proto_compiler import compile_schema
 from tests.support.clients import consume, create_topic
 from tests.support.consoles import SCHEMAS
+from tests.support.schemas import validate
 
 ALL = "--from-beginning --until latest"
 CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "name", "type": "string"}]}
@@ -170,7 +170,7 @@ def test_printed_json_has_decoded_values_and_is_copied_or_encoded_anew(shop):
     shop.send((b"k", serializer(AVRO_ORDER, in_header), in_header.headers))
     printed = shop.kcli(f"console-consumer {ALL} --output json")[0]
     fields = json.loads(printed)
-    jsonschema.validate(fields, json.loads((SCHEMAS / "console-consumer.schema.json").read_text()))
+    validate(fields, json.loads((SCHEMAS / "console-consumer.schema.json").read_text()))
     assert (fields["key"], fields["value_decoded"]) == ("k", json.loads(PRINTED_ORDER))
 
     assert shop.kcli("console-producer --input json", stdin=printed)[2] == 0

@@ -3,9 +3,8 @@
 import json
 from pathlib import Path
 
-import jsonschema
-
 from tests.support.hosts import Host
+from tests.support.schemas import validate
 
 SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/hosts.schema.json").read_text())
 NAMES = ["h1", "h2", "h3"]
@@ -15,7 +14,7 @@ BROKERS = "h1:9092,h2:9092,h3:9092"
 def status(admin: Host, field: str) -> dict[str, object]:
     """One field of `kcli hosts status`, by host."""
     output = json.loads(admin.run("kcli hosts status --output json").stdout)
-    jsonschema.validate(output, SCHEMA)
+    validate(output, SCHEMA)
     return {host["name"]: host[field] for host in output["hosts"]}
 
 

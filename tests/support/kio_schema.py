@@ -6,6 +6,7 @@ The tests of the codecs compare our messages with kio's.
 import importlib
 from collections.abc import Iterator
 from dataclasses import Field, dataclass, fields
+from functools import cache
 from typing import Any, Literal, get_origin
 
 from kio.schema.index import schema_name_map
@@ -54,7 +55,12 @@ RENAMED = {
 }
 
 
-def fields_of(entity: type[Any]) -> Iterator[KioField]:
+@cache
+def fields_of(entity: type[Any]) -> tuple[KioField, ...]:
+    return tuple(_fields_of(entity))
+
+
+def _fields_of(entity: type[Any]) -> Iterator[KioField]:
     for field in fields(entity):
         shape: Any = classify_field(field)
         inner = shape.type_ if "Entity" in type(shape).__name__ else None

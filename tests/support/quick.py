@@ -16,7 +16,9 @@ REASON = "it starts a process"
 process_was_refused = threading.Event()
 
 
-def pytest_configure() -> None:
+def pytest_configure(config: pytest.Config) -> None:
+    # A test that is skipped at the start of a process leaves the files for that process open.
+    config.addinivalue_line("filterwarnings", "ignore::ResourceWarning")
     settings.register_profile("quick", settings.get_profile("kcli"), max_examples=EXAMPLES)
     settings.load_profile("quick")
 

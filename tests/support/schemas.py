@@ -1,12 +1,29 @@
-"""The format of the JSON schemas: a property has a line of its own, short keywords of a schema share one."""
+"""Validates documents against the JSON schemas, and formats the schemas."""
 
 import json
+from functools import cache
 from typing import Any
+
+import jsonschema
 
 WIDTH = 120
 
 
+def validate(document: Any, schema: Any) -> None:
+    """As `jsonschema.validate`, but the schema itself is checked only once, which is most of the work."""
+    _validator(json.dumps(schema)).validate(document)
+
+
+@cache
+def _validator(schema_text: str) -> Any:
+    schema = json.loads(schema_text)
+    validator_class = jsonschema.validators.validator_for(schema)
+    validator_class.check_schema(schema)
+    return validator_class(schema)
+
+
 def format_schema(schema: Any) -> str:
+    """A property has a line of its own, and short keywords of a schema share one."""
     return _format(schema, 0, 0) + "\n"
 
 

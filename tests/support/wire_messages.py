@@ -1,45 +1,49 @@
 """Makes random API messages, and converts them between our classes and kio's."""
 
 import io
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import fields
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
+from math import inf
+from random import Random
 from typing import Any
 from uuid import UUID
 
-from hypothesis import strategies as st
 from kio.schema.errors import ErrorCode
 from kio.serial import entity_reader, entity_writer
 
 from kcli_protocol.messages.index import APIS
 from tests.support.kio_schema import Direction, KioField, fields_of, message_class, versions
+from tests.support.thorough import seeds
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 LAST_DATE_MS = 4_102_444_800_000  # the year 2100; kio counts in floats, which lose milliseconds far out
 ZERO = UUID(int=0)
+ERROR_CODES = [int(code) for code in ErrorCode]
 
 
-def _numbers(low: int, high: int) -> st.SearchStrategy[int]:
-    return st.integers(low, high)
+def _number(random: Random, low: int, high: int) -> int:
+    """One of the ends of the range, a small number, or any."""
+    return random.choice((low, high, max(low, random.randint(-1, 1)), random.randint(low, high)))
 
 
-SCALARS: dict[str, st.SearchStrategy[Any]] = {
-    "bool": st.booleans(),
-    "int8": _numbers(-(2**7), 2**7 - 1),
-    "int16": _numbers(-(2**15), 2**15 - 1),
-    "uint16": _numbers(0, 2**16 - 1),
-    "int32": _numbers(-(2**31), 2**31 - 1),
-    "int64": _numbers(-(2**63), 2**63 - 1),
-    "float64": st.floats(allow_nan=False),
-    "uuid": st.one_of(st.just(ZERO), st.integers(1, 2**128 - 1).map(lambda n: UUID(int=n))),
-    "string": st.text(st.sampled_from("az-é€😀"), max_size=40),
-    "bytes": st.binary(max_size=200),
-    "records": st.binary(max_size=200),
-    "error_code": st.sampled_from([int(code) for code in ErrorCode]),
-    "timedelta_i32": _numbers(-(2**31), 2**31 - 1),
-    "timedelta_i64": _numbers(-(2**40), 2**40),
-    "datetime_i64": _numbers(0, LAST_DATE_MS),
+SCALARS: dict[str, Callable[[Random], Any]] = {
+    "bool": lambda random: random.random() < 0.5,
+    "int8": lambda random: _number(random, -(2**7), 2**7 - 1),
+    "int16": lambda random: _number(random, -(2**15), 2**15 - 1),
+    "uint16": lambda random: _number(random, 0, 2**16 - 1),
+    "int32": lambda random: _number(random, -(2**31), 2**31 - 1),
+    "int64": lambda random: _number(random, -(2**63), 2**63 - 1),
+    "float64": lambda random: random.choice((0.0, -0.0, 5e-324, inf, -inf, random.uniform(-1e9, 1e9))),
+    "uuid": lambda random: UUID(int=_number(random, 0, 2**128 - 1)),
+    "string": lambda random: "".join(random.choices("az-é€😀", k=_number(random, 0, 80))),
+    "bytes": lambda random: random.randbytes(_number(random, 0, 200)),
+    "records": lambda random: random.randbytes(_number(random, 0, 200)),
+    "error_code": lambda random: random.choice(ERROR_CODES),
+    "timedelta_i32": lambda random: _number(random, -(2**31), 2**31 - 1),
+    "timedelta_i64": lambda random: _number(random, -(2**40), 2**40),
+    "datetime_i64": lambda random: _number(random, 0, LAST_DATE_MS),
 }
 
 
@@ -51,26 +55,27 @@ def our_class(api_key: int, name: str, direction: Direction) -> type[Any]:
     return entity
 
 
-def draw_message(
-    draw: Callable[[st.SearchStrategy[Any]], Any], api_key: int, direction: Direction, entity: type[Any]
-) -> Any:
-    """A random message of ours, with a value in every field that kio's class for one version has."""
+def random_messages(api_key: int, direction: Direction, entity: type[Any]) -> Iterator[Any]:
+    """Messages of ours, with a value in every field that kio's class for one version has; the same in each run."""
+    for seed in seeds(3, thorough=30):
+        yield _random_struct(Random(f"{entity.__module__} {seed}"), api_key, direction, entity)
+
+
+def _random_struct(random: Random, api_key: int, direction: Direction, entity: type[Any]) -> Any:
+    def value_of(field: KioField) -> Any:
+        if field.entity is not None:
+            return _random_struct(random, api_key, direction, field.entity)
+        return SCALARS[field.kafka_type](random)
+
     values: dict[str, Any] = {}
     for field in fields_of(entity):
-        if field.nullable and draw(st.booleans()):
+        if field.nullable and random.random() < 0.4:
             values[field.name] = None
         elif field.array:
-            size = draw(st.integers(0, 2))
-            values[field.name] = tuple(_one(draw, api_key, direction, field) for _ in range(size))
+            values[field.name] = tuple(value_of(field) for _ in range(random.randint(0, 2)))
         else:
-            values[field.name] = _one(draw, api_key, direction, field)
+            values[field.name] = value_of(field)
     return our_class(api_key, entity.__name__, direction)(**values)
-
-
-def _one(draw: Callable[[st.SearchStrategy[Any]], Any], api_key: int, direction: Direction, field: KioField) -> Any:
-    if field.entity is not None:
-        return draw_message(draw, api_key, direction, field.entity)
-    return draw(SCALARS[field.kafka_type])
 
 
 def to_kio(message: Any, entity: type[Any]) -> Any:

@@ -42,13 +42,12 @@ def described(layout: ReplicaLayout) -> list[Topic]:
 
 
 def steps(work: Callable[[], object]) -> int:
-    """The number of Python instructions that the work takes."""
+    """The number of lines that the work executes. Each round of a loop counts, also within one line."""
     count = 0
 
     def trace(frame: FrameType, event: str, _: Any) -> Any:
         nonlocal count
-        frame.f_trace_lines, frame.f_trace_opcodes = False, True
-        count += event == "opcode"
+        count += event == "line"
         return trace
 
     before = sys.gettrace()
@@ -84,7 +83,6 @@ def executed(layout: ReplicaLayout) -> object:
     ],
     ids=["drain", "set-rf", "place", "balance", "preview", "execute", "generate", "elect"],
 )
-@pytest.mark.slow
 def test_twice_the_topics_are_about_twice_the_work(work: Callable[[ReplicaLayout], object]) -> None:
     few, many = (cluster(topics) for topics in (100, 200))
     assert steps(lambda: work(many)) < 2.1 * steps(lambda: work(few))

@@ -11,7 +11,6 @@ from base64 import b64encode
 from contextlib import closing
 from pathlib import Path
 
-import jsonschema
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
 
@@ -22,6 +21,7 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.own_client import connect_to_running
 from kcli.errors import Failure
 from kcli.testing import Cluster
+from tests.support.schemas import validate
 from tests.support.waiting import until
 
 SCHEMAS = Path(__file__).parents[3] / "schemas/output"
@@ -84,7 +84,7 @@ def kcli(calls, cluster):
 def data_of(schema, result):
     out, err, code = result
     assert (err, code) == ("", 0)
-    jsonschema.validate(data := json.loads(out), json.loads((SCHEMAS / f"{schema}.schema.json").read_text()))
+    validate(data := json.loads(out), json.loads((SCHEMAS / f"{schema}.schema.json").read_text()))
     return data
 
 

@@ -3,11 +3,12 @@
 import importlib
 import pkgutil
 from functools import cache
+from itertools import product
 from typing import Any
 
 import kafka.protocol
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from kafka.protocol.api_message import ApiMessage
 from kio.static.constants import EntityType
@@ -33,17 +34,9 @@ from tests.support import generate_messages
 from tests.support.kafka import Unavailable
 from tests.support.kio_schema import DIRECTIONS, Direction, message_class, versions
 from tests.support.sample_messages import KAFKA_BYTES, newer_than_kio, sample_message
-from tests.support.wire_messages import as_version, draw_message, kio_bytes, kio_read, newest, to_kio
+from tests.support.wire_messages import as_version, kio_bytes, kio_read, newest, random_messages, to_kio
 
 EVERY = [(key, direction) for key in sorted(APIS) if versions(APIS[key][0]) for direction in DIRECTIONS]
-few = settings(
-    max_examples=3,
-    report_multiple_bugs=False,
-    deadline=None,
-    derandomize=True,
-    database=None,
-    suppress_health_check=list(HealthCheck),
-)
 
 
 def name_of(case: Any) -> str:
@@ -73,18 +66,14 @@ def kafka_python() -> dict[tuple[int, str], Any]:
 
 
 @pytest.mark.parametrize(("key", "direction"), EVERY, ids=name_of)
-@given(data=st.data())
-@few
-def test_messages_equal_those_of_kio_and_survive_a_round_trip(
-    key: int, direction: Direction, data: st.DataObject
-) -> None:
+def test_messages_equal_those_of_kio_and_survive_a_round_trip(key: int, direction: Direction) -> None:
     for version in versions(APIS[key][0]):
         entity = message_class(APIS[key][0], version, direction)
-        message = draw_message(data.draw, key, direction, entity)
-        ours = encode(key, version, direction, message)
-        assert ours.hex() == kio_bytes(message, entity).hex(), version
-        assert decode(key, version, direction, ours) == message, version
-        assert kio_read(bytes(ours), entity) == to_kio(message, entity), version
+        for message in random_messages(key, direction, entity):
+            ours = encode(key, version, direction, message)
+            assert ours.hex() == kio_bytes(message, entity).hex(), version
+            assert decode(key, version, direction, ours) == message, version
+            assert kio_read(bytes(ours), entity) == to_kio(message, entity), version
 
 
 def test_messages_that_kio_lacks_equal_those_of_kafka() -> None:
@@ -100,26 +89,22 @@ def test_messages_that_kio_lacks_equal_those_of_kafka() -> None:
 
 
 @pytest.mark.parametrize(("key", "direction"), EVERY, ids=name_of)
-@given(data=st.data())
-@few
-def test_an_older_version_keeps_the_fields_that_it_has(key: int, direction: Direction, data: st.DataObject) -> None:
-    message = draw_message(data.draw, key, direction, newest(key, direction))
-    for version in versions(APIS[key][0]):
+def test_an_older_version_keeps_the_fields_that_it_has(key: int, direction: Direction) -> None:
+    for message, version in product(random_messages(key, direction, newest(key, direction)), versions(APIS[key][0])):
         there = encode(key, version, direction, message)
         entity = message_class(APIS[key][0], version, direction)
         assert decode(key, version, direction, there) == as_version(message, key, direction, entity), version
 
 
 @pytest.mark.parametrize(("key", "direction"), EVERY, ids=name_of)
-@given(data=st.data())
-@few
-def test_kafka_python_reads_and_writes_the_same_bytes(key: int, direction: Direction, data: st.DataObject) -> None:
+def test_kafka_python_reads_and_writes_the_same_bytes(key: int, direction: Direction) -> None:
     theirs = kafka_python().get((key, direction.name))
     if theirs is None:
         return
     for version in versions(APIS[key][0]):
-        if version <= theirs.max_version:
-            message = draw_message(data.draw, key, direction, message_class(APIS[key][0], version, direction))
+        if version > theirs.max_version:
+            break
+        for message in random_messages(key, direction, message_class(APIS[key][0], version, direction)):
             if key == api.API_VERSIONS and direction is EntityType.response:
                 message.error_code = 0  # kafka-python takes any failed answer for version 0
             ours = bytes(encode(key, version, direction, message))

@@ -1,6 +1,7 @@
 """What a decoder does with bytes that nobody should have sent: Malformed, soon, and nothing else."""
 
 import random
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 from uuid import UUID
@@ -156,8 +157,9 @@ def test_every_truncated_message_is_malformed(key: int) -> None:
     for decode, data in samples(key):
         assert decode(data, 0)[1] == len(data)
         for end in range(len(data)):
-            with pytest.raises(Malformed):
-                decode(memoryview(data)[:end], 0)
+            # pytest.raises would take longer than the decoder.
+            with suppress(Malformed):
+                pytest.fail(f"{end} of {len(data)} bytes are decoded: {decode(memoryview(data)[:end], 0)}")
 
 
 @pytest.mark.parametrize("key", KEYS, ids=lambda key: APIS[key][0])

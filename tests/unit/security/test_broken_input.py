@@ -114,21 +114,10 @@ def test_invalid_json(text: str) -> None:
         web_token.json_object(text)
 
 
-@pytest.mark.parametrize(
-    "text",
-    [
-        "a" * 300_000,
-        "a{" * 150_000,
-        '"' * 300_000,
-        "a=" * 150_000,
-        "/*" * 150_000,
-        "a " * 150_000,
-        '\\"' * 150_000,
-        "x;" * 150_000,
-    ],
-)
-def test_parsing_jaas_takes_linear_time(text: str) -> None:
+@pytest.mark.parametrize("piece", ["aa", "a{", '""', "a=", "/*", "a ", '\\"', "x;"])
+def test_parsing_jaas_takes_linear_time(piece: str) -> None:
     """A pattern that went back again and again would not end here."""
+    text = piece * 150_000
     tracemalloc.start()
     jaas.options(text)
     jaas.entry(text, "PLAIN", "KafkaClient")

@@ -18,7 +18,7 @@ from kcli_security.security_error import SecurityError
     ],
 )
 def test_only_ciphers_of_tls_1_2_disable_tls_1_3(java: str, openssl: str) -> None:
-    context = ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.set_ciphers("ALL:@SECLEVEL=0")
     ciphers.choose(context, f" {java} ,")
     assert openssl in {cipher["name"] for cipher in context.get_ciphers()}
@@ -26,13 +26,13 @@ def test_only_ciphers_of_tls_1_2_disable_tls_1_3(java: str, openssl: str) -> Non
 
 
 def test_only_ciphers_of_tls_1_3_disable_tls_1_2() -> None:
-    context = ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     ciphers.choose(context, ",".join(ciphers.OF_TLS_1_3))
     assert context.minimum_version == ssl.TLSVersion.TLSv1_3
 
 
 def test_an_empty_list_changes_nothing_and_an_unknown_cipher_is_reported() -> None:
-    context = ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     before = context.get_ciphers()
     ciphers.choose(context, "")
     assert context.get_ciphers() == before

@@ -43,7 +43,7 @@ def dripping(beginning: bytes) -> Iterator[int]:
 )
 def test_a_slow_response_ends_at_the_deadline(scheme: str, beginning: bytes) -> None:
     with dripping(beginning) as port, pytest.raises(RequestFailed, match=r"no complete response within 0\.2 s"):
-        send_request(Request(f"{scheme}://127.0.0.1:{port}/"), 0.2, ssl.create_default_context())
+        send_request(Request(f"{scheme}://127.0.0.1:{port}/"), 0.2, ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
 
 
 def test_any_status_is_a_response() -> None:

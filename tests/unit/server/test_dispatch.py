@@ -177,8 +177,8 @@ async def test_record_data_may_be_as_large_as_a_frame_and_rows_may_not() -> None
     assert (
         ask(service, 0, 9, produce("a", p.batch(bytes(20_000_000)))).responses[0].partition_responses[0].error_code == 0
     )
-    rows = [ListOffsetsPartition(n) for n in range(1_100_000)]
-    large = framed(2, 5, ListOffsetsRequest(-1, topics=[ListOffsetsTopic("a", rows)]))
+    rows = [ListOffsetsTopic("a" * 30_000, [ListOffsetsPartition(0)])] * 600
+    large = framed(2, 5, ListOffsetsRequest(-1, topics=rows))
     assert disconnected(service, large) == f"a list_offsets request of {len(large)} bytes"
 
 

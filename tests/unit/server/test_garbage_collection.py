@@ -17,8 +17,6 @@ def settled() -> Iterator[GarbageCollection]:
     yield collection
     gc.set_threshold(*threshold)
     gc.callbacks[:] = callbacks
-    gc.unfreeze()
-    gc.collect()
     gc.freeze()
 
 

@@ -5,9 +5,9 @@ import os
 import shlex
 from pathlib import Path
 
-import jsonschema
 import pytest
 
+from tests.support.schemas import validate
 from tests.support.world import Script, run
 
 SCHEMAS = Path(__file__).parents[4] / "schemas/output"
@@ -29,7 +29,7 @@ def kcli(tmp_path):
         out, err, code = run(shlex.split(line), script.world, tmp_path)
         if line.endswith("--json"):
             out = json.loads(out)
-            jsonschema.validate(out, json.loads((SCHEMAS / f"{line.split()[0]}.schema.json").read_text()))
+            validate(out, json.loads((SCHEMAS / f"{line.split()[0]}.schema.json").read_text()))
         return out, err, code
 
     call.script = script

@@ -4,9 +4,9 @@ import json
 import socket
 from pathlib import Path
 
-import jsonschema
 import pytest
 
+from tests.support.schemas import validate
 from tests.support.world import Script, World, run
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/monitor.schema.json").read_text())
@@ -27,7 +27,7 @@ def test_one_look_has_its_schema(tmp_path: Path) -> None:
     for interval in ("0", "0.01"):
         out, err, code = run(["monitor", "--once", "--interval", interval, "--output", "json"], script.world, tmp_path)
         assert (err, code) == ("", 0)
-        jsonschema.validate(json.loads(out), SCHEMA)
+        validate(json.loads(out), SCHEMA)
 
 
 def test_the_lines_that_are_shown_name_the_same_cluster_and_no_password(tmp_path: Path) -> None:

@@ -3,13 +3,13 @@
 import json
 from pathlib import Path
 
-import jsonschema
 import pytest
 
 from kcli.perf.limits import BYTES_PER_S, Limits, Rate, with_checks
 from kcli.perf.model import Latencies
 from kcli.report import Report
 from tests.support.consoles import SCHEMAS, Kcli, fill, numbers
+from tests.support.schemas import validate
 from tests.support.world import run
 
 # 99 of these 100 records took 10 ms, and one 80 ms.
@@ -70,7 +70,7 @@ def test_a_tool_ends_after_its_duration_and_checks_its_limits(kcli: Kcli, tool: 
     line = f"{tool} {options} --topic t --duration 300ms --max-p99 1m --min-rate 1TB/s --output json"
     out, err, code = kcli(line)
     document = json.loads(out)
-    jsonschema.validate(document, json.loads((SCHEMAS / f"{tool}.schema.json").read_text()))
+    validate(document, json.loads((SCHEMAS / f"{tool}.schema.json").read_text()))
     (result,) = document.get("runs", [document])
     assert [(limit["option"], limit["met"]) for limit in result["limits"]] == [("max-p99", True), ("min-rate", False)]
     assert (document["run"]["duration_ms"], result["records"] > 0) == (300, True)

@@ -16,6 +16,7 @@ from kcli.errors import Failure
 from kcli.files import documents
 from kcli.monitor import alerting
 from kcli.topics.plan import offsets
+from tests.support.thorough import seeds
 
 ROWS = [{"topic": "orders", "partition": 0}, {"topic": "größe", "partition": 12}]
 READERS: dict[str, tuple[Any, Callable[[str], object]]] = {
@@ -77,7 +78,7 @@ def places(value: Any) -> list[tuple[Any, Any]]:
 
 
 @pytest.mark.parametrize("kind", READERS)
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", seeds(2, thorough=5))
 def test_a_document_with_mistakes_is_read_or_refused(kind: str, seed: int, tmp_path: Path) -> None:
     rng, (sample, read) = random.Random(seed), READERS[kind]
     path = tmp_path / "x.json"

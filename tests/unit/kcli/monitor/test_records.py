@@ -15,6 +15,7 @@ from kcli.monitor.records.search import RecordSearch
 from kcli.monitor.records.selection import PAGE_SIZE, Selection, selection_of
 from tests.support.log_broker import LogCluster
 from tests.support.readers import QUICK, batch
+from tests.support.thorough import seeds
 
 
 @pytest.fixture
@@ -46,7 +47,7 @@ def fill(cluster: LogCluster, rng: random.Random, count: int) -> list[str]:
     return values
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", seeds(2, thorough=4))
 @pytest.mark.parametrize("order", ["newest", "oldest"])
 @pytest.mark.parametrize(("text", "count"), [("", 170), ("rare", 1500)])
 def test_pages_have_every_match_once_and_in_order_of_time(cluster, seed: int, order: str, text: str, count) -> None:

@@ -8,6 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcli.text.tables import column_widths, labelled_lines, on_terminal, table_lines, table_text
+from tests.support.thorough import tries
 
 
 def test_a_column_is_as_wide_as_its_widest_cell() -> None:
@@ -81,7 +82,7 @@ def test_a_text_continues_below_its_beginning_only_on_a_terminal() -> None:
 CELLS = st.text("ab1 ,.-/注", max_size=60)
 
 
-@settings(derandomize=True, max_examples=150, deadline=None)
+@settings(derandomize=True, max_examples=tries(50, thorough=150), deadline=None)
 @given(st.integers(1, 6).flatmap(lambda count: st.lists(st.tuples(*[CELLS] * count), min_size=2, max_size=4)))
 @pytest.mark.parametrize("columns", [30, 80])
 def test_every_table_fits_and_loses_nothing(columns: int, rows: list[tuple[str, ...]]) -> None:

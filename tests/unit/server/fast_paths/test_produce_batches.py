@@ -15,6 +15,7 @@ from kcli_server.log.batch_validator import validator_for
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from tests.support.damage import damaged
 from tests.support.logs import NOW, content, new_disk, open_log, records
+from tests.support.thorough import seeds
 
 SETTINGS: dict[str, dict[str, Any]] = {
     "defaults": {},
@@ -75,8 +76,8 @@ def state(log: PartitionLog) -> Any:
 
 @pytest.mark.parametrize("settings", SETTINGS)
 def test_the_fast_path_leads_to_the_same_log(settings: str) -> None:
-    short = 0
-    for seed in range(24):
+    short, tried_seeds = 0, seeds(8, thorough=24)
+    for seed in tried_seeds:
         validator_for.cache_clear()  # so that there is time to look at all
         first, other = (open_log(new_disk(), **SETTINGS[settings]) for _ in range(2))
         producers = Producers(seed)
@@ -95,7 +96,7 @@ def test_the_fast_path_leads_to_the_same_log(settings: str) -> None:
         first.write()
         other.write()
         assert content(other) == content(first)
-    assert (short > 200) == (settings not in ("append time", "compacted", "recompressed"))
+    assert (short > 9 * len(tried_seeds)) == (settings not in ("append time", "compacted", "recompressed"))
 
 
 def test_a_run_goes_the_fast_path_up_to_the_first_batch_that_is_special() -> None:

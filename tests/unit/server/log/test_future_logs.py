@@ -130,7 +130,6 @@ def test_a_partition_has_one_copy_and_none_in_the_directory_of_its_log() -> None
     assert len(list(dirs.future_logs)) == 1
 
 
-@pytest.mark.slow
 def test_a_replacement_interrupted_anywhere_leaves_a_complete_log() -> None:
     """A state for each change on disk, with several ways to lose unsynced data."""
     node = Node()
@@ -147,9 +146,12 @@ def test_a_replacement_interrupted_anywhere_leaves_a_complete_log() -> None:
     dirs.future_logs.replace_original("t", 0)
     dirs.checkpoint()
     keep("", "")
-    adopted = stayed = 0
     for image in images:
         image.before = lambda operation, path: None
+    # Most crashes leave the same folders and files as another one.
+    images = list({(*names(image), *sorted(image.files().items())): image for image in images}.values())
+    adopted = stayed = 0
+    for image in images:
         image.locks.clear()
         after = Node()
         after.disk = image

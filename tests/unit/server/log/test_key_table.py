@@ -9,6 +9,7 @@ import pytest
 from kcli_server.log.key_table import KeyTable
 from kcli_server.log.latest_records import new_key_table
 from kcli_server.log.numpy_key_table import NumpyKeyTable
+from tests.support.thorough import seeds
 
 
 @pytest.fixture(params=[KeyTable, NumpyKeyTable])
@@ -36,9 +37,8 @@ def test_an_empty_table_lacks_every_key(table_class: type[KeyTable]) -> None:
 
 
 @pytest.mark.parametrize("full", [0.6, 0.99])
-@pytest.mark.slow
 def test_keys_stay_while_the_table_grows(table_class: type[KeyTable], full: float) -> None:
-    for seed in range(20):
+    for seed in seeds(7, thorough=20):
         rng, table, expected, next_number = Random(seed), table_class(full), {}, 0
         all_keys = [b"%d" % number for number in range(rng.choice([10, 300, 50_000]))]
         for _ in range(8):

@@ -1,9 +1,11 @@
 """The page for Prometheus, as its own parser reads it."""
 
+import pytest
 from prometheus_client import CollectorRegistry
 from prometheus_client.parser import text_string_to_metric_families
 
-from kcli_server.metrics.exposition import LEFT_OUT, MAX_ROWS, ROWS_A_PORTION, text
+from kcli_server.metrics import exposition
+from kcli_server.metrics.exposition import LEFT_OUT, ROWS_A_PORTION, text
 from kcli_server.metrics.metric import COUNT, Metric, gauge
 from kcli_server.model.duration_histogram import summary
 
@@ -34,11 +36,13 @@ def test_durations_without_events_have_no_rows() -> None:
     assert read(gauge("kcli:type=Loop,name=DelayMs", "", summary(0, []))) == {(LEFT_OUT, ()): 0}
 
 
-def test_rows_beyond_the_limit_are_counted() -> None:
-    rows = [((("topic", f"t{number}"),), number) for number in range(MAX_ROWS + 5)]
+def test_rows_beyond_the_limit_are_counted(monkeypatch: pytest.MonkeyPatch) -> None:
+    limit = 3 * ROWS_A_PORTION
+    monkeypatch.setattr(exposition, "MAX_ROWS", limit)
+    rows = [((("topic", f"t{number}"),), number) for number in range(limit + 5)]
     metric = Metric("kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec", "", rows, COUNT)
     found = read(metric)
-    assert len(found) == MAX_ROWS + 1
+    assert len(found) == limit + 1
     assert found[LEFT_OUT, ()] == 5
     portions = list(text([metric], CollectorRegistry()))
     assert max(portion.count(b"\n") for portion in portions) <= ROWS_A_PORTION + 1  # a head has two lines

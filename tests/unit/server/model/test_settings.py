@@ -75,16 +75,17 @@ def test_values_are_parsed_as_in_kafka(name: str) -> None:
         assert answer(TABLES[kind][setting], null(text)) == says, text
 
 
-@pytest.mark.parametrize("setting", [each for kind in TABLES.values() for each in kind.values()], ids=lambda s: s.name)
-def test_defaults_survive_a_round_trip_as_text(setting: Setting) -> None:
-    if setting.default is not REQUIRED and setting.default is not None:
-        assert parse(setting, text_of(setting.default)) == setting.default
+ALL_SETTINGS = [setting for table in TABLES.values() for setting in table.values()]
 
 
-@pytest.mark.parametrize("setting", [each for kind in TABLES.values() for each in kind.values()], ids=lambda s: s.name)
-def test_every_setting_has_a_short_description(setting: Setting) -> None:
-    assert setting.doc.endswith(".")
-    assert len(setting.doc) < 130
+def test_defaults_survive_a_round_trip_as_text() -> None:
+    for setting in ALL_SETTINGS:
+        if setting.default is not REQUIRED and setting.default is not None:
+            assert parse(setting, text_of(setting.default)) == setting.default, setting.name
+
+
+def test_every_setting_has_a_short_description() -> None:
+    assert [setting.name for setting in ALL_SETTINGS if not setting.doc.endswith(".") or len(setting.doc) >= 130] == []
 
 
 def test_every_synonym_of_a_topic_or_group_setting_is_a_broker_setting_of_its_type() -> None:

@@ -105,7 +105,8 @@ def received(
     errors = []
     with filled(folder, committed=committed) as log, asyncio.Runner(loop_factory=LOOPS[loop]) as runner:
         runner.get_loop().set_exception_handler(lambda loop, context: errors.append(context))
-        result = runner.run(main(log))
+        # Unlike `runner.run`, this does not format the megabytes of the result when it restores its signal handler.
+        result = runner.get_loop().run_until_complete(main(log))
     assert not errors
     return result
 

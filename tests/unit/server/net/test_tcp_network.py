@@ -124,7 +124,8 @@ def test_a_client_that_does_not_read_costs_one_answer_of_memory(start: Start) ->
     server = start()
     with server.connect() as client:
         client.sendall(frame(b"%d" % MIB) * 100)
-        assert receive(client, 100 * MIB) == bytes(100 * MIB)
+        for _ in range(100):
+            assert receive(client, MIB) == bytes(MIB)
     assert server.unsent_bytes <= MIB
 
 

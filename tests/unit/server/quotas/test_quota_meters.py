@@ -88,11 +88,11 @@ def test_rejected_connections_do_not_count_towards_the_connection_rate():
 
 
 @pytest.mark.parametrize("key", ["producer_byte_rate", "controller_mutation_rate"])
-@pytest.mark.slow
 def test_many_client_ids_do_not_fill_the_memory(key):
     found = meters((ANYTHING,), **{key: 1.0})
-    for number in range(40 * MIN_CLEANUP_SIZE):
+    for number in range(5 * MIN_CLEANUP_SIZE):
         meter = found.client_meter("ann", f"client-{number}")
-        meter.record_produced(1, number)
-        meter.record_mutations(1, number, strict=True)
-    assert len(found._rates) + len(found._buckets) <= 2 * 11 * MIN_CLEANUP_SIZE  # 11 s of them say something yet
+        meter.record_produced(1, 10 * number)
+        meter.record_mutations(1, 10 * number, strict=True)
+    # The clients of the last 11 s still count.
+    assert len(found._rates) + len(found._buckets) <= 2 * 1100

@@ -33,7 +33,7 @@ def network(*clusters: LogCluster, notices: list[str]) -> Network:
 def test_a_login_that_ends_loses_nothing_and_reorders_nothing(acks: str) -> None:
     """KIP-368: after the end of the session a broker closes the connection at the next request."""
     settings = LOGIN | {"acks": acks, "linger.ms": "0", "enable.idempotence": "false"}
-    with LogCluster({"t": 1}, session_ms=1000, slack_s=5) as cluster:
+    with LogCluster({"t": 1}, session_ms=300, slack_s=6) as cluster:
         sender = Sender(cluster, settings)
         with sender.network:
             sent = 0
@@ -48,7 +48,7 @@ def test_a_login_that_ends_loses_nothing_and_reorders_nothing(acks: str) -> None
 
 
 def test_a_reader_reads_on_when_its_login_ends() -> None:
-    with LogCluster({"t": 1}, session_ms=1000, slack_s=5) as cluster, reader(cluster, LOGIN) as consumer:
+    with LogCluster({"t": 1}, session_ms=300, slack_s=6) as cluster, reader(cluster, LOGIN) as consumer:
         values = filled(cluster)
         consumer.fetcher.assign({T0: 0})
         assert consumer.until(T0, 50) == values

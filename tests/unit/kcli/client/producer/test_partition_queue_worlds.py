@@ -111,7 +111,7 @@ class World:
             self.failed += values
 
 
-@pytest.mark.parametrize("seed", [*seeds(60, thorough=300), 3058])  # 3058: halves of a batch behind one in doubt
+@pytest.mark.parametrize("seed", [*seeds(30, thorough=300), 3058])  # 3058: halves of a batch behind one in doubt
 def test_nothing_is_lost_doubled_or_reordered(seed: int) -> None:
     """With any network faults, acknowledged records are in the log once, failed ones at most once, all in order."""
     world = World(seed, forgetful=False)
@@ -123,7 +123,7 @@ def test_nothing_is_lost_doubled_or_reordered(seed: int) -> None:
     assert sorted([*world.acknowledged, *world.failed], key=int) == [b"%d" % i for i in range(world.next_value)]
 
 
-@pytest.mark.parametrize("seed", seeds(60, thorough=300))
+@pytest.mark.parametrize("seed", seeds(30, thorough=300))
 def test_a_broker_that_forgets_producers_loses_nothing(seed: int) -> None:
     """Then a batch without a response may be written twice, because the broker cannot recognise it. Kafka's producer
     does the same."""

@@ -3,12 +3,12 @@
 import json
 from pathlib import Path
 
-import jsonschema
 import pytest
 
 from kcli.commands.configs import plan
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.errors import Setup
+from tests.support.schemas import validate
 from tests.support.world import Script, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/configs.schema.json").read_text())
@@ -35,7 +35,7 @@ def test_json_matches_its_schema(script: Script, tmp_path: Path) -> None:
     for line in lines:
         out, err, code = run(["configs", *line.split(), "--output", "json"], script.world, tmp_path)
         assert (err, code) == ("", 0), line
-        jsonschema.validate(json.loads(out), SCHEMA)
+        validate(json.loads(out), SCHEMA)
         assert "secret" not in out
 
 

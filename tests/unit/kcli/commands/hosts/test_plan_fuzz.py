@@ -13,6 +13,7 @@ from kcli.commands.hosts.plan.description import parse_description
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.files.yaml_edits import apply_values
+from tests.support.thorough import seeds
 
 TEXT = """\
 version: 1
@@ -79,7 +80,7 @@ def use(document: Any) -> None:
     documents.check(membership.remove_host(document, cluster.hosts[0].name)[0], "hosts", "it")
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", seeds(4, thorough=10))
 def test_random_values(seed: int) -> None:
     rng = random.Random(seed)
     for _ in range(20):
@@ -91,7 +92,7 @@ def test_random_values(seed: int) -> None:
             use(document)
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", seeds(4, thorough=10))
 def test_random_texts(seed: int, tmp_path: Path) -> None:
     rng, path = random.Random(seed), tmp_path / "cluster.yaml"
     for _ in range(10):

@@ -4,7 +4,6 @@ import json
 from pathlib import Path
 from typing import Any
 
-import jsonschema
 import pytest
 
 from kcli.commands.perf.merging import merge_runs, summary
@@ -12,6 +11,7 @@ from kcli.errors import Setup
 from kcli.perf import json_results
 from kcli.perf.model import Latencies, StatsWindow
 from tests.support.consoles import SCHEMAS, Kcli, fill, numbers
+from tests.support.schemas import validate
 from tests.support.world import run
 
 NOON_MS = 1_767_268_800_000
@@ -43,7 +43,7 @@ def result(start_ms: int, seconds: int, rate: int, latency_us: int = 1000) -> di
 
 def merged(*results: dict[str, Any]) -> dict[str, Any]:
     joined = merge_runs([(f"host{number}.json", row) for number, row in enumerate(results, 1)])
-    jsonschema.validate(joined, json.loads((SCHEMAS / "producer-perf-test.schema.json").read_text()))
+    validate(joined, json.loads((SCHEMAS / "producer-perf-test.schema.json").read_text()))
     return joined
 
 

@@ -6,13 +6,13 @@ import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
-import jsonschema
 import pytest
 
 from kcli import cli
 from kcli.commands.schemas import plan, render
 from kcli.records.registry import AVRO, JSON, PROTOBUF, Reference, Schema
 from kcli.testing import Cluster
+from tests.support.schemas import validate
 
 OUTPUT_SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/schemas.schema.json").read_text())
 ID, NOTE = {"name": "id", "type": "long"}, {"name": "note", "type": ["null", "string"], "default": None}
@@ -44,7 +44,7 @@ def schemas(local_cluster, tmp_path, monkeypatch, capsys):
         code = cli.run(["schemas", *shlex.split(line)])
         out, err = capsys.readouterr()
         if "--output json" in line:
-            jsonschema.validate(out := json.loads(out), OUTPUT_SCHEMA)
+            validate(out := json.loads(out), OUTPUT_SCHEMA)
         err = err.replace(f" --bootstrap-server {local_cluster.bootstrap}", "")
         return out, err.replace(local_cluster.schema_registry_url, "URL"), code
 

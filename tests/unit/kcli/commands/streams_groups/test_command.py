@@ -3,9 +3,9 @@
 import json
 from pathlib import Path
 
-import jsonschema
 import pytest
 
+from tests.support.schemas import validate
 from tests.support.world import Script, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/streams-groups.schema.json").read_text())
@@ -38,7 +38,7 @@ def test_json_matches_its_schema(line: str, tmp_path: Path) -> None:
     script(WORLD)
     out, err, _ = run(["streams-groups", *line.split(), "--output", "json"], script.world, tmp_path)
     assert out, err
-    jsonschema.validate(json.loads(out), SCHEMA)
+    validate(json.loads(out), SCHEMA)
 
 
 def test_internal_topics_are_kept_if_offsets_could_not_be_deleted(tmp_path: Path) -> None:

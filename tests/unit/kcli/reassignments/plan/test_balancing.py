@@ -45,7 +45,7 @@ def replica_counts(layout: ReplicaLayout) -> Counter:
     return Counter(broker for replicas in layout.partitions.values() for broker in replicas)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", seeds(1, thorough=3))
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_plan_reaches_all_goals_and_a_second_one_is_empty(kind, seed):
     before = uneven_cluster(seed, **KINDS[kind])

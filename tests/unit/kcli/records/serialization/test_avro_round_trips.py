@@ -17,6 +17,7 @@ from kcli.records.serialization import Notation
 from kcli.records.serialization.avro_codec import AvroCodec
 from kcli.text import exact_json
 from tests.support.edge_values import DOUBLES, FLOATS, integers
+from tests.support.thorough import tries
 
 # Few names and texts, so that branches are often alike, and fields are named like branches.
 NAMES = ("a", "long", "map", "N1")
@@ -124,7 +125,7 @@ def without_logical_types(schema):
 
 
 @pytest.mark.parametrize("notation", [Notation.READABLE, Notation.CONFLUENT])
-@pytest.mark.parametrize("first_seed", range(0, 400, 100))
+@pytest.mark.parametrize("first_seed", range(0, tries(200, thorough=400), 100))
 def test_a_printed_value_is_written_back_as_the_same_bytes(first_seed, notation):
     for seed in range(first_seed, first_seed + 100):
         generator = RandomAvro(seed)

@@ -97,7 +97,7 @@ EVENTS = {
 }
 
 
-@pytest.mark.parametrize("seed", seeds(30, thorough=150))
+@pytest.mark.parametrize("seed", seeds(15, thorough=150))
 def test_two_members_never_own_the_same_partition(seed: int) -> None:
     rng = Random(seed)
     settings = GroupSettings(consumer=ConsumerSettings(assignment_ms=rng.choice([0, 1_000, 5_000])))

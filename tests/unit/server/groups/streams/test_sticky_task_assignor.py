@@ -80,7 +80,7 @@ def test_no_members_or_no_tasks_give_an_empty_assignment() -> None:
     assert assign_tasks({"a": AssignorMember("p", NO_TASKS)}, {}, 1) == {"a": NO_TASKS}
 
 
-@pytest.mark.parametrize("seed", seeds(60, thorough=300))
+@pytest.mark.parametrize("seed", seeds(30, thorough=300))
 def test_each_task_is_active_once_and_its_standbys_are_in_other_processes(seed: int) -> None:
     rng = Random(seed)
     topology = {

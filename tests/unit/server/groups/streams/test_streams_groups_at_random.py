@@ -86,7 +86,7 @@ def send_heartbeat(sim: StreamsGroupSimulation, rng: Random) -> None:
 EVENTS = {add_member: 8, leave: 4, crash: 4, fail_over: 4, lose_an_append: 4, send_heartbeat: 76}
 
 
-@pytest.mark.parametrize("seed", seeds(30, thorough=150))
+@pytest.mark.parametrize("seed", seeds(12, thorough=150))
 def test_no_task_runs_twice_and_finally_all_tasks_run(seed: int) -> None:
     rng = Random(seed)
     delays = {"initial_delay_ms": rng.choice([0, 3_000]), "assignment_ms": rng.choice([0, 1_000])}

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 import click
-import jsonschema
 import pytest
 
 from kcli import cli
@@ -32,6 +31,7 @@ from tests.support import clones
 from tests.support.broker import ROOT, Broker
 from tests.support.clients import produce
 from tests.support.clones import RandomTopics, admin_of, ends
+from tests.support.schemas import validate
 from tests.support.waiting import free_port
 
 SCHEMA = json.loads((ROOT / "schemas" / "output" / "cluster.schema.json").read_text())
@@ -46,7 +46,7 @@ class Result(NamedTuple):
     def data(self) -> dict:
         assert self.out, self.err
         data = json.loads(self.out)
-        jsonschema.validate(data, SCHEMA)
+        validate(data, SCHEMA)
         return data
 
     @property

@@ -6,12 +6,12 @@ import sys
 from pathlib import Path
 from subprocess import PIPE, Popen
 
-import jsonschema
 import pytest
 
 from tests.support.broker import kcli
 from tests.support.consoles import SCHEMAS, SECONDS
 from tests.support.nodes import Node
+from tests.support.schemas import validate
 from tests.support.world import run
 
 BRIEF = ("--p99", "20s", "--max-rate", "100", "--step-duration", "40ms", "--duration", "40ms")
@@ -26,7 +26,7 @@ def test_a_search_confirms_its_rate_and_removes_its_topic(broker: Node, tmp_path
     options = ("--groups", "2", "--record-size", "1KB", "--min-rate", "1MB/s", "--output", "json")
     done = kcli("perf", "max", *BRIEF, *options, "--bootstrap-server", broker.bootstrap)
     result = json.loads(done.stdout)
-    jsonschema.validate(result, json.loads((SCHEMAS / "perf.schema.json").read_text()))
+    validate(result, json.loads((SCHEMAS / "perf.schema.json").read_text()))
     last_step = result["steps"][-1]
     assert (last_step["phase"], last_step["outcome"], last_step["unanswered"]) == ("confirm", "met", 0)
     assert result["records_per_second"] == last_step["records_per_second"]
