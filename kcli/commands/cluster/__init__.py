@@ -3,12 +3,7 @@
 import click
 
 from kcli.command_line import argparse4j
-from kcli.commands.cluster import add_remove, clone, for_tests, kafka_cluster, partition, single_nodes, up
-from kcli.commands.cluster.fault import fault
-from kcli.commands.cluster.requests import requests
-from kcli.commands.cluster.rolling_restart import rolling_restart
-from kcli.commands.cluster.status import status
-from kcli.commands.cluster.user import user
+from kcli.command_line.lazy_subcommands import LazySubcommands
 
 EXAMPLES = """
     kcli cluster up --brokers 3
@@ -27,44 +22,35 @@ EXAMPLES = """
 """
 KAFKA_COMMANDS = ("cluster-id", "list-endpoints", "api-versions", "unregister", "unregister-controller")
 LIST_NOTE = "list is short for list-endpoints: the brokers of one cluster. Local clusters: kcli cluster status --all"
+# The module of each sub-command, in the order of the help.
+MODULES = {
+    "up": "up",
+    "down": "up",
+    "pull": "clone",
+    "status": "status",
+    **dict.fromkeys(("start", "stop", "kill", "pause", "resume", "logs"), "single_nodes"),
+    "rolling-restart": "rolling_restart",
+    **dict.fromkeys(("add", "remove"), "add_remove"),
+    "fault": "fault",
+    "requests": "requests",
+    **dict.fromkeys(("partition", "heal"), "partition"),
+    **dict.fromkeys(("wait", "compact", "reset"), "for_tests"),
+    "user": "user",
+    "wipe": "up",
+    **dict.fromkeys(KAFKA_COMMANDS, "kafka_cluster"),
+}
 
 
-@click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, abbreviated=KAFKA_COMMANDS, misleading={"list": LIST_NOTE})
+@click.group(
+    cls=argparse4j.ToolGroup,
+    commands=LazySubcommands({name: f"{__package__}.{module}" for name, module in MODULES.items()}),
+    examples=EXAMPLES,
+    abbreviated=KAFKA_COMMANDS,
+    misleading={"list": LIST_NOTE},
+)
 def command() -> None:
     """Run a local cluster; or query any cluster (cluster-id, list-endpoints, api-versions), and unregister its nodes.
 
     Only processes that kcli cluster has started are ever stopped. --dir names the folder of the cluster; several
     clusters can run at the same time, each with its own folder and ports.
     """
-
-
-for _subcommand in (
-    up.up,
-    up.down,
-    clone.pull,
-    status,
-    single_nodes.start,
-    single_nodes.stop,
-    single_nodes.kill,
-    single_nodes.pause,
-    single_nodes.resume,
-    single_nodes.logs,
-    rolling_restart,
-    add_remove.add,
-    add_remove.remove,
-    fault,
-    requests,
-    partition.partition,
-    partition.heal,
-    for_tests.wait,
-    for_tests.compact,
-    for_tests.reset,
-    user,
-    up.wipe,
-    kafka_cluster.cluster_id,
-    kafka_cluster.list_endpoints,
-    kafka_cluster.api_versions,
-    kafka_cluster.unregister,
-    kafka_cluster.unregister_controller,
-):
-    command.add_command(_subcommand)
