@@ -10,8 +10,7 @@ from pathlib import Path
 import pytest
 
 from kcli.testing import Cluster
-from tests.support import records, walks
-from tests.support.calls import Calls
+from tests.support import in_process, records, walks
 
 WALKS = sorted(Path(__file__).with_name("walks").glob("*.record"))
 
@@ -24,12 +23,12 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("path", WALKS, ids=lambda path: path.stem)
-def test_a_walk_prints_what_kafka_printed(path: Path, calls: Calls, cluster: Cluster, tmp_path: Path) -> None:
+def test_a_walk_prints_what_kafka_printed(path: Path, cluster: Cluster, tmp_path: Path) -> None:
     place = records.Place(tmp_path, cluster.bootstrap)
     played_calls = walks.play(
         records.parse(path.read_text()),
         place,
-        lambda tool, args, stdin: calls.kcli([tool, *args], stdin, place.work),
+        lambda tool, args, stdin: in_process.kcli([tool, *args], stdin, place.work),
         {"stop-broker": lambda node: cluster.stop(int(node)), "start-broker": lambda node: cluster.start(int(node))},
     )
     assert played_calls

@@ -22,11 +22,11 @@ ROOT = Path(__file__).parent.parent.parent
 CRASHED = 70
 POLL_S = 0.004
 TURN_S = 0.05  # a thread that waits for a child lets other threads use the fork server this often
-# The packages whose modules a program imports only when it needs them.
-LAZY_PACKAGES = {
-    "kcli": ("kcli.commands", "kcli.text", "kcli.client.pipeline", "kcli.client.producer", "kcli.client.consumer"),
-    "kcli_server": (),
-}
+# What a program imports only when it needs it. Importing would be two thirds of a short command.
+LAZY_PACKAGES = {"kcli": ("kcli", "kcli_protocol"), "kcli_server": ("kcli_server.handlers", "kcli_protocol")}
+LAZY_LIBRARIES = {"kcli": ("aiokafka.record", "crc32c", "tabulate"), "kcli_server": ("aiokafka.record", "uvloop")}
+# Few tests need these. They are large, which slows down each fork, and pyarrow starts threads, which a child would lack.
+LEFT_OUT = ("kcli.commands.hosts", "kcli.commands.sql", "kcli.monitor", "kcli.pytest_plugin")
 
 
 class ForkServer:
@@ -109,8 +109,9 @@ def serve(program: str) -> None:
     gc.disable()
     importlib.import_module(f"{program}.__main__")
     for package in LAZY_PACKAGES[program]:
-        for module in pkgutil.iter_modules(importlib.import_module(package).__path__):
-            importlib.import_module(f"{package}.{module.name}")
+        _import_with_all_modules(package)
+    for library in LAZY_LIBRARIES[program]:
+        importlib.import_module(library)
     gc.freeze()  # or else each child would copy the memory that its garbage collector examines
     gc.enable()
     exit_codes: dict[int, int] = {}
@@ -123,6 +124,12 @@ def serve(program: str) -> None:
             exit_codes.pop(response, None)
         sys.stdout.write(json.dumps([request_id, response]) + "\n")
         sys.stdout.flush()
+
+
+def _import_with_all_modules(name: str) -> None:
+    if name not in LEFT_OUT:
+        for module in pkgutil.iter_modules(getattr(importlib.import_module(name), "__path__", ())):
+            _import_with_all_modules(f"{name}.{module.name}")
 
 
 def _wait(pid: int, seconds: float, exit_codes: dict[int, int]) -> int | None:

@@ -6,13 +6,14 @@ counts. <logdir>/N is the log directory of broker N; <placed> a partition that i
 """
 
 import re
-import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 
 from tests.support import records
 from tests.support.clients import produce
+from tests.support.waiting import until
 
 PATIENCE_S = 30
 VALUES = [b"%06d" % n + b"." * 10_000 for n in range(1000)]
@@ -47,15 +48,21 @@ def fill(bootstrap: str, topic: str) -> None:
 
 
 def _call(step: records.Step, place: records.Place, run: records.Run) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while True:
+    differences = ""
+
+    def is_settled() -> bool:
+        nonlocal differences
         ((_, got),) = records.play([step], place, run)
         assert got
         got = replace(got, out=LOG_DIR.sub(r"<logdir>/\1", got.out))
         wrong = records.complaints(step, unplaced(step, got))
-        if not wrong or not any(word in step.words for word in REPEATED) or time.monotonic() > deadline:
-            break
-    assert not wrong, f"{step.words}: {'; '.join(wrong)}\n{got.out}{got.err}"
+        differences = f"{'; '.join(wrong)}\n{got.out}{got.err}" if wrong else ""
+        return not wrong or not any(word in step.words for word in REPEATED)
+
+    # The differences say more than the time-out.
+    with suppress(TimeoutError):
+        until(is_settled, PATIENCE_S, step.words)
+    assert not differences, f"{step.words}: {differences}"
 
 
 def unplaced(step: records.Step, got: records.Printed) -> records.Printed:
