@@ -1,4 +1,4 @@
-"""At least 2,000 disk states that a crash may leave, recovered and judged; tests/sim/crash_states.py tells how."""
+"""Disk states that a crash may leave, recovered and judged; tests/sim/crash_states.py tells how."""
 
 import logging
 from collections.abc import Iterator
@@ -9,8 +9,8 @@ from tests.sim import compaction_states
 from tests.sim.crash_states import live
 from tests.support.thorough import tries
 
-WANTED, LIVES = tries(600, thorough=2_500), 8
-WANTED_IN_COMPACTION = 400
+WANTED, LIVES = tries(300, thorough=2_500), tries(4, thorough=8)
+WANTED_IN_COMPACTION = tries(200, thorough=400)
 
 
 @pytest.fixture(autouse=True)

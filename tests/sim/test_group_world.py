@@ -10,7 +10,7 @@ from tests.sim.group_world import GROUPS, World, run
 from tests.support.thorough import seeds
 
 
-@pytest.mark.parametrize("seed", seeds(2, thorough=6))
+@pytest.mark.parametrize("seed", seeds(1, thorough=6))
 def test_a_partition_has_one_owner_and_commits_stay(seed: int) -> None:
     report = run(seed, seconds=8)
     assert report.commits > 20

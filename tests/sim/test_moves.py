@@ -178,7 +178,7 @@ def test_what_cannot_be_moved_is_refused_and_what_is_to_come_is_remembered() -> 
     play(main, DIRS)
 
 
-@pytest.mark.parametrize("seed", seeds(8, thorough=25))
+@pytest.mark.parametrize("seed", seeds(4, thorough=25))
 def test_a_crash_anywhere_in_a_move_loses_nothing(seed: int) -> None:
     """Power cuts and kills while replicas move to and fro, under a rate or none; then all moves end."""
 

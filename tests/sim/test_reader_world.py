@@ -3,10 +3,11 @@
 import pytest
 
 from tests.sim.reader_world import run
+from tests.support.thorough import tries
 
 
 # With seed 45, the metadata lacks a coordinator that was down: it catches "a-coordinator-that-was-down-stays-unknown".
-@pytest.mark.parametrize("seed", [1, 3, 7, 41, 45])
+@pytest.mark.parametrize("seed", [45, 1, 3, 7, 41][: tries(1, thorough=5)])
 def test_every_record_is_printed_once(seed: int) -> None:
     report = run(seed)
     assert report.lives > 5

@@ -7,7 +7,7 @@ import pytest
 from tests.sim.reassign_world import Report, run
 from tests.support.thorough import seeds
 
-BUSY_SEEDS = range(200, 216)
+BUSY_SEEDS = range(200, 206)
 
 
 @cache

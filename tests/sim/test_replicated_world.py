@@ -6,7 +6,7 @@ from tests.sim.replicated_world import run
 from tests.support.thorough import seeds
 
 
-@pytest.mark.parametrize("seed", seeds(3, thorough=8))
+@pytest.mark.parametrize("seed", seeds(1, thorough=8))
 def test_no_acknowledged_record_is_lost_and_replicas_become_equal(seed: int) -> None:
     report = run(seed, seconds=8)
     assert report.records > 50

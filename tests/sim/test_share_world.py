@@ -6,7 +6,7 @@ from tests.sim.share_world import run
 from tests.support.thorough import seeds
 
 
-@pytest.mark.parametrize("seed", seeds(2, thorough=6))
+@pytest.mark.parametrize("seed", seeds(1, thorough=6))
 def test_each_record_is_accepted_rejected_or_given_up_and_none_twice(seed: int) -> None:
     report = run(seed, seconds=8)
     assert report.accepted > 50

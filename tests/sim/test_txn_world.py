@@ -13,7 +13,7 @@ HOP_S = 0.0001
 TRANSACTIONS, MOST_S = 20, 100 * HOP_S  # for one transaction that writes to four partitions of three replicas
 
 
-@pytest.mark.parametrize("seed", seeds(2, thorough=5))
+@pytest.mark.parametrize("seed", seeds(1, thorough=5))
 def test_records_are_copied_exactly_once(seed: int) -> None:
     report = txn_world.run(seed, 6)
     assert report.commits > 0

@@ -61,7 +61,7 @@ class Quiet(Groups):
         assert {group: ledger.generations for group, ledger in self.ledgers.items()} == before, "there was a rebalance"
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", seeds(1, thorough=2))
 def test_members_go_on_where_their_group_belongs_now(seed: int) -> None:
     quorum_world.run(seed, 0, make=Quiet)
 

@@ -30,7 +30,7 @@ def digest(kind: str, seed: int) -> str:
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_world_is_the_same_after_another_one(kind: str) -> None:
-    first, other, again = digest(kind, 3), digest(kind if IS_THOROUGH else CHEAPEST_KIND, 4), digest(kind, 3)
+    first, other, again = digest(kind, 4), digest(kind if IS_THOROUGH else CHEAPEST_KIND, 3), digest(kind, 4)
     assert first == again
     assert first != other
 
