@@ -19,11 +19,17 @@ import pytest
 ROOT = Path(__file__).parent.parent
 SECONDS = 120  # for one step
 NO_INDEX = re.compile(r"from versions: none|Failed to fetch|Connection|Temporary failure")
-MAIN_JOBS = """
-address() { python -c 'import json, sys; print(json.load(sys.stdin)["bootstrapServers"])'; }
-trap 'kcli cluster down; kcli cluster down --dir secured' EXIT
-export KCLI_BOOTSTRAP_SERVER=$(kcli cluster up --port 0 --output json | address)
+SMALL_JOB = """
+address() { sed -n 's/.*"bootstrapServers": *"\\([^"]*\\)".*/\\1/p'; }
+trap 'kcli cluster down; test ! -d secured || kcli cluster down --dir secured' EXIT
+KCLI_BOOTSTRAP_SERVER=$(kcli cluster up --port 0 --output json | address)
+export KCLI_BOOTSTRAP_SERVER
 kcli topics --create --topic orders --partitions 3
+test "$(kcli topics --list)" = orders
+kcli configs --describe --topic orders --output json | grep '"orders"'
+"""
+# Records in and out, groups, a diagnosis, documents in JSON and YAML, and a cluster with log-ins.
+MAIN_JOBS = """
 seq 1000 | kcli console-producer --topic orders --compression-codec zstd
 test "$(kcli console-consumer --topic orders --from-beginning --until latest | wc -l)" = 1000
 kcli console-consumer --topic orders --from-beginning --max-messages 10 --group readers --output json
@@ -69,8 +75,24 @@ def tool(name: str) -> str:
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("wheel")
-    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", folder, ROOT)
+    """Built as pip builds it from a git URL: only from the files that git does not ignore."""
+    folder, repository = tmp_path_factory.mktemp("wheel"), tmp_path_factory.mktemp("repository")
+    git = tool("git"), "--git-dir", repository, "--work-tree", ROOT
+    no_settings = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
+    run(tool("git"), "init", "--quiet", "--bare", repository, **no_settings)
+    run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_settings)
+    run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_settings)
+    run(
+        sys.executable,
+        "-m",
+        "pip",
+        "wheel",
+        "--quiet",
+        "--no-deps",
+        "--wheel-dir",
+        folder,
+        f"git+{repository.as_uri()}",
+    )
     (built,) = folder.glob("*.whl")
     return built
 
@@ -84,53 +106,21 @@ def environment(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Path:
     folder = tmp_path_factory.mktemp("environment")
     run(sys.executable, "-m", "venv", "--without-pip", folder)
     old = [*oldest_versions(), "fastapi==0.100.0"] if sys.version_info < (3, 12) else ["fastapi"]
-    pip_install(folder, wheel, "hatchling", *old)
+    python = folder / "bin" / "python"
+    run(sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile", wheel, *old)
     return folder
 
 
-def pip_install(environment: Path, *words: object) -> None:
-    python = environment / "bin" / "python"
-    run(sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile", *words)
-
-
-def works_beside_a_project(kcli: Path, folder: Path) -> None:
-    """Start a node and ask it, in a project that has packages of these names and puts them on Python's path."""
-    project = folder / "project"
+def run_beside_a_project(commands: str, programs: Path, home: Path) -> None:
+    """Run commands in a project that has packages with common names, and puts them on Python's path."""
+    project = home / "project"
     for name in ("server", "schemas", "tests"):
         (project / name).mkdir(parents=True)
         (project / name / "__init__.py").write_text(f"raise ImportError('the {name} of the project')\n")
-
-    def ask(*words: str) -> str:
-        surrounding = {
-            "PATH": os.environ["PATH"],
-            "HOME": str(folder),
-            "PYTHONPATH": str(project),
-            "KCLI_BOOTSTRAP_SERVER": address,
-        }
-        done = subprocess.run(
-            [kcli, *words], cwd=project, env=surrounding, capture_output=True, text=True, timeout=SECONDS, check=False
-        )
-        assert done.returncode == 0, done.stdout + done.stderr
-        return done.stdout
-
-    address = ""
-    try:
-        output = ask("cluster", "up", "--port", "0")
-        (address,) = re.findall(r"\S+:\d+", output)[:1]
-        ask("topics", "--create", "--topic", "orders")
-        assert ask("topics", "--list") == "orders\n"
-        assert '"orders"' in ask("configs", "--describe", "--topic", "orders", "--output", "json")
-    finally:
-        ask("cluster", "down")
-
-
-def does_the_main_jobs(program: Path, folder: Path) -> None:
-    """Clusters with and without log-ins, records in and out, groups, a diagnosis, documents in JSON and YAML."""
-    surrounding = {"PATH": f"{program.parent}:{os.environ['PATH']}", "HOME": str(folder)}
     done = subprocess.run(
-        ["bash", "-euo", "pipefail", "-c", MAIN_JOBS],
-        env=surrounding,
-        cwd=folder,
+        ["bash", "-euo", "pipefail", "-c", commands],
+        env={"PATH": f"{programs}:{os.environ['PATH']}", "HOME": str(home), "PYTHONPATH": str(project)},
+        cwd=project,
         capture_output=True,
         text=True,
         timeout=SECONDS,
@@ -156,25 +146,18 @@ def test_a_wheel_brings_nothing_but_kclis_names(wheel: Path) -> None:
 
 
 def test_pip_installs_it_beside_an_application(environment: Path, tmp_path: Path) -> None:
-    """From a wheel, then from a git URL. One test, since its environment takes half a minute."""
-    python, kcli = environment / "bin" / "python", environment / "bin" / "kcli"
-    subprocess.run([python, "-c", "import fastapi; fastapi.FastAPI()"], check=True, timeout=SECONDS)
-    works_beside_a_project(kcli, tmp_path / "wheel")
-    does_the_main_jobs(kcli, tmp_path)
-
-    clone = tmp_path / "clone"
-    run(tool("git"), "clone", "--quiet", ROOT, clone)  # whole: git cannot clone a part of a part, as pip wants to
-    pip_install(environment, "--no-deps", "--no-build-isolation", "--force-reinstall", f"git+{clone.as_uri()}")
-    works_beside_a_project(kcli, tmp_path / "git")
+    programs = environment / "bin"
+    subprocess.run([programs / "python", "-c", "import fastapi; fastapi.FastAPI()"], check=True, timeout=SECONDS)
+    run_beside_a_project(SMALL_JOB + MAIN_JOBS, programs, tmp_path)
 
 
 def test_uv_installs_it_as_a_tool(wheel: Path, tmp_path: Path) -> None:
     places = {"UV_TOOL_DIR": str(tmp_path / "tools"), "UV_TOOL_BIN_DIR": str(tmp_path / "bin")}
     run(tool("uv"), "tool", "install", "--python", sys.executable, wheel, **places)
-    works_beside_a_project(tmp_path / "bin" / "kcli", tmp_path)
+    run_beside_a_project(SMALL_JOB, tmp_path / "bin", tmp_path)
 
 
 def test_pipx_installs_it_as_a_tool(wheel: Path, tmp_path: Path) -> None:
     places = {"PIPX_HOME": str(tmp_path / "pipx"), "PIPX_BIN_DIR": str(tmp_path / "bin")}
     run(tool("pipx"), "install", "--python", sys.executable, wheel, **places)
-    works_beside_a_project(tmp_path / "bin" / "kcli", tmp_path)
+    run_beside_a_project(SMALL_JOB, tmp_path / "bin", tmp_path)

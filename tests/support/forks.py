@@ -25,7 +25,7 @@ TURN_S = 0.05  # a thread that waits for a child lets other threads use the fork
 # What a program imports only when it needs it. Importing would be two thirds of a short command.
 LAZY_PACKAGES = {"kcli": ("kcli", "kcli_protocol"), "kcli_server": ("kcli_server.handlers", "kcli_protocol")}
 LAZY_LIBRARIES = {"kcli": ("aiokafka.record", "crc32c", "tabulate"), "kcli_server": ("aiokafka.record", "uvloop")}
-# Few tests need these. They are large, which slows down each fork, and pyarrow starts threads, which a child would lack.
+# Few tests need these. They would slow down each fork, and pyarrow starts threads, which a child would lack.
 LEFT_OUT = ("kcli.commands.hosts", "kcli.commands.sql", "kcli.monitor", "kcli.pytest_plugin")
 
 
