@@ -52,7 +52,9 @@ def test_the_readme_lists_every_command_once() -> None:
 
 def test_no_two_options_of_a_command_set_the_same_parameter() -> None:
     for path, command in every_tool():
-        names = [parameter.name for parameter in command.get_params(click.Context(command))]
+        # A command keeps the help option of its first context.
+        context = click.Context(command, **cli.cli.context_settings)
+        names = [parameter.name for parameter in command.get_params(context)]
         assert sorted(names) == sorted(set(names)), path
 
 
