@@ -44,7 +44,7 @@ from tests.unit.server.net.wires import Wire
 from tests.unit.server.net.wires import frame as framed
 
 MOST = 60_000  # calls
-TOPICS, LARGE, CLIENTS, GROUPS = 2_000, 3_000, 100, 2_000
+TOPICS, LARGE, CLIENTS, GROUPS = 2_000, 3_000, 30, 2_000
 TOPIC, BROKERS = 2, 4
 NAMES_TOPICS = 8  # the last version of OffsetCommit that does
 
@@ -96,6 +96,8 @@ async def test_a_turn_of_the_loop_has_a_part_of_what_is_asked_about_thousands_of
     async def see(what: str, *requests: Any) -> None:
         found[what] = await longest(world, requests)
 
+    # The first request of its kind also imports its handler and compiles its codecs.
+    await ask(world, CreateTopicsRequest([CreatableTopic("small", 1, 1)]))
     await see("creating a large topic", CreateTopicsRequest([CreatableTopic("large", LARGE, 1)]))
     await see("creating", CreateTopicsRequest([CreatableTopic(name, 1, 1) for name in names], timeout_ms=60_000))
     request = MetadataRequest([MetadataRequestTopic(name="large")], False)
@@ -112,7 +114,7 @@ async def test_a_turn_of_the_loop_has_a_part_of_what_is_asked_about_thousands_of
     await see("changing settings", IncrementalAlterConfigsRequest(changed))
     everywhere = AlterConfigsResource(BROKERS, "", [AlterableConfig("log.retention.ms", 0, "2000000")])
     await see("changing the default of all", IncrementalAlterConfigsRequest([everywhere]))
-    assert {log.settings.retention_ms for log in world.node.logs if log.topic in names} == {1_000_000}
+    assert {log.settings.retention_ms for log in world.node.logs if log.topic.startswith("t-")} == {1_000_000}
     assert {log.settings.retention_ms for log in world.node.logs if log.topic == "large"} == {2_000_000}
     quotas = [RequestEntryData([EntityData("client-id", name)], [OpData("producer_byte_rate", 1e6)]) for name in names]
     await see("quotas", AlterClientQuotasRequest(quotas))

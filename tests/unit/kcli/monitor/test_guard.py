@@ -13,6 +13,12 @@ PAGE = PlainTextResponse("the page")
 VISIT = {"sec_fetch_site": "cross-site", "sec_fetch_mode": "navigate", "sec_fetch_dest": "document"}
 
 
+@pytest.fixture
+def cheap_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The tests of many logins at once have the real cost."""
+    monkeypatch.setattr("kcli.monitor.passwords.COST", 16)
+
+
 @pytest.mark.parametrize(
     ("path", "headers", "status"),
     [
@@ -39,6 +45,7 @@ def test_requests_from_other_sites_and_host_names_are_refused(path: str, headers
     assert "default-src 'none'" in answer.headers["content-security-policy"]
 
 
+@pytest.mark.usefixtures("cheap_hashes")
 def test_the_page_requires_the_password() -> None:
     guard = Guard(PAGE, None, Passwords(hash_password("sesame: open")))
 
@@ -89,6 +96,7 @@ def test_the_correct_password_is_accepted_during_many_wrong_attempts() -> None:
     assert asyncio.run(check_passwords())
 
 
+@pytest.mark.usefixtures("cheap_hashes")
 def test_the_password_decides_the_role_and_an_editor_needs_a_name() -> None:
     passwords = Passwords(
         f"# the team\r\n{hash_password('look', 'viewer')}\r\n\r\n {hash_password('touch', 'editor')} "
@@ -112,6 +120,7 @@ def test_a_file_with_wrong_roles_is_refused(text: str, message: str) -> None:
         Passwords(text)
 
 
+@pytest.mark.usefixtures("cheap_hashes")
 def test_the_password_file_contains_only_a_hash() -> None:
     assert "sesame" not in hash_password("sesame")
     assert hash_password("sesame") != hash_password("sesame")

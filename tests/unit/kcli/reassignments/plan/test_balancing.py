@@ -94,9 +94,9 @@ def test_the_only_broker_of_a_rack_has_to_hold_everything():
     assert measure_skew(cluster("aabbc", [(0, 2, 4), (1, 3, 4), (2, 1, 4), (3, 0, 4), (4, 0, 2)])).overloads == ()
 
 
-@pytest.mark.parametrize("share", [0, 0.02, 0.1, 0.2])
-def test_a_plan_keeps_its_limit_of_bytes_and_uses_it(share):
-    before = uneven_cluster(3, empty_brokers=3)
+@pytest.mark.parametrize(("share", "partitions"), [(0, 100), (0.02, 400), (0.1, 100), (0.2, 100)])
+def test_a_plan_keeps_its_limit_of_bytes_and_uses_it(share, partitions):
+    before = uneven_cluster(3, partitions, empty_brokers=3)
     moves = balance(before, max_bytes=round(share * sum(stored_bytes(before).values())))
     assert 0.9 * share <= copied_share(before, moves) <= share + 1e-9
     # A third of the bytes would bring the fullest disk from 1.5 times the mean down to the mean.
@@ -104,7 +104,7 @@ def test_a_plan_keeps_its_limit_of_bytes_and_uses_it(share):
 
 
 def test_a_plan_with_a_limit_of_bytes_copies_no_partition_of_unknown_size():
-    cluster = uneven_cluster(3, empty_brokers=3, misplaced=0.2)
+    cluster = uneven_cluster(3, 100, empty_brokers=3, misplaced=0.2)
     before = cluster._replace(sizes=dict([*cluster.sizes.items()][::2]))
 
     def copied_partitions(moves):
@@ -126,7 +126,7 @@ def test_the_first_half_of_a_plan_does_most_of_the_good():
 
 
 def test_only_the_named_topics_move():
-    before = uneven_cluster(5, empty_brokers=3)
+    before = uneven_cluster(5, 150, empty_brokers=3)
     topics = {topic for topic, partition in before.partitions if partition == 10}
     assert {topic for topic, _ in balance(before, topics=topics)} == topics
 
