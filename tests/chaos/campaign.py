@@ -23,8 +23,8 @@ from tests.support.broker import Broker
 from tests.support.clients import create_topic
 from tests.support.cluster import Cluster, View
 from tests.support.history import Anomaly
-from tests.support.nodes import Node
-from tests.support.waiting import until
+from tests.support.nodes import SMALL_INTERNAL_TOPICS, Node
+from tests.support.waiting import SLOW_STEP_S, until
 from tests.support.workload import Workload
 
 TOPIC, METADATA = "chaos", "__cluster_metadata-0"
@@ -35,6 +35,7 @@ HEAL_S, CALM_S, BACK_S = 30, 60, 90
 CALM = 0.7  # how many faults wait for a cluster that is in sync
 FLOWS_S = 0.3
 AFTER_S = 10  # how long behind a fault's end its gap is looked for
+PROPERTIES = {"log.segment.bytes": "1048576", "default.replication.factor": str(REPLICAS), **SMALL_INTERNAL_TOPICS}
 COMPACTING = {
     "log.cleanup.policy": "compact",
     "log.cleaner.min.cleanable.ratio": "0",
@@ -46,7 +47,7 @@ QUIET_S = 2  # for the last high watermark to come around
 
 @dataclass(frozen=True)
 class Plan:
-    """min_faults, min_records: the floors, and the run goes on until there are so many faults; None: by the seconds."""
+    """min_faults, min_records: the floors, and the run goes on until it has reached both; None: by the seconds."""
 
     seconds: float = 60
     brokers: int = 3
@@ -55,7 +56,8 @@ class Plan:
     min_faults: int | None = None
     min_records: int | None = None
     partitions: int = PARTITIONS
-    downtime: float = 1.0  # what the time that nodes stay down is multiplied with
+    pace: float = 1.0  # what the time that nodes stay down, and the time between faults, are multiplied with
+    rate: int = RATE  # records a second of each producer
     compacted: bool = False  # every record has a key of its own, so that none may go
 
     @property
@@ -95,7 +97,7 @@ class Campaign:
             folder,
             brokers=plan.brokers,
             controllers=plan.controllers,
-            properties={"log.segment.bytes": "1048576", "default.replication.factor": str(REPLICAS)} | compacting,
+            properties=PROPERTIES | compacting,
             make=FragileNode if "power" in plan.kinds else Broker,
         )
 
@@ -106,13 +108,14 @@ class Campaign:
             )
             load = Workload(
                 self.cluster.bootstrap, TOPIC, self.plan.partitions, PRODUCERS, VALUE_BYTES,
-                rate=RATE, max_unanswered=MAX_UNANSWERED, settings={"enable.idempotence": self.plan.compacted},
+                rate=self.plan.rate, max_unanswered=MAX_UNANSWERED,
+                settings={"enable.idempotence": self.plan.compacted},
             )  # fmt: skip
             admin = Administrator(self.cluster.bootstrap, Random(self.rng.random()))
             load.start()
             admin.start()
             try:
-                until(lambda: load.acknowledged >= RATE, HEAL_S, "the first records")
+                until(lambda: load.acknowledged >= self.plan.rate, HEAL_S, "the first records")
                 before = self._health()
                 self._torment(load)
                 self._in_sync(HEAL_S, "at the end")
@@ -132,21 +135,27 @@ class Campaign:
     # -- trouble
 
     def _torment(self, load: Workload) -> None:
-        deadline, wanted = monotonic() + self.plan.seconds, self.plan.min_faults
-        while not load.fatal and (len(self.report.faults) < wanted if wanted is not None else monotonic() < deadline):
+        deadline, (min_faults, min_records) = monotonic() + self.plan.seconds, self.plan.floors
+
+        def is_enough() -> bool:
+            if self.plan.min_faults is None:
+                return monotonic() >= deadline
+            return len(self.report.faults) >= min_faults and load.acknowledged >= min_records
+
+        while not load.fatal and not is_enough():
             calm = self.rng.random() < CALM or self._wounded
             if calm:
                 self._in_sync(CALM_S, "before the next fault")
-                self._never.wait(self.rng.uniform(0.5, 1.5))
+                self._never.wait(self.rng.uniform(0.5, 1.5) * self.plan.pace)
                 until(lambda: load.fatal or load.flows(FLOWS_S), CALM_S, "an acknowledgement of every partition")
             else:
-                self._never.wait(self.rng.uniform(0, 2))
+                self._never.wait(self.rng.uniform(0, 2) * self.plan.pace)
             view = until(self.cluster.view, BACK_S, "a node that answers")
             assert view is not None
             fault = faults.draw(self.rng, self.plan.kinds, self.cluster, view, TOPIC)
             if fault.kind == "power" and not calm:
                 continue
-            fault.calm, fault.seconds = calm, fault.seconds * self.plan.downtime
+            fault.calm, fault.seconds = calm, fault.seconds * self.plan.pace
             self.report.faults.append(fault)
             self._inflict(fault)
 
@@ -197,7 +206,7 @@ class Campaign:
             return not lagging
 
         try:
-            until(whole, seconds, "replicas in sync")
+            until(whole, seconds, "replicas in sync", SLOW_STEP_S)
         except TimeoutError:
             raise AssertionError(f"not in sync within {seconds} s, {when}:\n" + "\n".join(lagging[:20])) from None
 

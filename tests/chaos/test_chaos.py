@@ -9,7 +9,7 @@ import pytest
 
 from tests.chaos.campaign import Campaign, Plan
 
-PLAN = Plan(kinds=("kill",), min_faults=7, min_records=2_000, downtime=0.4)
+PLAN = Plan(kinds=("kill",), min_faults=7, min_records=2_000, pace=0.3, rate=100)
 SEED = 4
 
 

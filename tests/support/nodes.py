@@ -22,6 +22,9 @@ CLUSTER_ID = "8oKgTfwXTvOPGWGdX6gbcQ"
 HOST = "127.0.0.1"
 START_S, STOP_S = 180, 60  # on a busy machine, a JVM takes its time
 
+# Each of the usual 50 partitions is a log that every replica creates, loads and closes.
+SMALL_INTERNAL_TOPICS = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
+
 # A node that stores ACLs, and lets clients without a login do everything.
 OPEN_WITH_ACLS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

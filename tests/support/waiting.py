@@ -13,17 +13,18 @@ from typing import TypeVar
 
 T = TypeVar("T")
 STEP_S = 0.02
+SLOW_STEP_S = 0.2  # for a condition that starts a process or connects to a cluster
 API_VERSIONS_V0 = struct.pack(">ihhih", 10, 18, 0, 7, -1)
 
 
-def until(condition: Callable[[], T], seconds: float, what: str) -> T:
+def until(condition: Callable[[], T], seconds: float, what: str, step_s: float = STEP_S) -> T:
     """Call a function until its result is true, and return the result. Raises TimeoutError, which names `what`."""
     deadline = monotonic() + seconds
     never = threading.Event()
     while not (answer := condition()):
         if monotonic() > deadline:
             raise TimeoutError(f"waited {seconds} s for {what}")
-        never.wait(STEP_S)
+        never.wait(step_s)
     return answer
 
 
