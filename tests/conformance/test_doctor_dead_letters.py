@@ -34,8 +34,8 @@ FINDINGS = [
 ]
 
 
-def test_each_cause_is_named_with_commands_that_mend_it(tmp_path: Path, broker_kind: type[Node]) -> None:
-    with broker_kind(tmp_path) as node, Calls() as calls:
+def test_each_cause_is_named_with_commands_that_mend_it(tmp_path: Path, broker_kind: type[Node], calls: Calls) -> None:
+    with broker_kind(tmp_path) as node:
 
         def kcli(line: str, exit_codes: tuple[int, ...] = (0,)) -> list[str]:
             tool, *words = shlex.split(line)

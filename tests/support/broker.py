@@ -1,11 +1,12 @@
-"""Runs this project's broker as a process, on free ports."""
+"""Runs this project's broker, on free ports, and kcli as processes."""
 
 import os
 import subprocess
 import sys
+import tempfile
 from collections.abc import Mapping
 from pathlib import Path
-from typing import ClassVar
+from typing import ClassVar, Self
 
 from tests.support.forks import ForkedProcess, ForkServer
 from tests.support.nodes import CLUSTER_ID, Node
@@ -35,16 +36,52 @@ class Broker(Node):
         return self.fork_servers[command[2]].start(command[3:], self.folder, environment, [Path(os.devnull), log, log])
 
 
+class RunningKcli:
+    """kcli as a process beside the test, forked if there is a fork server. The end of a `with` block kills it."""
+
+    def __init__(self, *args: str, stdin: bytes = b"", cwd: Path | None = None, **environment: str) -> None:
+        self._args, self._folder = args, tempfile.TemporaryDirectory(prefix="kcli-streams-")
+        streams = source, self._out, self._err = [Path(self._folder.name, name) for name in ("in", "out", "err")]
+        for stream in streams:
+            stream.write_bytes(stdin if stream is source else b"")
+        variables = {**os.environ, "PYTHONPATH": str(ROOT), **environment}
+        self.process: subprocess.Popen[bytes] | ForkedProcess
+        if fork_server := Broker.fork_servers.get("kcli"):
+            self.process = fork_server.start(args, cwd or Path.cwd(), variables, streams)
+            return
+        with source.open("rb") as given, self._out.open("ab") as out, self._err.open("ab") as err:
+            command = [sys.executable, "-m", "kcli", *args]
+            self.process = subprocess.Popen(command, cwd=cwd, env=variables, stdin=given, stdout=out, stderr=err)
+
+    @property
+    def stdout(self) -> bytes:
+        """What it has printed so far."""
+        return self._out.read_bytes()
+
+    @property
+    def stderr(self) -> bytes:
+        return self._err.read_bytes()
+
+    def wait(self, seconds: float = 60) -> subprocess.CompletedProcess[bytes]:
+        """Wait for its end. Raises subprocess.TimeoutExpired, with what it has printed."""
+        try:
+            code = self.process.wait(seconds)
+        except subprocess.TimeoutExpired:
+            raise subprocess.TimeoutExpired(self._args, seconds, self.stdout, self.stderr) from None
+        return subprocess.CompletedProcess(self._args, code, self.stdout, self.stderr)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.process.kill()
+        self.process.wait()
+        self._folder.cleanup()
+
+
 def kcli(
     *args: str, stdin: bytes = b"", cwd: Path | None = None, seconds: float = 60, **environment: str
 ) -> subprocess.CompletedProcess[bytes]:
-    """Run kcli as a process."""
-    return subprocess.run(
-        [sys.executable, "-m", "kcli", *args],
-        input=stdin,
-        cwd=cwd,
-        env={**os.environ, "PYTHONPATH": str(ROOT), **environment},
-        capture_output=True,
-        timeout=seconds,
-        check=False,
-    )
+    """Run kcli as a process, to its end."""
+    with RunningKcli(*args, stdin=stdin, cwd=cwd, **environment) as running:
+        return running.wait(seconds)

@@ -8,14 +8,14 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from tests.support.forks import ForkServer
+from tests.support.broker import Broker
 
 
 class Calls:
     """Use as a context manager; `kcli(...)` makes one call."""
 
     def __enter__(self) -> Self:
-        self._forks = ForkServer("kcli")
+        self._forks = Broker.fork_servers["kcli"]
         self._folder = tempfile.TemporaryDirectory(prefix="kcli-calls-")
         self._environment = os.environ | {"XDG_STATE_HOME": f"{self._folder.name}/state"}
         return self
@@ -45,5 +45,4 @@ class Calls:
             return subprocess.CompletedProcess(list(args), code, out.read_bytes(), err.read_bytes())
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
-        self._forks.close()
         self._folder.cleanup()

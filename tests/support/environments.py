@@ -20,7 +20,7 @@ import pytest
 ROOT = Path(__file__).parents[2]
 SECONDS = 110.0
 NOBODY = 40_000 + os.getpid() % 20_000  # a user without a name; limits count what all tests run as the same one
-ODD_NAMES = ("with blank", "Jürgen 雪", "a=b#c!d", "back\\slash", "$HOME", "'quoted\"")
+ODD_NAME = "with blank Jürgen 雪 a=b#c!d back\\slash $HOME 'quoted\""
 IMPOSSIBLE_NAMES = ("a,b", "two\nlines", os.fsdecode(b"bad\xff"))
 
 # What Linux alone has, as far as Python shows it, is taken away, and a Mac's own is there.

@@ -10,7 +10,7 @@ import pytest
 
 from kcli.errors import Failure
 from kcli.testing import Cluster
-from tests.support.environments import IMPOSSIBLE_NAMES, ODD_NAMES, Surrounding
+from tests.support.environments import IMPOSSIBLE_NAMES, ODD_NAME, Surrounding
 from tests.support.waiting import free_port
 
 
@@ -84,7 +84,8 @@ def test_a_cluster_works_without_a_home_folder(public: Path) -> None:
 
 IN_CONTAINER = """
 $CONTAINER $KCLI cluster up --port {port} --dir c --foreground --host 0.0.0.0 >up &
-until $KCLI cluster status --dir c 2>/dev/null | grep -q "^0.* running"; do kill -0 $! || exit 9; done
+until grep -qs "The cluster is up" up; do kill -0 $! || exit 9; sleep 0.1; done
+$KCLI cluster status --dir c | grep -q "^0.* running" || echo "It does not see the node." >&2
 $KCLI topics --list --bootstrap-server localhost:{port}
 $KCLI cluster down --dir c
 $KCLI cluster wipe --yes --dir c
@@ -110,11 +111,10 @@ def test_the_unreadable_folder_of_another_user_is_reported(public: Path) -> None
     assert (result.stderr, result.returncode) == (f"Cannot read {private}: Permission denied.\n", 1)
 
 
-@pytest.mark.parametrize("name", ODD_NAMES)
-def test_folder_names_may_contain_unusual_characters(name: str, tmp_path: Path) -> None:
-    with Cluster(tmp_path / name) as cluster:
+def test_folder_names_may_contain_unusual_characters(tmp_path: Path) -> None:
+    with Cluster(tmp_path / ODD_NAME) as cluster:
         cluster.restart(0)
-        assert (tmp_path / name / "node-0" / "data" / "__cluster_metadata-0").is_dir()
+        assert (tmp_path / ODD_NAME / "node-0" / "data" / "__cluster_metadata-0").is_dir()
 
 
 @pytest.mark.parametrize("name", IMPOSSIBLE_NAMES)
@@ -180,7 +180,7 @@ def test_a_full_disk_is_reported_and_no_process_remains(tmp_path: Path) -> None:
             f"$KCLI cluster up --dir $DISK/c; rm $DISK/fill; $KCLI cluster up --dir $DISK/c >up\n"
             "cat /dev/zero >$DISK/fill 2>/dev/null\n"
             f"$KCLI topics --create --topic t --partitions 9 --bootstrap-server localhost:{port} 2>/dev/null\n"
-            "while $KCLI cluster status --dir $DISK/c | grep -q running; do :; done; $KCLI cluster status --dir $DISK/c"
+            "while $KCLI cluster status --dir $DISK/c >status && grep -q running status; do sleep 0.2; done; cat status"
         )
     )
     assert result.stderr == f"Cannot write {tmp_path}/disk/c/node-0/process: No space left on device.\n"

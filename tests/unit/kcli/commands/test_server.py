@@ -122,21 +122,15 @@ def test_a_foreground_server_accepts_overrides_and_signals(work: Work) -> None:
     assert process.wait(SECONDS) == 0
 
 
-def test_server_stop_also_stops_foreground_servers(work: Work) -> None:
-    work.format()
-    process = work.foreground()
-    assert work("server-stop", "--node-id=5", "--process-role=x")[:2] == (
-        "When both node-id and process-role are provided, the value for node-id will take precedence\n",
-        "",
-    )
-    assert process.wait(SECONDS) == 0
-
-
-def test_server_stop_stops_paused_servers(work: Work) -> None:
+def test_server_stop_also_stops_servers_that_are_in_the_foreground_and_paused(work: Work) -> None:
     work.format()
     process = work.foreground()
     process.send_signal(signal.SIGSTOP)
-    assert work("server-stop")[2] == 0
+    assert work("server-stop", "--node-id=5", "--process-role=x") == (
+        "When both node-id and process-role are provided, the value for node-id will take precedence\n",
+        "",
+        0,
+    )
     assert process.wait(SECONDS) == 0
 
 

@@ -7,7 +7,6 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -16,6 +15,10 @@ import jsonschema
 import pytest
 
 from kcli.client.model import Broker, Cluster
+from kcli.cluster import membership, node_settings
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.nodes import port_allocator
+from tests.support.broker import RunningKcli
 from tests.support.calls import Calls
 from tests.support.waiting import answers, free_port, free_ports, until
 from tests.support.world import World, run
@@ -43,6 +46,14 @@ class User:
         out, err, code = self("up", "--port", str(self.port), *line)
         assert code == 0, err
         return out
+
+    def create(self, brokers: int = 1) -> None:
+        """Create a cluster as `up` does, for tests that need one that is down."""
+        addresses = node_settings.NodeAddresses(port=self.port)
+        nodes = node_settings.plan_nodes(brokers, None, addresses, port_allocator("localhost"))
+        cluster = LocalCluster(str(self.default))
+        with cluster.locked():
+            membership.create_cluster(cluster, nodes, {})
 
     def advice_of(self, *line: str) -> list[str]:
         """What another command advises if no broker answers."""
@@ -148,7 +159,7 @@ def test_doctor_reports_the_dead_node_at_the_given_address(user: User) -> None:
     user("kill", "1")
 
 
-def test_status_shows_what_the_cluster_reports(user: User) -> None:
+def test_a_paused_node_reports_nothing_and_can_be_stopped(user: User) -> None:
     user.up()
     status = user.node()
     assert (status["leaders"], status["underReplicated"], status["activeController"]) == (0, 0, True)
@@ -163,6 +174,8 @@ def test_status_shows_what_the_cluster_reports(user: User) -> None:
         None,
         False,
     )
+    assert user.up().splitlines()[0] == "The cluster is up already: 1 node. Paused: 0 (kcli cluster resume NODE)."
+    assert user("stop", "0")[0] == "Node 0 stopped.\n"
 
 
 def test_controllers_can_be_separate_nodes(user: User) -> None:
@@ -182,30 +195,20 @@ def test_controllers_can_be_separate_nodes(user: User) -> None:
 
 def test_ctrl_c_stops_what_up_has_started(user: User) -> None:
     """A node that is paused before it answers keeps `up` waiting."""
-    user.up()
-    user("down")
-    starting = subprocess.Popen(
-        [sys.executable, "-m", "kcli", "cluster", "up"],
-        env={**os.environ, "XDG_STATE_HOME": str(user.folder)},
-        stderr=subprocess.PIPE,
-    )
-    try:
+    user.create()
+    with RunningKcli("cluster", "up", XDG_STATE_HOME=str(user.folder)) as starting:
         account = user.default / "node-0" / "process"
         until(account.exists, 30, "the start")
         os.kill(int(account.read_text().split()[0]), signal.SIGSTOP)
-        starting.send_signal(signal.SIGINT)
-        _, err = starting.communicate(timeout=60)
-        assert (err, starting.returncode) == (b"", 130)
-        assert not account.exists()
-        assert user.node()["state"] == "stopped"
-    finally:
-        starting.kill()
-        starting.wait()
+        starting.process.send_signal(signal.SIGINT)
+        result = starting.wait()
+    assert (result.stderr, result.returncode) == (b"", 130)
+    assert not account.exists()
+    assert user.node()["state"] == "stopped"
 
 
 def test_damaged_settings_are_reported(user: User) -> None:
-    user.up()
-    user("down")
+    user.create()
     (user.default / "node-0" / "server.properties").write_text("process.roles=broker\n")
     out, err, code = user("up")
     assert (out, code) == ("", 1)
@@ -225,23 +228,26 @@ def test_missing_settings_are_reported(user: User) -> None:
     ]
 
 
-def test_a_paused_node_can_be_stopped(user: User) -> None:
-    user.up()
-    user("pause", "0")
-    assert user.up().splitlines()[0] == "The cluster is up already: 1 node. Paused: 0 (kcli cluster resume NODE)."
-    assert user("stop", "0")[0] == "Node 0 stopped.\n"
-
-
-def test_settings_can_be_changed_while_the_cluster_is_down(user: User) -> None:
+def test_settings_and_ports_can_be_changed_while_the_cluster_is_down(user: User) -> None:
     user.up("--config", "log.retention.hours=1")
     settings = user.default / "node-0" / "server.properties"
     assert "log.retention.hours=1\n" in settings.read_text()
+    user.topic(user.port, "t")
     out, err, code = user("up", "--config", "log.retention.hours=2")
     assert (out, code) == ("", 1)
     assert err.startswith("--config: node 0 is running, and settings are only read at the start.\n")
+    port = free_port()
+    out, err, code = user("up", "--port", str(port))
+    assert (out, code) == ("", 1)
+    assert err.startswith("Node 0 is running, and addresses can only change while all are down.\n")
+
     user("down")
-    user.up("--config", "log.retention.hours=2")
+    addresses = ("--port", str(port), "--host", "0.0.0.0", "--advertised-host", "127.0.0.1")
+    out, err, code = user("up", *addresses, "--config", "log.retention.hours=2")
+    assert (err, code) == ("", 0)
     assert "log.retention.hours=2\n" in settings.read_text()
+    assert f"brokers  127.0.0.1:{port}\n" in out
+    assert user.topics(port) == ["t"]
 
 
 def test_two_clusters_can_run_at_the_same_time(user: User, tmp_path: Path) -> None:
@@ -316,23 +322,8 @@ def test_brokers_are_added_and_removed(user: User) -> None:
         user("down")
 
 
-def test_the_ports_of_a_stopped_cluster_can_change(user: User) -> None:
-    user.up()
-    user.topic(user.port, "t")
-    port = free_port()
-    out, err, code = user("up", "--port", str(port))
-    assert (out, code) == ("", 1)
-    assert err.startswith("Node 0 is running, and addresses can only change while all are down.\n")
-    user("down")
-    out, err, code = user("up", "--port", str(port), "--host", "0.0.0.0", "--advertised-host", "127.0.0.1")
-    assert (err, code) == ("", 0)
-    assert f"brokers  127.0.0.1:{port}\n" in out
-    assert user.topics(port) == ["t"]
-
-
 def test_the_failure_of_a_node_that_cannot_start_shows_the_reason(user: User) -> None:
-    user.up()
-    user("down")
+    user.create()
     (user.default / "node-0" / "data" / "meta.properties").unlink()
     out, err, code = user("start", "0")
     assert (out, code) == ("", 1)
@@ -354,8 +345,7 @@ def test_up_fails_as_soon_as_one_node_ends(user: User) -> None:
 
 
 def test_the_controllers_that_a_node_waits_for_are_named(user: User) -> None:
-    user.up("--brokers", "3")
-    user("down")
+    user.create(brokers=3)
     _, err, code = user("start", "1")
     assert (err, code) == (
         "Node 1 has started, and waits until a majority of the controllers runs: 0, 2 of 0, 1, 2 do not.\n"
@@ -398,8 +388,7 @@ def test_a_port_in_use_is_reported_before_files_are_written(offset: int, user: U
 
 
 def test_a_port_that_was_taken_since_the_last_stop_is_reported(user: User) -> None:
-    user.up()
-    user("down")
+    user.create()
     with socket.create_server(("127.0.0.1", user.port)):
         out, err, code = user("start", "0")
     assert (out, code) == ("", 1)
@@ -432,8 +421,7 @@ def test_invalid_requests_are_refused_and_create_nothing(line: str, words: str, 
 
 
 def test_another_process_with_the_pid_of_a_node_is_not_touched(user: User) -> None:
-    user.up()
-    user("down")
+    user.create()
     with subprocess.Popen(["sleep", "60"]) as other_process:
         (user.default / "node-0" / "process").write_text(f"{other_process.pid} 1\n")
         assert user.node()["state"] == "crashed"
@@ -445,30 +433,19 @@ def test_another_process_with_the_pid_of_a_node_is_not_touched(user: User) -> No
 
 
 def test_a_node_that_does_not_exist_is_refused(user: User) -> None:
-    user.up()
+    user.create()
     assert user("kill", "7")[1:] == ("The cluster has no node 7: it has 0.\nSee: kcli cluster status\n", 1)
 
 
-def test_logs_can_be_followed(user: User, tmp_path: Path) -> None:
+def test_logs_can_be_followed(user: User) -> None:
     user.up()
-    following = subprocess.Popen(
-        [sys.executable, "-m", "kcli", "cluster", "logs", "0", "-f"],
-        env={**os.environ, "XDG_STATE_HOME": str(user.folder)},
-        stdout=subprocess.PIPE,
-    )
-    try:
-        assert following.stdout
-        assert any(b"is ready" in line for line in iter(following.stdout.readline, b""))
+    with RunningKcli("cluster", "logs", "0", "-f", XDG_STATE_HOME=str(user.folder)) as following:
+        until(lambda: b"is ready" in following.stdout, 30, "the log so far")
         with (user.default / "node-0" / "server.log").open("a") as log:
             log.write("added\n")
-        assert any(line == b"added\n" for line in iter(following.stdout.readline, b""))
-        following.send_signal(signal.SIGINT)
-        assert following.wait(30) == 130
-    finally:
-        following.kill()
-        following.wait()
-        if following.stdout:
-            following.stdout.close()
+        until(lambda: b"\nadded\n" in following.stdout, 30, "the new line")
+        following.process.send_signal(signal.SIGINT)
+        assert following.wait(30).returncode == 130
 
 
 class RecordingWorld(World):
