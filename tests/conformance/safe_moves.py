@@ -4,20 +4,18 @@ The client is a process of its own, as a user's is; the world in memory has the 
 """
 
 import json
-import os
 import signal
-import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
+from subprocess import CompletedProcess
 from typing import Any
 
 from tests.conformance.checks import Bench
-from tests.support.broker import ROOT, kcli
+from tests.support.broker import RunningKcli, kcli
 from tests.support.clients import consume, produce
 from tests.support.cluster import Cluster
-from tests.support.nodes import Node
-from tests.support.waiting import until
+from tests.support.nodes import SMALL_INTERNAL_TOPICS, Node
+from tests.support.waiting import SLOW_STEP_S, until
 
 NODES, PARTITIONS, RECORDS = 4, 4, 200
 RECORD = bytes(10_000)
@@ -30,7 +28,7 @@ class Moved(Cluster):
     """A cluster with two topics: `orders`, with 2 MB a partition and half of it on broker 3; `audit` is not on 3."""
 
     def __init__(self, folder: Path, make: type[Node]) -> None:
-        super().__init__(folder / "nodes", brokers=NODES, make=make)
+        super().__init__(folder / "nodes", brokers=NODES, properties=SMALL_INTERNAL_TOPICS, make=make)
         self.folder = folder
 
     def fill(self) -> None:
@@ -43,7 +41,7 @@ class Moved(Cluster):
 
     def run(self, tool: str, *args: str) -> tuple[str, int]:
         done = kcli(tool, "--bootstrap-server", self.bootstrap, *args, cwd=self.folder, XDG_STATE_HOME=str(self.folder))
-        return (done.stdout + done.stderr).decode(), done.returncode
+        return _output_and_code(done)
 
     def part(self, *args: str) -> tuple[str, int]:
         """A command of kcli reassign."""
@@ -52,17 +50,12 @@ class Moved(Cluster):
             "reassign", word, "--bootstrap-server", self.bootstrap, *rest,
             cwd=self.folder, XDG_STATE_HOME=str(self.folder), seconds=120,
         )  # fmt: skip
-        return (done.stdout + done.stderr).decode(), done.returncode
+        return _output_and_code(done)
 
-    def begin(self, *args: str) -> "subprocess.Popen[bytes]":
+    def begin(self, *args: str) -> RunningKcli:
         word, *rest = args
-        return subprocess.Popen(
-            [sys.executable, "-m", "kcli", "reassign", word, "--bootstrap-server", self.bootstrap, *rest],
-            cwd=self.folder,
-            env={**os.environ, "PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(self.folder)},
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-        )
+        line = ("reassign", word, "--bootstrap-server", self.bootstrap, *rest)
+        return RunningKcli(*line, cwd=self.folder, XDG_STATE_HOME=str(self.folder))
 
     def moving(self) -> list[Any]:
         told, _ = self.run("reassign", "--list", "--output", "json")
@@ -78,24 +71,25 @@ class Moved(Cluster):
         ]  # fmt: skip
 
 
+def _output_and_code(result: CompletedProcess[bytes]) -> tuple[str, int]:
+    return (result.stdout + result.stderr).decode(), result.returncode
+
+
 def emptied(cluster: Moved) -> None:
     """A broker is drained although the clients are killed, and gets its replicas back."""
     told, code = cluster.part("drain", "3", "--throttle", SLOW, "--plan-file", "plan.json")
     assert (code, "4 partitions to change, 4 new replicas, 8.0 MB to copy" in told) == (0, True), told
     assert cluster.holds(3) == [0, 1, 2, 3], "a dry run moves nothing"
 
-    client = cluster.begin("apply", "plan.json", "--throttle", SLOW, "--batch-size", "2", *LOOK)
-    until(lambda: len(cluster.moving()) == 2, WAIT_S, "the first batch to move")
-    client.kill()
-    client.communicate()
+    with cluster.begin("apply", "plan.json", "--throttle", SLOW, "--batch-size", "2", *LOOK) as client:
+        until(lambda: len(cluster.moving()) == 2, WAIT_S, "the first batch to move", SLOW_STEP_S)
+        client.process.kill()
 
-    client = cluster.begin("apply", "plan.json", "--batch-size", "2", "--throttle", SLOW, "--watch", *LOOK)
-    assert client.stdout
-    while b"copied" not in (line := client.stdout.readline()):
-        assert line, "it ended without a word on how far it is"
-    client.send_signal(signal.SIGINT)
-    said = client.communicate(timeout=WAIT_S)[0].decode()
-    assert client.returncode == 130, said
+    with cluster.begin("apply", "plan.json", "--batch-size", "2", "--throttle", SLOW, "--watch", *LOOK) as client:
+        until(lambda: b"copied" in client.stdout + client.stderr, WAIT_S, "a word on how far it is")
+        client.process.send_signal(signal.SIGINT)
+        said, code = _output_and_code(client.wait(WAIT_S))
+    assert code == 130, said
     assert "Resume with: kcli reassign apply plan.json --bootstrap-server" in said
     told, _ = cluster.part("unthrottle", "--force")
     assert told == "No throttle is set.\n"
@@ -119,11 +113,11 @@ def stopped(cluster: Moved) -> None:
     """The run stops when partitions outside the plan become under-replicated, and continues later."""
     told, code = cluster.part("drain", "3", "--plan-file", "plan.json")
     assert code == 0, told
-    client = cluster.begin("apply", "plan.json", "--throttle", "1kB", "--batch-size", "2", *LOOK)
-    until(lambda: len(cluster.moving()) == 2, WAIT_S, "the first batch to move")
-    cluster.nodes[1].kill()
-    said = client.communicate(timeout=WAIT_S)[0].decode()
-    assert client.returncode == 1, said
+    with cluster.begin("apply", "plan.json", "--throttle", "1kB", "--batch-size", "2", *LOOK) as client:
+        until(lambda: len(cluster.moving()) == 2, WAIT_S, "the first batch to move", SLOW_STEP_S)
+        cluster.nodes[1].kill()
+        said, code = _output_and_code(client.wait(WAIT_S))
+    assert code == 1, said
     assert "Stopped: broker 1 is not alive any more; under-replicated outside the plan: audit-0." in said, said
     cluster.nodes[1].start()
     assert cluster.moving() == []

@@ -16,8 +16,9 @@ WAIT_S = 30
 
 
 @pytest.fixture
-def admin(broker: Node) -> Any:
-    return librdkafka_admin(broker.bootstrap)
+def admin(broker: Node) -> Iterator[Any]:
+    with librdkafka_admin(broker.bootstrap) as client:
+        yield client
 
 
 @pytest.fixture

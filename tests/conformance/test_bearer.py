@@ -3,7 +3,6 @@
 With `--kafka` the broker is Apache Kafka's: the same tests pass there.
 """
 
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -116,17 +115,14 @@ def test_a_token_that_nobody_signed_is_refused_where_they_must_be(node: Node) ->
 
 
 def test_kafkas_own_tool_logs_in(node: Node, server: AuthorizationServer, tmp_path: Path) -> None:
+    topic, login = create_topic(node.bootstrap), settings(tmp_path, server.url)
     try:
-        libs = kafka.libs()
+        result = kafka.tool(
+            "topics", "--list", "--bootstrap-server", at(node, "SIGNED"), "--command-config", str(login)
+        )
     except kafka.Unavailable as error:
         pytest.skip(str(error))
-    topic, login = create_topic(node.bootstrap), settings(tmp_path, server.url)
-    tool = ["java", "-Xmx256m", "-cp", f"{libs}/*", "org.apache.kafka.tools.TopicCommand", "--list"]
-    result = subprocess.run(
-        [*tool, "--bootstrap-server", at(node, "SIGNED"), "--command-config", str(login)],
-        capture_output=True, text=True, timeout=90, check=False,
-    )  # fmt: skip
-    assert topic in result.stdout.split(), result.stderr + result.stdout
+    assert topic in result.stdout.decode().split(), result.stderr + result.stdout
 
 
 def test_nodes_log_in_to_one_another_by_tokens(

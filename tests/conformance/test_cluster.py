@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.described_cluster import DescribedCluster
-from tests.support.waiting import until
+from tests.support.waiting import SLOW_STEP_S, until
 
 NODES = 3
 
@@ -36,7 +36,7 @@ def test_the_cluster_goes_on_without_any_one_node(cluster: DescribedCluster) -> 
         ask = (victim + 1) % NODES
         cluster.nodes[victim].kill()
         cluster.kcli("topics", "--create", "--topic", f"without-{victim}", "--replication-factor", "2", ask=ask)
-        until(lambda v=victim, a=ask: v not in cluster.leaders("first", a), 20, "new leaders")  # type: ignore[misc]
+        until(lambda v=victim, a=ask: v not in cluster.leaders("first", a), 20, "new leaders", SLOW_STEP_S)  # type: ignore[misc]
         assert -1 not in cluster.leaders("first", ask)
         cluster.nodes[victim].start()
         names = set(cluster.kcli("topics", "--list", ask=victim).split())

@@ -56,14 +56,14 @@ def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) ->
 @pytest.mark.parametrize("config", [{}, {"group.remote.assignor": "range"}], ids=["uniform", "range"])
 def test_librdkafka_consumers_share_and_take_over(broker: Node, config: dict[str, str]) -> None:
     topic = create_topic(broker.bootstrap, partitions=4)
-    for partition in range(4):
-        produce(broker.bootstrap, topic, VALUES, partition=partition)
     group = f"g-{topic}"
     a, b = (Member(broker.bootstrap, topic, group, **config) for _ in range(2))
     with closing(a):
         with closing(b):
             until(lambda: shared(4, a, b), WAIT_S, "two consumers to share four partitions")
-            until(lambda: share(a, b) is not None and len(set(a.values + b.values)) == 100, WAIT_S, "all values")
+            for partition in range(4):
+                produce(broker.bootstrap, topic, VALUES, partition=partition)
+            until(lambda: share(a, b) and sorted(a.values + b.values) == sorted(VALUES * 4), WAIT_S, "all values")
             a.consumer.commit(asynchronous=False)
         until(lambda: shared(4, a), WAIT_S, "the one that is left to own all")
         admin = librdkafka_admin(broker.bootstrap)

@@ -7,7 +7,7 @@ from typing import Any
 from tests.support.broker import kcli
 from tests.support.cluster import Cluster
 from tests.support.nodes import Node
-from tests.support.waiting import until
+from tests.support.waiting import SLOW_STEP_S, until
 
 STARTED_S = 60
 NOT_HERE = "settings"  # a test's files are below /tmp, which is one of its findings
@@ -37,13 +37,15 @@ def test_a_cluster_falls_ill_and_recovers(tmp_path: Path, broker_kind: type[Node
         assert [*findings(ask, "replication")] == ["replication"]
 
         cluster.nodes[2].kill()
-        until(lambda: "brokers" in findings(ask, "brokers"), STARTED_S, "the cluster misses broker 2")
+        until(lambda: "brokers" in findings(ask, "brokers"), STARTED_S, "the cluster misses broker 2", SLOW_STEP_S)
         found = findings(ask)
         assert {"offline", "brokers", "under-replicated", "replication"} <= {*found}
         assert found["offline"]["facts"] == {"partitions": ["alone-0"], "brokers": [2]}
 
         cluster.nodes[2].start()
-        until(lambda: not findings(ask, "under-replicated", "offline"), STARTED_S, "broker 2 has caught up")
+        until(
+            lambda: not findings(ask, "under-replicated", "offline"), STARTED_S, "broker 2 has caught up", SLOW_STEP_S
+        )
         kcli("doctor", "leaders", "replication", "--fix", "--yes", "--bootstrap-server", ask)
         remaining = findings(ask, "leaders", "replication")  # more replicas are for their owner to decide
         assert [one["facts"]["topics"] for one in remaining.values()] == [["alone"]]

@@ -13,7 +13,7 @@ import pytest
 from kcli_protocol.ids import uuid_text
 from tests.support.broker import Broker, kcli
 from tests.support.nodes import HOST
-from tests.support.waiting import until
+from tests.support.waiting import SLOW_STEP_S, until
 
 
 class Member(Broker):
@@ -105,6 +105,7 @@ def test_a_quorum_grows_and_shrinks(tmp_path: Path, stack: contextlib.ExitStack)
         lambda: members(remaining[0]) == ([n.node_id for n in remaining], [leader.node_id]),
         10,
         "the leader among the observers",
+        SLOW_STEP_S,
     )
     assert run(leader, "topics", "--create", "--topic", "after")[0] == 0
     code, out, err = remove(remaining[0], leader.node_id, leader.directory_id)
@@ -145,5 +146,8 @@ def test_a_voter_that_was_wiped_does_not_vote_until_it_has_joined_again(
     three.start()
     expected = [directories[1], directories[2], three.directory_id]
     until(
-        lambda: [row["directoryId"] for row in status(first)["currentVoters"]] == expected, 40, "the voter's new disk"
+        lambda: [row["directoryId"] for row in status(first)["currentVoters"]] == expected,
+        40,
+        "the voter's new disk",
+        SLOW_STEP_S,
     )

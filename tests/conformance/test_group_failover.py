@@ -9,7 +9,7 @@ import confluent_kafka
 from tests.support.clients import create_topic, produce
 from tests.support.cluster import Cluster
 from tests.support.librdkafka_groups import Rd, share, shared
-from tests.support.running_consumer import consumer
+from tests.support.running_consumer import Consumer
 from tests.support.waiting import until
 
 PROPERTIES = {
@@ -76,9 +76,7 @@ def test_console_consumers_outlive_their_coordinator(tmp_path: Path) -> None:
     """Nothing that was printed is printed again, and nothing is left out."""
     with Cluster(tmp_path, brokers=3, properties=PROPERTIES) as cluster:
         topic = create_topic(cluster.bootstrap, partitions=2, replicas=3)
-        first = consumer(cluster, tmp_path / "1", topic, SLOW)
-        second = consumer(cluster, tmp_path / "2", topic, SLOW)
-        with first as a, second as b:
+        with Consumer(cluster, topic, SLOW) as a, Consumer(cluster, topic, SLOW) as b:
 
             def send(expected: int) -> None:
                 for partition in range(2):
@@ -92,9 +90,11 @@ def test_console_consumers_outlive_their_coordinator(tmp_path: Path) -> None:
             send(400)
             assert (a.stop()[1], b.stop()[1]) == (130, 130)
             assert sorted(a.values + b.values) == sorted(VALUES * 4)
-        with consumer(cluster, tmp_path / "3", topic, f"{SLOW} --timeout-ms 6000") as third:
-            third.ended()
-            assert third.values == []
+        for partition in range(2):
+            produce(cluster.bootstrap, topic, [b"new"], partition=partition)
+        with Consumer(cluster, topic, SLOW) as third:
+            until(lambda: third.values.count(b"new") == 2, WAIT_S, "the new records")
+            assert third.values == [b"new", b"new"]
 
 
 def test_a_member_names_the_partition_that_nobody_leads(tmp_path: Path) -> None:
@@ -103,14 +103,14 @@ def test_a_member_names_the_partition_that_nobody_leads(tmp_path: Path) -> None:
         view = cluster.view()
         assert view is not None
         (gone,) = (partition for partition, leader in view.leaders(topic).items() if leader == 2)
-        with consumer(cluster, tmp_path / "0", topic, f"{SLOW} --timeout-ms 100") as reader:
+        with Consumer(cluster, topic, f"{SLOW} --timeout-ms 100") as reader:
             reader.ended()  # the topic of groups is made for the first one
         for partition in range(3):
             produce(cluster.bootstrap, topic, VALUES, partition=partition)
         cluster.nodes[2].kill()
         until(lambda: (view := cluster.view()) and view.leaders(topic)[gone] == -1, WAIT_S, "no leader")
         until(lambda: leader_of_offsets(cluster) not in (-1, 2), WAIT_S, "a coordinator")
-        with consumer(cluster, tmp_path / "1", topic, f"{SLOW} --timeout-ms 3000") as reader:
+        with Consumer(cluster, topic, f"{SLOW} --timeout-ms 3000") as reader:
             err, code = reader.ended()
             assert (len(reader.values), code) == (200, 1)
             assert f"{topic}-{gone} has no leader: it was not read to the end." in err.splitlines()

@@ -35,14 +35,14 @@ def groups_broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[No
 def test_librdkafka_consumers_share_and_take_over(groups_broker: Node, strategy: str) -> None:
     node = groups_broker
     topic = create_topic(node.bootstrap, partitions=4)
-    for partition in range(4):
-        produce(node.bootstrap, topic, VALUES, partition=partition)
     group = f"g-{topic}"
     a, b = Rd(node.bootstrap, topic, group, strategy), Rd(node.bootstrap, topic, group, strategy)
     with closing(a):
         with closing(b):
             until(lambda: shared(4, a, b), WAIT_S, "two consumers to share four partitions")
-            until(lambda: share(a, b) is not None and len(set(a.values + b.values)) == 100, WAIT_S, "all values")
+            for partition in range(4):
+                produce(node.bootstrap, topic, VALUES, partition=partition)
+            until(lambda: share(a, b) and sorted(a.values + b.values) == sorted(VALUES * 4), WAIT_S, "all values")
             a.consumer.commit(asynchronous=False)
         until(lambda: shared(4, a), WAIT_S, "the one that is left to own all")
     with closing(Rd(node.bootstrap, topic, group, strategy)) as c:

@@ -1,21 +1,17 @@
 """kcli console-consumer as a member of groups: partitions are shared, taken over, read on from what was printed."""
 
 import json
-import os
 import signal
-import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import closing
-from pathlib import Path
 
 import confluent_kafka
 import pytest
 
-from tests.support.broker import ROOT
+from tests.support.broker import RunningKcli, kcli
 from tests.support.clients import create_topic, produce
 from tests.support.nodes import Node
-from tests.support.running_consumer import PROTOCOLS, WAIT_S, consumer
+from tests.support.running_consumer import PROTOCOLS, WAIT_S, Consumer
 from tests.support.waiting import until
 
 PROPERTIES = {
@@ -38,23 +34,27 @@ def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> I
 
 
 @pytest.mark.parametrize("protocol", ["range", "consumer"])
-def test_what_was_printed_is_committed_and_the_next_one_goes_on(node: Node, tmp_path: Path, protocol: str) -> None:
+def test_what_was_printed_is_committed_and_the_next_one_goes_on(node: Node, protocol: str) -> None:
     topic = create_topic(node.bootstrap, partitions=2)
     for partition in range(2):
         produce(node.bootstrap, topic, VALUES, partition=partition)
-    with consumer(node, tmp_path / "1", topic, "--max-messages 130", protocol) as first:
+    with Consumer(node, topic, "--max-messages 130", protocol) as first:
         assert first.ended() == ("Processed a total of 130 messages\n", 0)
-    with consumer(node, tmp_path / "2", topic, "--timeout-ms 4000", protocol) as second:
-        assert second.ended() == ("Processed a total of 70 messages\n", 0)
-    assert sorted(first.values + second.values) == sorted(VALUES * 2)
+        printed = first.values
+    for partition in range(2):
+        produce(node.bootstrap, topic, [b"last"], partition=partition)
+    with Consumer(node, topic, "", protocol) as second:
+        until(lambda: second.values.count(b"last") == 2, WAIT_S, "the end of both partitions")
+        assert second.stop() == ("Processed a total of 72 messages\n", 130)
+        assert sorted(printed + second.values) == sorted([*VALUES, b"last"] * 2)
 
 
-def test_from_beginning_says_that_the_group_has_committed_offsets(node: Node, tmp_path: Path) -> None:
+def test_from_beginning_says_that_the_group_has_committed_offsets(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     produce(node.bootstrap, topic, VALUES, partition=0)
-    with consumer(node, tmp_path / "1", topic, f"--max-messages {len(VALUES)}") as first:
+    with Consumer(node, topic, f"--max-messages {len(VALUES)}") as first:
         assert first.ended() == (f"Processed a total of {len(VALUES)} messages\n", 0)
-    with consumer(node, tmp_path / "2", topic, "--timeout-ms 1000") as second:
+    with Consumer(node, topic, "--timeout-ms 1000") as second:
         output, code = second.ended()
     reset = f"kcli consumer-groups --reset-offsets --group g-{topic} --topic {topic} --to-earliest --execute"
     assert (output.splitlines(), code) == (
@@ -68,24 +68,23 @@ def test_from_beginning_says_that_the_group_has_committed_offsets(node: Node, tm
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
-def test_a_signal_commits_and_leaves(node: Node, tmp_path: Path, number: int) -> None:
+def test_a_signal_commits_and_leaves(node: Node, number: int) -> None:
     topic = create_topic(node.bootstrap)
     produce(node.bootstrap, topic, VALUES)
-    with consumer(node, tmp_path / "1", topic) as first:
+    with Consumer(node, topic) as first:
         until(lambda: len(first.values) == 100, WAIT_S, "the records")
         assert first.stop(number) == ("Processed a total of 100 messages\n", 128 + number)
     produce(node.bootstrap, topic, [b"new"])
-    with consumer(node, tmp_path / "2", topic, "--max-messages 1") as second:
+    with Consumer(node, topic, "--max-messages 1") as second:
         assert second.ended() == ("Processed a total of 1 messages\n", 0)
-    assert second.values == [b"new"]
+        assert second.values == [b"new"]
 
 
 @pytest.mark.parametrize("protocol", [protocol for protocol in PROTOCOLS if protocol != "range"])
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
-def test_two_share_the_partitions_and_one_takes_over(node: Node, tmp_path: Path, number: int, protocol: str) -> None:
+def test_two_share_the_partitions_and_one_takes_over(node: Node, number: int, protocol: str) -> None:
     topic = create_topic(node.bootstrap, partitions=4)
-    first_consumer, another = (consumer(node, tmp_path / name, topic, "", protocol) for name in ("1", "2"))
-    with first_consumer as first, another as second:
+    with Consumer(node, topic, "", protocol) as first, Consumer(node, topic, "", protocol) as second:
         sent = 0
 
         def both_have_read() -> bool:
@@ -102,7 +101,7 @@ def test_two_share_the_partitions_and_one_takes_over(node: Node, tmp_path: Path,
             produce(node.bootstrap, topic, [b"after"], partition=partition)
         until(lambda: first.values.count(b"after") == 4, WAIT_S, "the other's partitions")
         assert first.stop()[1] == 130
-    values = [value for value in first.values + second.values if value != b"after"]
+        values = [value for value in first.values + second.values if value != b"after"]
     assert set(values) == {b"%d" % value for value in range(sent)}
     if number == signal.SIGINT:  # one that is killed has not committed its last
         assert len(values) == sent
@@ -117,12 +116,13 @@ def test_two_share_the_partitions_and_one_takes_over(node: Node, tmp_path: Path,
 )
 @pytest.mark.parametrize("leads", [True, False], ids=["leads", "follows"])
 def test_partitions_are_shared_with_a_client_that_nobody_here_wrote(
-    node: Node, tmp_path: Path, protocol: str, mine: str, leads: bool
+    node: Node, protocol: str, mine: str, leads: bool
 ) -> None:
     topic = create_topic(node.bootstrap, partitions=4)
     new = {"group.protocol": "consumer"} if protocol == "consumer" else {"partition.assignment.strategy": protocol}
     settings = {"bootstrap.servers": node.bootstrap, "group.id": f"g-{topic}", "auto.offset.reset": "earliest", **new}
-    reader = confluent_kafka.Consumer(settings)
+    quick = {"fetch.wait.max.ms": 50} | ({} if protocol == "consumer" else {"heartbeat.interval.ms": 200})
+    reader = confluent_kafka.Consumer(settings | quick)
     values: list[bytes] = []
 
     def read() -> int:
@@ -134,7 +134,7 @@ def test_partitions_are_shared_with_a_client_that_nobody_here_wrote(
         if not leads:
             reader.subscribe([topic])
             until(lambda: read() == 4, WAIT_S, "all partitions for the other one")
-        with consumer(node, tmp_path / "1", topic, "", mine) as ours:
+        with Consumer(node, topic, "", mine) as ours:
             if leads:
                 for partition in range(4):
                     produce(node.bootstrap, topic, [b"first"], partition=partition)
@@ -155,27 +155,22 @@ def test_a_measured_run_commits_what_it_has_counted(node: Node) -> None:
     line = f"consumer-perf-test --topic {topic} --group p-{topic} --hide-header --timeout 3000 --num-records"
     counts = []
     for count in ("200", "1"):
-        args = [sys.executable, "-m", "kcli", *line.split(), count, "--bootstrap-server", node.bootstrap]
-        result = subprocess.run(args, env={**os.environ, "PYTHONPATH": str(ROOT)}, capture_output=True, check=False)
+        result = kcli(*line.split(), count, "--bootstrap-server", node.bootstrap)
         counts.append((result.stdout.decode().splitlines()[-1].split(", ")[4], result.returncode))
     assert counts == [("200", 0), ("0", 1)]
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
-def test_a_verifiable_consumer_reports_its_end(node: Node, tmp_path: Path, protocol: str) -> None:
-    topic, out = create_topic(node.bootstrap), tmp_path / "out"
+def test_a_verifiable_consumer_reports_its_end(node: Node, protocol: str) -> None:
+    topic = create_topic(node.bootstrap)
     produce(node.bootstrap, topic, VALUES)
     line = f"verifiable-consumer --topic {topic} --group-id v-{topic} --group-protocol {protocol}"
-    args = [sys.executable, "-m", "kcli", *line.split(), "--bootstrap-server", node.bootstrap]
-    with out.open("wb") as file:
-        process = subprocess.Popen(args, stdout=file, env={**os.environ, "PYTHONPATH": str(ROOT)})
-    try:
-        until(lambda: b"offsets_committed" in out.read_bytes(), WAIT_S, "the first commit")
-        process.send_signal(signal.SIGTERM)
-        assert process.wait(WAIT_S) == 143
-    finally:
-        process.kill()
-    records = [json.loads(line) for line in out.read_text().splitlines()]
+    with RunningKcli(*line.split(), "--bootstrap-server", node.bootstrap) as consumer:
+        until(lambda: b"offsets_committed" in consumer.stdout, WAIT_S, "the first commit")
+        consumer.process.send_signal(signal.SIGTERM)
+        result = consumer.wait(WAIT_S)
+    assert result.returncode == 143
+    records = [json.loads(line) for line in result.stdout.splitlines()]
     assert [row["name"] for row in records] == [
         *("startup_complete", "partitions_assigned", "records_consumed", "offsets_committed"),
         *("shutdown_requested", "partitions_revoked", "shutdown_complete"),

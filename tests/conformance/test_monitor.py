@@ -30,7 +30,7 @@ from kcli.monitor.rates import compute_state
 from kcli.monitor.state import Poll
 from tests.support.broker import ROOT, Broker
 from tests.support.browser import launch, open_tab
-from tests.support.clients import create_topic
+from tests.support.clients import create_topic, produce
 from tests.support.cluster import Cluster
 from tests.support.monitor_page import SHOWN, TRAP, MonitorPage, response_text, running_monitor
 from tests.support.nodes import HOST, Node
@@ -47,10 +47,9 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -
     lasting = {"offsets.topic.replication.factor": "3", "offsets.topic.num.partitions": "5"}
     with Cluster(tmp_path_factory.mktemp("monitored"), properties=lasting, make=broker_kind) as cluster:
         create_topic(cluster.bootstrap, "orders", 2, 3)
-        producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap})
         for partition in (0, 1):
-            producer.produce("orders", TRAP, TRAP, partition=partition, headers=[(TRAP, TRAP.encode())])
-        assert producer.flush(WAIT_S) == 0
+            record = {"key": TRAP, "headers": [(TRAP, TRAP.encode())]}
+            assert produce(cluster.bootstrap, "orders", [TRAP.encode()], partition=partition, **record).errors == {}
         settings = {
             "bootstrap.servers": cluster.bootstrap,
             "group.id": TRAP,
@@ -227,7 +226,7 @@ def test_without_the_key_a_dialog_has_only_the_line_to_copy(browser: Browser, mo
         expect(reader.dialog.get_by_role("button")).to_have_text(["Copy", "Close"])
 
 
-def test_a_page_of_another_origin_can_change_nothing(browser: Browser, monitor: str, tmp_path: Path) -> None:
+def test_a_page_of_another_origin_can_change_nothing(editor: MonitorPage, monitor: str, tmp_path: Path) -> None:
     """Not even if it knows the key."""
     home, _, key = monitor.partition("#key=")
     send = """async ([url, key]) => {
@@ -238,7 +237,7 @@ def test_a_page_of_another_origin_can_change_nothing(browser: Browser, monitor: 
     }"""
     with ThreadingHTTPServer((HOST, 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)) as other:
         threading.Thread(target=other.serve_forever, args=(0.01,), daemon=True).start()
-        with browser.new_page() as page:
+        with editor.page.context.new_page() as page:
             page.goto(f"http://{HOST}:{other.server_port}/")
             assert page.evaluate(send, [f"{home}api/run", key]) == ["rejected", "rejected"]
         other.shutdown()

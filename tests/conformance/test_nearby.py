@@ -10,7 +10,8 @@ import pytest
 
 from tests.support.clients import produce
 from tests.support.described_cluster import DescribedCluster
-from tests.support.waiting import until
+from tests.support.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.waiting import SLOW_STEP_S, until
 
 TOPIC, LEADER, NEAR = "near", 0, 2
 RACKS = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
@@ -65,7 +66,7 @@ class Reader:
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[DescribedCluster]:
     """Its topic holds FIRST, and has a replica in every rack."""
-    cluster = DescribedCluster(tmp_path, properties=RACKS)
+    cluster = DescribedCluster(tmp_path, properties=RACKS | SMALL_INTERNAL_TOPICS)
     for node in cluster.nodes:
         node.properties["broker.rack"] = f"rack-{node.node_id}"
     with cluster:
@@ -114,5 +115,5 @@ def test_kcli_reads_from_the_replica_in_its_rack_and_from_the_leader_when_that_i
 
     assert read_from() == NEAR
     cluster.nodes[NEAR].kill()
-    until(lambda: read_from() != NEAR, 60, "the leader to know that the replica is gone")
+    until(lambda: read_from() != NEAR, 60, "the leader to know that the replica is gone", SLOW_STEP_S)
     cluster.nodes[NEAR].start()

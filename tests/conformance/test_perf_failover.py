@@ -1,18 +1,15 @@
 """kcli producer-perf-test goes on when a leader is killed under it: nothing is lost, nothing is there twice."""
 
 import json
-import os
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.support.broker import ROOT, kcli
+from tests.support.broker import RunningKcli, kcli
 from tests.support.cluster import Cluster
-from tests.support.waiting import until
+from tests.support.waiting import SLOW_STEP_S, until
 
-RECORDS, RATE = 30_000, 5_000
+RATE, RECORDS_PER_KILL = 5_000, 12_000
 SECONDS = 100
 PROPERTIES = {
     "transaction.state.log.num.partitions": "1",
@@ -32,6 +29,15 @@ def leader(cluster: Cluster, topic: str) -> int:
     return -1 if view is None else view.leaders(topic).get(0, -1)
 
 
+def kill_leader(cluster: Cluster, topic: str, after_records: int) -> None:
+    """Kill the leader of a topic, and start it again when another one leads."""
+    until(lambda: end(cluster, "run") > after_records, SECONDS, "a part of the records", SLOW_STEP_S)
+    node = cluster.nodes[leader(cluster, topic)]
+    node.kill()
+    until(lambda: leader(cluster, topic) not in (-1, node.node_id), SECONDS, "another leader", SLOW_STEP_S)
+    node.start()
+
+
 @pytest.mark.parametrize(
     ("more", "killed"),
     [("", ["run"]), ("--transactional-id x --transaction-duration-ms 50", ["run", "__transaction_state"])],
@@ -39,34 +45,26 @@ def leader(cluster: Cluster, topic: str) -> int:
 )
 def test_a_run_goes_on_when_leaders_are_killed(tmp_path: Path, more: str, killed: list[str]) -> None:
     """Of the topic, and of the partition that its transactions are coordinated by."""
+    records = RECORDS_PER_KILL * len(killed)
     with Cluster(tmp_path, brokers=3, properties=PROPERTIES) as cluster:
         created = kcli(
             *("topics", "--bootstrap-server", cluster.bootstrap, "--create", "--topic", "run"),
             *("--partitions", "1", "--replication-factor", "3", "--config", "min.insync.replicas=2"),
         )
         assert created.returncode == 0, created.stderr
-        run = subprocess.Popen(
-            [
-                *(sys.executable, "-m", "kcli", "producer-perf-test", "--bootstrap-server", cluster.bootstrap),
-                *("--topic", "run", "--num-records", str(RECORDS), "--throughput", str(RATE), "--payload-monotonic"),
-                *("--output", "json", *more.split(), "--command-property", "acks=all", "batch.size=2000"),
-            ],
-            env={**os.environ, "PYTHONPATH": str(ROOT)},
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-        )
-        for number, topic in enumerate(killed, 1):
-            until(lambda: end(cluster, "run") > RECORDS * number // 6, SECONDS, "a part of the records")  # noqa: B023
-            node = cluster.nodes[leader(cluster, topic)]
-            node.kill()
-            until(lambda: leader(cluster, topic) not in (-1, node.node_id), SECONDS, "another leader")  # noqa: B023
-            node.start()
-        out, err = run.communicate(timeout=SECONDS)
-        assert run.returncode == 0, err.decode()
-        report = json.loads(out)
-        assert (report["records"], report["failed"]) == (RECORDS, 0)
+        with RunningKcli(
+            *("producer-perf-test", "--bootstrap-server", cluster.bootstrap, "--topic", "run", "--payload-monotonic"),
+            *("--num-records", str(records), "--throughput", str(RATE), "--output", "json", *more.split()),
+            *("--command-property", "acks=all", "batch.size=2000"),
+        ) as run:
+            for number, topic in enumerate(killed, 1):
+                kill_leader(cluster, topic, after_records=RATE * number // 2)
+            result = run.wait(SECONDS)
+        assert result.returncode == 0, result.stderr.decode()
+        report = json.loads(result.stdout)
+        assert (report["records"], report["failed"]) == (records, 0)
         read = kcli(
             *("console-consumer", "--bootstrap-server", cluster.bootstrap, "--topic", "run"),
             *("--from-beginning", "--until", "latest", "--isolation-level", "read_committed"),
         )
-        assert read.stdout.split() == [b"%d" % number for number in range(RECORDS)]
+        assert read.stdout.split() == [b"%d" % number for number in range(records)]

@@ -19,6 +19,7 @@ from kcli.testing import Cluster
 from kcli_schemas.proto_compiler import compile_schema
 from tests.support.clients import consume, create_topic
 from tests.support.consoles import SCHEMAS
+from tests.support.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.schemas import validate
 
 ALL = "--from-beginning --until latest"
@@ -89,7 +90,7 @@ class Shop:
 
 @pytest.fixture(scope="module")
 def registry_cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("cluster"), schema_registry=True) as cluster:
+    with Cluster(tmp_path_factory.mktemp("cluster"), schema_registry=True, config=SMALL_INTERNAL_TOPICS) as cluster:
         yield cluster
 
 

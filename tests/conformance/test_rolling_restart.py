@@ -1,35 +1,44 @@
 """kcli cluster rolling-restart and partition, with clients of librdkafka."""
 
-import os
 import re
 import signal
-import subprocess
-import sys
 import threading
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from kcli.testing import Cluster
-from tests.support.clients import librdkafka_admin, rdkafka
-from tests.support.waiting import until
+from tests.support.broker import RunningKcli, kcli
+from tests.support.clients import create_topic
+from tests.support.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.waiting import SLOW_STEP_S, until
 
 pytestmark = pytest.mark.timeout(300)
 PARTITIONS = 4
+RECORD_INTERVAL_S = 0.01
+SHORT_SESSIONS = {"broker.session.timeout.ms": "4000", "broker.heartbeat.interval.ms": "500"}
 # Errors from which a client recovers by itself.
 RECOVERABLE = {KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN}
 
 
-@pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    with Cluster(tmp_path / "cluster", brokers=3) as running:
-        topic = rdkafka.NewTopic("t", PARTITIONS, 3, config={"min.insync.replicas": "2"})
-        admin = librdkafka_admin(running.bootstrap)
-        admin.create_topics([topic])["t"].result(60)
+@pytest.fixture(scope="module")
+def shared_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    with Cluster(
+        tmp_path_factory.mktemp("rolling"), brokers=3, config=SHORT_SESSIONS | SMALL_INTERNAL_TOPICS
+    ) as running:
+        create_topic(running.bootstrap, "t", PARTITIONS, 3, min_insync_replicas="2")
         yield running
+
+
+@pytest.fixture
+def cluster(shared_cluster: Cluster) -> Cluster:
+    """All its nodes run, and all replicas are in sync."""
+    for node in shared_cluster.nodes:
+        shared_cluster.start(node)
+    wait_for_replicas(shared_cluster)
+    return shared_cluster
 
 
 class Load:
@@ -56,6 +65,7 @@ class Load:
         self._stop.set()
         for thread in self._threads:
             thread.join()
+        self._producer.close()
         self._consumer.close()
 
     def _on_error(self, error: KafkaError) -> None:
@@ -64,9 +74,9 @@ class Load:
 
     def _produce(self) -> None:
         number = 0
-        while not self._stop.is_set():
+        while not self._stop.wait(RECORD_INTERVAL_S):
             self._producer.produce("t", b"%d" % number, partition=number % PARTITIONS, callback=self._on_delivery)
-            self._producer.poll(0.002)
+            self._producer.poll(0)
             number += 1
         if left := self._producer.flush(60):
             self.errors.append(f"{left} records were not acknowledged")
@@ -88,29 +98,37 @@ class Load:
                     self.read.append(int(message.value() or b"-1"))
 
 
-def kcli(cluster: Cluster, *line: str) -> "subprocess.Popen[str]":
-    return subprocess.Popen(
-        [sys.executable, "-m", "kcli", "cluster", *line, "--dir", str(cluster.dir)],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
-    )
+def run(cluster: Cluster, *line: str) -> tuple[str, str, int]:
+    result = kcli("cluster", *line, "--dir", str(cluster.dir), seconds=200)
+    return result.stdout.decode(), result.stderr.decode(), result.returncode
+
+
+def described(cluster: Cluster) -> str:
+    return kcli("topics", "--describe", "--topic", "t", "--bootstrap-server", cluster.addresses[1]).stdout.decode()
+
+
+def isrs(cluster: Cluster) -> list[set[str]]:
+    return [set(isr.split(",")) for isr in re.findall(r"Isr: ([\d,]*)", described(cluster))]
+
+
+def wait_for_replicas(cluster: Cluster) -> None:
+    until(lambda: isrs(cluster) == [{"0", "1", "2"}] * PARTITIONS, 100, "all replicas in sync", SLOW_STEP_S)
 
 
 def test_clients_get_no_errors_during_a_rolling_restart(cluster: Cluster) -> None:
-    with Load(cluster) as load, kcli(cluster, "rolling-restart") as restarting:
-        out, err = restarting.communicate(timeout=200)
-    assert (err, restarting.returncode) == ("", 0)
+    starts = [cluster.log(node).count("is ready") for node in cluster.nodes]
+    with Load(cluster) as load:
+        out, err, code = run(cluster, "rolling-restart")
+    assert (err, code) == ("", 0)
     assert sorted(re.findall(r"Node (\d) restarted in [\d.]+ s\.", out)) == ["0", "1", "2"]
     assert load.errors == []
     assert sorted(load.read) == sorted(load.acknowledged)
-    assert [cluster.log(node).count("is ready") for node in cluster.nodes] == [2, 2, 2]
+    assert [cluster.log(node).count("is ready") for node in cluster.nodes] == [count + 1 for count in starts]
 
 
 def test_after_an_interrupt_all_nodes_run(cluster: Cluster) -> None:
     before = {node: (cluster.dir / f"node-{node}" / "process").read_text() for node in cluster.nodes}
-    with kcli(cluster, "rolling-restart") as restarting:
+    with RunningKcli("cluster", "rolling-restart", "--dir", str(cluster.dir)) as restarting:
         until(
             lambda: any(
                 not (record := cluster.dir / f"node-{node}" / "process").exists() or record.read_text() != text
@@ -119,48 +137,34 @@ def test_after_an_interrupt_all_nodes_run(cluster: Cluster) -> None:
             100,
             "the first stop",
         )
-        restarting.send_signal(signal.SIGINT)
-        out, err = restarting.communicate(timeout=100)
-    assert (out, restarting.returncode) == ("", 130)
+        restarting.process.send_signal(signal.SIGINT)
+        result = restarting.wait(100)
+    assert (result.stdout, result.returncode) == (b"", 130)
     assert re.fullmatch(
         r"Interrupted at node \d\. Restarted: [node \d,]+\. Not yet: [node \d,]+\.",
-        err.splitlines()[0],
+        result.stderr.decode().splitlines()[0],
     )
     until(lambda: {cluster.state(node) for node in cluster.nodes} == {"running"}, 60, "all nodes")
 
 
 def test_no_node_is_restarted_while_another_one_is_stopped(cluster: Cluster) -> None:
     cluster.stop(1)
-    with kcli(cluster, "rolling-restart") as restarting:
-        out, err = restarting.communicate(timeout=60)
-    assert (out, restarting.returncode) == ("", 1)
+    out, err, code = run(cluster, "rolling-restart")
+    assert (out, code) == ("", 1)
     assert err == f"Node 1 does not run: it is stopped.\nFirst: kcli cluster start 1 --dir {cluster.dir}\n"
 
 
 def test_a_partition_moves_the_leaders_to_the_larger_side(cluster: Cluster) -> None:
-    def described() -> str:
-        with subprocess.Popen(
-            [sys.executable, "-m", "kcli", "topics", "--describe", "--bootstrap-server", cluster.addresses[1]],
-            stdout=subprocess.PIPE,
-            text=True,
-            env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
-        ) as describing:
-            return describing.communicate(timeout=60)[0]
+    # A restart moves the leaders away from a node.
+    elect = ("--election-type", "preferred", "--all-topic-partitions", "--bootstrap-server", cluster.bootstrap)
+    assert kcli("leader-election", *elect).returncode == 0
+    until(lambda: "Leader: 0" in described(cluster), 100, "a leader on the smaller side", SLOW_STEP_S)
 
-    with kcli(cluster, "partition", "0 | 1,2") as partitioning:
-        assert partitioning.communicate(timeout=60) == ("Cut off from one another: 0 | 1,2\n", "")
-    until(lambda: "Leader: 0" not in described(), 100, "other leaders")
-    assert all(isr == {"1", "2"} for isr in isrs(described()))
-    doctor = [sys.executable, "-m", "kcli", "doctor", "brokers", "--bootstrap-server", cluster.addresses[0]]
-    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
-    result = subprocess.run(doctor, capture_output=True, text=True, env=environment, timeout=60, check=False)
-    assert "Broker 0 is cut off from brokers 1, 2" in result.stdout  # it regards them as alive
-    with kcli(cluster, "heal") as healing:
-        assert healing.communicate(timeout=60) == ("All nodes reach one another again.\n", "")
-    until(lambda: all(isr == {"0", "1", "2"} for isr in isrs(described())), 100, "all replicas in sync")
-    with kcli(cluster, "heal") as healing:
-        assert healing.communicate(timeout=60) == ("There is no partition.\n", "")
-
-
-def isrs(described: str) -> list[set[str]]:
-    return [set(isr.split(",")) for isr in re.findall(r"Isr: ([\d,]*)", described)]
+    assert run(cluster, "partition", "0 | 1,2") == ("Cut off from one another: 0 | 1,2\n", "", 0)
+    until(lambda: "Leader: 0" not in described(cluster), 100, "other leaders", SLOW_STEP_S)
+    assert isrs(cluster) == [{"1", "2"}] * PARTITIONS
+    result = kcli("doctor", "brokers", "--bootstrap-server", cluster.addresses[0])
+    assert b"Broker 0 is cut off from brokers 1, 2" in result.stdout  # it regards them as alive
+    assert run(cluster, "heal") == ("All nodes reach one another again.\n", "", 0)
+    wait_for_replicas(cluster)
+    assert run(cluster, "heal") == ("There is no partition.\n", "", 0)

@@ -21,6 +21,7 @@ from google.protobuf import message_factory
 
 from kcli.testing import Cluster
 from kcli_schemas.proto_compiler import compile_schema
+from tests.support.nodes import SMALL_INTERNAL_TOPICS
 
 CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "name", "type": "string"}]}
 ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "customer", "type": "shop.Customer"}]}
@@ -39,7 +40,7 @@ message Order {
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory) -> Iterator[Cluster]:
-    with Cluster(tmp_path_factory.mktemp("cluster"), schema_registry=True) as cluster:
+    with Cluster(tmp_path_factory.mktemp("cluster"), schema_registry=True, config=SMALL_INTERNAL_TOPICS) as cluster:
         yield cluster
 
 

@@ -22,7 +22,7 @@ def test_apache_kafka_takes_the_same_tokens(tmp_path: Path) -> None:
         lines.append(line({f"{SETTING}jwks.endpoint.url": keys.as_uri(), **UNVERIFIED, **row.settings}, row))
     lines += [line({"unsecured": "", **row.settings}, row) for row in UNSECURED.values()]
     try:
-        command = kafka.java(str(JUDGE), "-Xmx256m", ALLOWED + ",".join(urls))
+        command = kafka.java(str(JUDGE), *kafka.SHORT_RUN, ALLOWED + ",".join(urls))
     except kafka.Unavailable as error:
         pytest.skip(str(error))
     result = subprocess.run(command, input="\n".join(lines), capture_output=True, text=True, timeout=60, check=False)

@@ -36,7 +36,7 @@ def ended(node: Node, transactional_id: str) -> bool:
 
 @pytest.fixture(scope="module")
 def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[Node]:
-    settings = {"transaction.state.log.num.partitions": "1", **EXPIRY}
+    settings = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", **EXPIRY}
     with broker_kind(tmp_path_factory.mktemp("upkeep"), settings) as node:
         yield node
 
@@ -75,9 +75,8 @@ def test_who_was_forgotten_learns_it_and_begins_anew(broker: Node) -> None:
     until(lambda: "former" not in listed(broker), CALL_S, "the id to be forgotten")
     former.begin_transaction()
     former.produce(topic, b"lost", partition=0)
-    with pytest.raises(KafkaException) as refused:
+    with pytest.raises(KafkaException, match="code=INVALID_PRODUCER_ID_MAPPING,"):
         former.commit_transaction(CALL_S)
-    assert refused.value.args[0].code() == KafkaError.INVALID_PRODUCER_ID_MAPPING
     again = producer(broker, "former")
     write(again, topic, b"1")
     again.commit_transaction(CALL_S)
@@ -88,7 +87,7 @@ def test_who_was_forgotten_learns_it_and_begins_anew(broker: Node) -> None:
 def test_the_log_of_transactions_is_compacted_while_they_go_on(
     tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]
 ) -> None:
-    settings = {"transaction.state.log.num.partitions": "1", **COMPACTION}
+    settings = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", **COMPACTION}
     with broker_kind(tmp_path_factory.mktemp("compacted"), settings) as node:
         topic = create_topic(node.bootstrap)
         writers = [producer(node, f"writer-{number}") for number in range(3)]

@@ -52,9 +52,8 @@ def test_a_zombie_is_shut_out(broker: Node) -> None:
     zombie = producer(broker, "z")
     write(zombie, topic, b"of the zombie")
     heir = producer(broker, "z")
-    with pytest.raises(KafkaException) as fenced:
+    with pytest.raises(KafkaException, match="code=_FENCED,"):
         zombie.commit_transaction(CALL_S)
-    assert fenced.value.args[0].code() == confluent_kafka.KafkaError._FENCED
     write(heir, topic, b"of the heir")
     heir.commit_transaction(CALL_S)
     assert committed(broker, topic) == [b"of the heir"]

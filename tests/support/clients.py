@@ -97,7 +97,8 @@ def consume(bootstrap: str, topic: str, *, partition: int = 0, start: int = 0) -
     """Read a partition with librdkafka from `start` up to its end."""
     got: list[Record] = []
     deadline = monotonic() + WAIT_S
-    with librdkafka_consumer(bootstrap) as consumer:
+    # librdkafka reports the end of a partition only after a fetch that has waited in vain.
+    with librdkafka_consumer(bootstrap, {"fetch.wait.max.ms": 20}) as consumer:
         consumer.assign([confluent_kafka.TopicPartition(topic, partition, start)])
         while monotonic() < deadline:
             message = consumer.poll(1)

@@ -20,6 +20,8 @@ FORMER_VERSION = "4.3.1"
 LOG4J = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.4"  # prints the tools' log lines as Kafka's distribution does
 STREAMS = f"org.apache.kafka:kafka-streams:{VERSION}"  # brings RocksDB, which is large: only applications need it
 SPRING = "org.springframework.kafka:spring-kafka:3.3.8"
+# A JVM that runs for seconds would spend half of its time in the optimizing compiler.
+SHORT_RUN = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 TOOLS = {
     "acls": "org.apache.kafka.tools.AclCommand",
     "broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
@@ -147,10 +149,7 @@ def java(name: str, *options: str, also: Sequence[Path] = (), version: str = VER
 
 def tool_command(name: str, *args: str, version: str = VERSION) -> list[str]:
     options = (f"-Dlog4j2.configurationFile={libs().parent}/tools.xml", "-Dorg.jline.terminal.dumb=true")
-    return [
-        *java(TOOLS[name], "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *options, version=version),
-        *args,
-    ]
+    return [*java(TOOLS[name], *SHORT_RUN, *options, version=version), *args]
 
 
 def tool(

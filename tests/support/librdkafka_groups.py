@@ -25,9 +25,12 @@ class Rd:
         self.consumer.subscribe([topic])
 
     def poll(self) -> None:
+        """Take all records that have arrived, or wait a moment for the first one."""
         message = self.consumer.poll(0.05)
-        if message is not None and message.error() is None:
-            self.values.append(message.value() or b"")
+        while message is not None:
+            if message.error() is None:
+                self.values.append(message.value() or b"")
+            message = self.consumer.poll(0)
 
     @property
     def partitions(self) -> set[int]:

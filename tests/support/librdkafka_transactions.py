@@ -32,4 +32,5 @@ def write(into: confluent_kafka.Producer, topic: str, *values: bytes) -> None:
 
 def consumer(node: Node, group: str, **config: Any) -> confluent_kafka.Consumer:
     fixed = {"auto.offset.reset": "earliest", "enable.auto.commit": False, "isolation.level": "read_committed"}
-    return confluent_kafka.Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, **fixed, **config})
+    settings = {"bootstrap.servers": node.bootstrap, "group.id": group, "fetch.wait.max.ms": 50}
+    return confluent_kafka.Consumer(settings | fixed | config)

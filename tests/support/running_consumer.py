@@ -1,14 +1,8 @@
 """`kcli console-consumer` as a member of a group, running beside a test."""
 
-import os
 import signal
-import subprocess
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
-from pathlib import Path
 
-from tests.support.broker import ROOT
+from tests.support.broker import RunningKcli
 from tests.support.cluster import Cluster
 from tests.support.nodes import Node
 
@@ -25,38 +19,21 @@ PROTOCOLS = {
 }
 
 
-class Consumer:
-    """A running console-consumer that prints to a file."""
+class Consumer(RunningKcli):
+    """A console-consumer that reads a topic from its beginning, in the group `g-TOPIC`."""
 
-    def __init__(self, node: Node | Cluster, out: Path, line: str) -> None:
-        args = [sys.executable, "-m", "kcli", "console-consumer", "--bootstrap-server", node.bootstrap, *line.split()]
-        self._out = out
-        with out.open("wb") as file:
-            self.process = subprocess.Popen(
-                args, stdout=file, stderr=subprocess.PIPE, env={**os.environ, "PYTHONPATH": str(ROOT)}
-            )
+    def __init__(self, node: Node | Cluster, topic: str, more: str = "", protocol: str = "default") -> None:
+        line = f"--topic {topic} --group g-{topic} --from-beginning {PROTOCOLS[protocol]} {more}"
+        super().__init__("console-consumer", "--bootstrap-server", node.bootstrap, *line.split())
 
     @property
     def values(self) -> list[bytes]:
-        return self._out.read_bytes().splitlines()
+        return self.stdout.splitlines()
 
     def stop(self, number: int = signal.SIGINT) -> tuple[str, int]:
         self.process.send_signal(number)
         return self.ended()
 
     def ended(self) -> tuple[str, int]:
-        _, err = self.process.communicate(timeout=WAIT_S)
-        return err.decode(), self.process.returncode
-
-
-@contextmanager
-def consumer(
-    node: Node | Cluster, out: Path, topic: str, more: str = "", protocol: str = "default"
-) -> Iterator[Consumer]:
-    line = f"--topic {topic} --group g-{topic} --from-beginning {PROTOCOLS[protocol]} {more}"
-    running = Consumer(node, out, line)
-    try:
-        yield running
-    finally:
-        running.process.kill()
-        running.process.wait()
+        result = self.wait(WAIT_S)
+        return result.stderr.decode(), result.returncode
