@@ -35,8 +35,6 @@ WITH_OTHER_NAMES = ("CHANGELOG.md", "upgrading.md", "metrics.md")
 NAME_IN_MODULE = re.compile(r"`(\w+)`\s+(?:in |of |\()\s*`([\w/]+\.py)`")
 CALL = re.compile(r"(\w+)\(")
 
-each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.relative_to(ROOT).as_posix())
-
 
 def broken_links(page: Path) -> Iterator[str]:
     for link in links(page.read_text()):
@@ -90,14 +88,13 @@ def missing_in_page(text: str) -> Iterator[str]:
             yield f"{name} in {path}"
 
 
-@each_page
-def test_links_lead_to_a_file_and_a_heading(page: Path) -> None:
-    assert list(broken_links(page)) == []
+def test_links_lead_to_a_file_and_a_heading() -> None:
+    assert [f"{page.relative_to(ROOT)}: {link}" for page in PAGES for link in broken_links(page)] == []
 
 
-@each_page
-def test_paths_in_a_page_exist(page: Path) -> None:
-    assert missing_paths(quoted(page.read_text())) == []
+def test_paths_in_the_pages_exist() -> None:
+    missing = [(page.name, path) for page in PAGES for path in missing_paths(quoted(page.read_text()))]
+    assert missing == []
 
 
 def test_names_commands_and_options_in_the_pages_exist() -> None:

@@ -2,15 +2,12 @@
 
 from pathlib import Path
 
-import pytest
-
 LINES = (Path(__file__).parent / "boards.txt").read_text().splitlines()
 ASKED = {name: reason for name, _, reason in (line.partition(" ") for line in LINES if not line.startswith("#"))}
 
 
-@pytest.mark.parametrize("name", [name for name, reason in ASKED.items() if not reason])
-def test_public_dashboards_find_their_metrics(name: str, names: set[str]) -> None:
-    assert name in names
+def test_public_dashboards_find_their_metrics(names: set[str]) -> None:
+    assert {name for name, reason in ASKED.items() if not reason} - names == set()
 
 
 def test_missing_metrics_have_a_reason(names: set[str]) -> None:
