@@ -37,6 +37,9 @@ class Socket(asyncio.Protocol):
     def setblocking(self, on: bool) -> None:
         assert not on
 
+    def setsockopt(self, level: int, option: int, value: int) -> None:
+        """Socket options change nothing in the simulation."""
+
     def sendmsg(self, buffers: Sequence[Buffer]) -> int:
         self.sent += b"".join(buffers)
         return sum(map(len, buffers))

@@ -13,9 +13,11 @@ a thread.
 
 import socket
 import struct
+import sys
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -110,6 +112,7 @@ class BrokerConnection:
         self._large_frame: memoryview | None = None  # a frame that is too large for the staging buffer
         self._frame_buffers: list[bytearray] = []  # buffers of such frames, for reuse
         self._large_frame_bytes = 0
+        self._low_water_bytes = 1
         self.received_ms = now_ms()  # when data last arrived; set by the owner
         self.muted_until_ms = 0.0  # 0: not muted. The owner resets it
         self.mute(spoken.throttle_ms)
@@ -306,11 +309,25 @@ class BrokerConnection:
                 self._large_frame_bytes += received
                 if self._large_frame_bytes == len(self._large_frame):
                     frame, self._large_frame = self._large_frame, None
+                    # The next response probably has a similar size.
+                    self.set_low_water_mark(min(2 * len(frame), MAX_FRAME_BYTES))
                     self._deliver([frame])
                     if self._sends_many_buffers and not self._pending:
                         return  # no further response is expected
             if received < len(buffer) and self._sends_many_buffers:
                 return  # that was all; a TLS socket may hold more
+
+    def set_low_water_mark(self, size: int) -> None:
+        """Let so many bytes arrive while the caller works. The owner must set it back to 1 before it waits for data.
+
+        Above this mark, Linux delays its acknowledgements until the data is read. A broker with a small send buffer,
+        such as Kafka's default, then stops in the middle of a large response.
+        """
+        if size != self._low_water_bytes and sys.platform == "linux":
+            # Some sandboxes lack the option. Reading is only slower without it.
+            with suppress(OSError):
+                self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT, size)
+                self._low_water_bytes = size
 
     # --- continuing on another socket
 
@@ -353,6 +370,7 @@ class BrokerConnection:
             new_connection.muted_until_ms,
         )
         self._common_versions.clear()
+        self._low_water_bytes = 1
         self._next_connection, self._final_request, self._staged_bytes, self._large_frame = None, 0, 0, None
 
     def drop(self) -> None:

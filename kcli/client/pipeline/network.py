@@ -199,6 +199,8 @@ class Network:
             self.flush()
             # If that has lost a connection, the caller has to repeat its requests instead of waiting for responses.
             timeout_ms = self._select_timeout(timeout_ms) if self.changes == changes else 0
+        for connection in self._connections.values():
+            connection.set_low_water_mark(1)
         ready = set()
         start_ms = self.now_ms() if self.meter else 0.0
         ready_events = self._selector.select(timeout_ms / 1000)

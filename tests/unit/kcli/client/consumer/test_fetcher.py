@@ -50,6 +50,18 @@ def test_reading_from_the_latest_offset_sees_what_comes() -> None:
         assert consumer.until(T0, 51) == [b"new"]
 
 
+def test_a_small_response_after_a_large_one_ends_the_wait() -> None:
+    """After a large response, the socket has a low-water mark that a small one does not reach."""
+    large_value = b"x" * 200_000
+    with LogCluster({"t": 1}) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as consumer:
+        with cluster.lock:
+            cluster.logs[T0].append(batch([large_value]))
+            cluster.logs[T0].append(batch([b"small"]))
+        consumer.fetcher.assign({T0: EARLIEST})
+        assert consumer.until(T0, 2) == [large_value, b"small"]
+    assert consumer.notices == []
+
+
 def test_small_answers_lose_nothing() -> None:
     with LogCluster({"t": 2}) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as consumer:
         values = filled(cluster)
