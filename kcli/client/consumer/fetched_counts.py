@@ -6,7 +6,7 @@ check every CRC. Compressed and transactional batches are handled by `FetchedBat
 """
 
 import struct
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from kcli.client.consumer.batch_data_size import known_data_size, remember_data_size
@@ -32,8 +32,8 @@ from kcli_protocol.records.fast_reader import FastRecord
 # Base offset, length, format, CRC, attributes, last delta, count: what decides about an ordinary batch.
 _ordinary = struct.Struct(">qi4xbIhi30xi").unpack_from
 _SPECIAL = CODEC_MASK | CONTROL | TRANSACTIONAL
-# It gets records, and returns the bytes of their keys and values.
-Receive = Callable[[Sequence[FastRecord]], int]
+# It gets records, some of them perhaps twice, and returns the bytes of their keys and values.
+Receive = Callable[[Iterable[FastRecord]], int]
 
 
 class FetchedCount(NamedTuple):
@@ -45,7 +45,7 @@ class FetchedCount(NamedTuple):
     encoded_bytes: int
 
 
-def record_bytes(records: Sequence[FastRecord]) -> int:
+def record_bytes(records: Iterable[FastRecord]) -> int:
     """The bytes of the keys and values of some records; looks at each of them, as an application does."""
     total = 0
     for record in records:
@@ -88,10 +88,8 @@ def count_partition(
                 if receive is None:
                     size = known_data_size(records_data, count, batch_start + HEADER_SIZE, batch_end)
                     data_bytes += _read_data_size(records_data[batch_start:batch_end], count) if size is None else size
-                elif small := fast_reader.records_of_small_batch(data := records_data[batch_start:batch_end], count):
-                    data_bytes += receive(small)
                 else:
-                    data_bytes += sum(map(receive, fast_reader.record_lists_of_batch(data, header(data))))
+                    data_bytes += fast_reader.summarize(records_data[batch_start:batch_end], receive)
             except (IndexError, Rejected) as error:
                 description = _fetched_batch(row, batch_start, batch_end, position).description
                 raise Corrupt(f"{description} has a record that cannot be read") from error
@@ -116,9 +114,7 @@ def count_partition(
 
 def _read_data_size(batch: memoryview, count: int) -> int:
     """Read the records of an uncompressed batch for the bytes of their keys and values. Raises Rejected."""
-    small = fast_reader.records_of_small_batch(batch, count)
-    record_lists = [small] if small else fast_reader.record_lists_of_batch(batch, header(batch))
-    size = sum(map(record_bytes, record_lists))
+    size = fast_reader.summarize(batch, record_bytes)
     remember_data_size(batch[HEADER_SIZE:], count, size)
     return size
 

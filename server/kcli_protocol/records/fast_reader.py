@@ -5,17 +5,18 @@ record, `body` does, or raises the error: it supports header names that are not 
 """
 
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from importlib.util import find_spec, module_from_spec
 from itertools import chain, islice
 from struct import Struct
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.records import body, compression
-from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header
+from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header, header
 
+T = TypeVar("T")
 LIST_SIZE, LIST_BYTES = 1024, 64 * 1024  # with more, malloc returns the memory to the system, and requests it again
 _pack = Struct(">qiibIhiqqqhii").pack
 
@@ -54,7 +55,20 @@ def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastR
     )
 
 
-def records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
+def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
+    """The summary of the records of an uncompressed batch with its header. Raises Rejected.
+
+    Each record is created when `summary` takes it, which is faster than a list of them. If the compiled reader cannot
+    decode a record, `summary` is called again with all records.
+    """
+    batch, errors = _library()
+    try:
+        return summary(batch(data))
+    except errors:
+        return summary(body.records(bytes(data[HEADER_SIZE:]), header(data)))
+
+
+def _records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
     """The `count` records of an uncompressed batch with its header.
 
     Returns None if they are too many for one list, or cannot be decoded.
@@ -69,7 +83,7 @@ def records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
 
 
 def _parts(data: Buffer, head: Header) -> Iterable[Sequence[FastRecord]]:
-    small = records_of_small_batch(data, head.count)
+    small = _records_of_small_batch(data, head.count)
     if small is not None:
         return [small]
     return _read(data, head, max(1, min(LIST_SIZE, LIST_BYTES * head.count // len(data))))

@@ -61,6 +61,14 @@ def test_a_batch_can_be_read_with_its_header(codec: int) -> None:
     assert [record.key for record in read] == [record.key for record in body.of_batch(data)]
 
 
+def test_a_summary_has_each_record_once() -> None:
+    """The compiled reader cannot decode the header names of some of these records."""
+    for seed in range(20):
+        records = drawn(Random(seed), 1 + seed % 7)
+        keys = fast_reader.summarize(build.build(records), lambda decoded: [record.key for record in decoded])
+        assert keys == [record.key for record in records]
+
+
 def test_the_reader_can_be_imported_without_the_rest_of_aiokafka() -> None:
     program = (
         "import sys; from kcli_protocol.records import fast_reader as reader; "
