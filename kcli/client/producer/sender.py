@@ -41,6 +41,9 @@ ROW_BYTES = 64  # the largest overhead of a batch in a request, without the topi
 EXPIRE_MS = 50.0  # the precision of the delivery time-out
 PARTLY_INVALID = "Failed to append record because it was part of a batch which had one more more invalid records"
 
+# The default of buffer.memory.
+KEPT_HEAP_BYTES = 1 << 25
+
 
 class FailedRecords(NamedTuple):
     """Records that are not in the log as far as is known: (key, value, reason) each."""
@@ -49,6 +52,14 @@ class FailedRecords(NamedTuple):
     partition: int
     records: Sequence[tuple[bytes | None, bytes | None, str]]
     error: int  # Kafka's error code
+
+
+def _keep_freed_memory() -> None:
+    """Let malloc reuse the memory of delivered batches: new pages from the system cost more than encoding a batch.
+
+    glibc keeps twice the size of the largest block that was freed. The pages of this block are never touched.
+    """
+    bytes(KEPT_HEAP_BYTES // 2)
 
 
 class Sender:
@@ -76,6 +87,7 @@ class Sender:
         self._producer_ids = identity or ProducerIdSource(network, settings)
         self._max_burst = min(settings.in_flight, MOST_AT_ONCE)
         self.hold: DeferredStop | None = None  # checked during every wait
+        _keep_freed_memory()
 
     @property
     def has_pending(self) -> bool:
@@ -147,9 +159,9 @@ class Sender:
 
         Data that is sent soon after it was created is still in the processor's cache.
         """
-        target_bytes = max(
-            AMPLE_BYTES, 2 * self._max_burst * self._settings.batch_size * self._network.connection_count
-        )
+        # Each connection needs batches for all requests in flight, and a burst to replace those that are answered.
+        batch_count = (self._settings.in_flight + self._max_burst) * self._network.connection_count
+        target_bytes = max(AMPLE_BYTES, batch_count * self._settings.batch_size)
         quick_polls = QUICK_POLLS if self._settings.acks and self._has_one_broker else 0
         deadline_ms, empty_polls = self._network.now_ms() + EASE_MS, 0
         while (held_bytes := self.held_bytes) > target_bytes and (

@@ -12,7 +12,7 @@ import pytest
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partitioner import partition_for_key
-from kcli.client.producer.sender import AMPLE_BYTES, FailedRecords
+from kcli.client.producer.sender import AMPLE_BYTES, EASE_MS, FailedRecords
 from kcli.errors import Failure, Refused, Unreachable
 from tests.support.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
 from tests.support.nodes import HOST
@@ -150,6 +150,20 @@ def test_who_hurries_leaves_little_behind_but_does_not_wait_for_long(
             sender.producer.send_values("t", values)
             sender.producer.reduce_backlog()
             assert (sender.producer.held_bytes > AMPLE_BYTES) == bool(troubles)
+
+
+def test_batches_that_may_be_in_flight_are_no_backlog() -> None:
+    """The broker does not respond while its lock is held. Each reading of the clock takes a millisecond."""
+    settings, ticks = {"batch.size": "10000", "acks": "1", "max.in.flight.requests.per.connection": "100"}, count()
+    with LogCluster({"t": 1}) as cluster:
+        sender = Sender(cluster, settings, partial(Network, clock=lambda: next(ticks) / 1000))
+        sender.producer.partitions("t")
+        with cluster.lock, sender.network:
+            sender.producer.send_values("t", [b"x" * 10_000] * 100)
+            start_ms = sender.network.now_ms()
+            sender.producer.reduce_backlog()
+            assert sender.producer.held_bytes > AMPLE_BYTES
+            assert sender.network.now_ms() - start_ms < EASE_MS
 
 
 def test_a_lost_connection_is_reported_once() -> None:
