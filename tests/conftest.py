@@ -39,7 +39,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "slow: computes for seconds, so `make quick` leaves it out")
+    config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
     # Let signals do what they do at a terminal: a shell ignores them for what it starts in the background.
     for name, usual in ((signal.SIGINT, signal.default_int_handler), (signal.SIGHUP, signal.SIG_DFL)):
         if signal.getsignal(name) is signal.SIG_IGN:

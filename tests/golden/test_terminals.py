@@ -49,6 +49,7 @@ def printed_lines(commands: list[str], home: Path) -> list[str]:
 
 
 @pytest.mark.parametrize("path", TEXTS, ids=lambda path: f"{path.parent.name}/{path.stem}")
+@pytest.mark.slow
 def test_tables_fit_even_with_a_long_name(path: Path, tmp_path: Path) -> None:
     commands = [command.replace("orders", LONG_NAME) for command in datadriven.commands(path)]
     assert [line for line in printed_lines(commands, tmp_path) if ROW.search(line) and len(line) > COLUMNS] == []

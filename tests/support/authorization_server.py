@@ -78,6 +78,8 @@ def authorization_server(key_store: str | None = None) -> Iterator[Authorization
         running.url = f"{'https' if key_store else 'http'}://127.0.0.1:{server.server_port}/token"
         thread = Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
-        yield running
-        server.shutdown()
-        thread.join()
+        try:
+            yield running
+        finally:
+            server.shutdown()
+            thread.join()

@@ -83,11 +83,13 @@ def executed(layout: ReplicaLayout) -> object:
     ],
     ids=["drain", "set-rf", "place", "balance", "preview", "execute", "generate", "elect"],
 )
+@pytest.mark.slow
 def test_twice_the_topics_are_about_twice_the_work(work: Callable[[ReplicaLayout], object]) -> None:
     few, many = (cluster(topics) for topics in (100, 200))
     assert steps(lambda: work(many)) < 2.1 * steps(lambda: work(few))
 
 
+@pytest.mark.slow
 def test_duplicate_names_are_found_in_a_long_list() -> None:
     many = [f"t{at}" for at in range(300_000)]
     with pytest.raises(Failure, match=r"Topics contains duplicate entries: \[t0, t7\]"):

@@ -162,6 +162,7 @@ def test_every_truncated_message_is_malformed() -> None:
                     pytest.fail(f"{end} bytes are decoded: {decode(memoryview(data)[:end], 0)}")
 
 
+@pytest.mark.slow
 def test_changed_bytes_are_decoded_or_malformed() -> None:
     for key in KEYS:
         rng = random.Random(key)

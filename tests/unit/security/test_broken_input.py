@@ -115,6 +115,7 @@ def test_invalid_json(text: str) -> None:
 
 
 @pytest.mark.parametrize("piece", ["aa", "a{", '""', "a=", "/*", "a ", '\\"', "x;"])
+@pytest.mark.slow
 def test_parsing_jaas_takes_linear_time(piece: str) -> None:
     """A pattern that went back again and again would not end here."""
     text = piece * 150_000

@@ -63,6 +63,7 @@ def test_a_key_of_jks_has_a_password_of_its_own(key_jks: str) -> None:
     assert identity.key.startswith("-----BEGIN PRIVATE KEY-----\nMEECAQAwEwYHKoZIzj0CAQYIKoZIzj0DAQcEJzAl")
 
 
+@pytest.mark.slow
 def test_a_key_of_jceks_is_encrypted(tmp_path: Path) -> None:
     path = kept(tmp_path / "key.jceks", base64.b64decode(KEY_JCEKS))
     identity = stores.identity(path, "pencil1", "pencil2")

@@ -145,6 +145,7 @@ async def test_a_turn_of_the_loop_has_a_part_of_what_is_asked_about_thousands_of
 
 
 @pytest.mark.parametrize("members", [400, 800])
+@pytest.mark.slow
 async def test_a_turn_of_the_loop_has_a_part_of_the_members_that_join_at_once(members: int) -> None:
     world = OneNode(properties="offsets.topic.num.partitions=4\noffsets.topic.replication.factor=1\n")
     broker = (await world.start()).broker

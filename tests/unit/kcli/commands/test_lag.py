@@ -61,6 +61,7 @@ def test_groups_with_close_offsets_share_the_records_that_are_read(tmp_path: Pat
     }
 
 
+@pytest.mark.slow
 def test_groups_with_distant_offsets_share_requests(tmp_path: Path) -> None:
     script = Script(tmp_path)
     groups = "\n".join(f"group g{at} Classic consumer Empty\ncommit g{at} t 0 {1000 * at + 7}" for at in range(1000))

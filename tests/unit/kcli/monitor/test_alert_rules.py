@@ -214,9 +214,11 @@ def webhook() -> Iterator[ThreadingHTTPServer]:
     with ThreadingHTTPServer(("127.0.0.1", 0), WebhookHandler) as server:
         server.taken, server.ended, server.url = [], threading.Event(), f"http://127.0.0.1:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        yield server
-        server.ended.set()
-        server.shutdown()
+        try:
+            yield server
+        finally:
+            server.ended.set()
+            server.shutdown()
 
 
 def test_a_webhook_gets_alerts_and_redirects_are_not_followed(tmp_path: Path) -> None:

@@ -130,6 +130,7 @@ def test_a_partition_has_one_copy_and_none_in_the_directory_of_its_log() -> None
     assert len(list(dirs.future_logs)) == 1
 
 
+@pytest.mark.slow
 def test_a_replacement_interrupted_anywhere_leaves_a_complete_log() -> None:
     """A state for each change on disk, with several ways to lose unsynced data."""
     node = Node()

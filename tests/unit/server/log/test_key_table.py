@@ -37,6 +37,7 @@ def test_an_empty_table_lacks_every_key(table_class: type[KeyTable]) -> None:
 
 
 @pytest.mark.parametrize("full", [0.6, 0.99])
+@pytest.mark.slow
 def test_keys_stay_while_the_table_grows(table_class: type[KeyTable], full: float) -> None:
     for seed in seeds(7, thorough=20):
         rng, table, expected, next_number = Random(seed), table_class(full), {}, 0

@@ -30,6 +30,7 @@ def network(*clusters: LogCluster, notices: list[str]) -> Network:
 
 
 @pytest.mark.parametrize("acks", ["all", "1", "0"])
+@pytest.mark.slow
 def test_a_login_that_ends_loses_nothing_and_reorders_nothing(acks: str) -> None:
     """KIP-368: after the end of the session a broker closes the connection at the next request."""
     settings = LOGIN | {"acks": acks, "linger.ms": "0", "enable.idempotence": "false"}

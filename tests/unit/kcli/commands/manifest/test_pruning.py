@@ -57,6 +57,7 @@ def pruned(place, *names):
 
 @pytest.mark.parametrize("output", ["text", "json", "yaml"])
 @pytest.mark.parametrize("patterns", [(), ("orders.*", "stock", "x" * 100, "!*.old")])
+@pytest.mark.slow
 def test_an_export_that_is_cut_at_any_byte_prunes_nothing(place, output, patterns):
     text = place.manifest("export", "--output", output, *(f"--topic={pattern}" for pattern in patterns))[0]
     place.script("topic orders.extra 1:1:1")

@@ -95,6 +95,7 @@ def test_the_only_broker_of_a_rack_has_to_hold_everything():
 
 
 @pytest.mark.parametrize(("share", "partitions"), [(0, 100), (0.02, 400), (0.1, 100), (0.2, 100)])
+@pytest.mark.slow
 def test_a_plan_keeps_its_limit_of_bytes_and_uses_it(share, partitions):
     before = uneven_cluster(3, partitions, empty_brokers=3)
     moves = balance(before, max_bytes=round(share * sum(stored_bytes(before).values())))
@@ -103,6 +104,7 @@ def test_a_plan_keeps_its_limit_of_bytes_and_uses_it(share, partitions):
     assert balance_of(before.after(moves)).disk <= balance_of(before).disk - 1.4 * share
 
 
+@pytest.mark.slow
 def test_a_plan_with_a_limit_of_bytes_copies_no_partition_of_unknown_size():
     cluster = uneven_cluster(3, 100, empty_brokers=3, misplaced=0.2)
     before = cluster._replace(sizes=dict([*cluster.sizes.items()][::2]))
