@@ -10,8 +10,8 @@ import gc
 import sys
 from typing import Any
 
-YOUNG_OBJECTS = 2_500  # new objects that start a collection
-ROUNDS = 0  # the three generations are collected in turn, so one collection examines about 3 * YOUNG_OBJECTS
+YOUNG_OBJECTS = 7_500  # new objects that start a collection, which examines only them
+ROUNDS = 0  # the three generations are collected in turn, so that a full collection comes soon once it is wanted
 MANY_BLOCKS = 10_000_000  # of memory, some 700 MB; below that, unused cycles are left alone
 
 
@@ -28,7 +28,7 @@ class GarbageCollection:
         gc.callbacks.append(self._on_collection)
 
     def _on_collection(self, phase: str, details: dict[str, Any]) -> None:
-        if phase == "start" or details["generation"] < 2:
+        if phase == "start" or (self._is_full and details["generation"] < 2):
             return
         blocks = sys.getallocatedblocks()
         if self._is_full:

@@ -25,10 +25,11 @@ def looked_at(thing: object) -> bool:
 
 
 @pytest.mark.usefixtures("settled")
-def test_objects_are_examined_only_once() -> None:
+@pytest.mark.parametrize("generation", [0, 1, 2])
+def test_objects_are_examined_only_once(generation: int) -> None:
     garbage = [[]]
     assert looked_at(garbage)
-    gc.collect()
+    gc.collect(generation)
     assert not looked_at(garbage)
 
 
@@ -38,6 +39,8 @@ def test_everything_is_examined_when_memory_has_doubled(monkeypatch: pytest.Monk
     gc.collect()
     monkeypatch.setattr(garbage_collection.sys, "getallocatedblocks", lambda: 2 * garbage_collection.MANY_BLOCKS)
     gc.collect()
+    assert looked_at(garbage)
+    gc.collect(0)
     assert looked_at(garbage)
     gc.collect()
     assert not looked_at(garbage)
