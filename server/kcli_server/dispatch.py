@@ -383,7 +383,12 @@ class Call(AfterWrite[Settled]):
     async def _later(self, response: Awaitable[Any] | Portions) -> Bytes:
         self.waits_ms = self.broker.clock.now_ms()
         try:
-            answered = response if isinstance(response, Portions) else await self._in_turn(response)
+            answered: Any = response
+            if not isinstance(response, Portions):
+                answered = await response
+                if self.route.api.key not in (PRODUCE, FETCH):
+                    # Thousands of group members may be answered at once.
+                    await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
             if isinstance(answered, AfterWrite):
                 self.broker.staged_writes.flush()
                 answered = answered.settle()
@@ -400,13 +405,6 @@ class Call(AfterWrite[Settled]):
             if self.route.forwarded and isinstance(e, Rejected) and e.code == ErrorCode.NOT_CONTROLLER:
                 return await self._forward_to_new_controller()
             return self._refusal(e)
-
-    async def _in_turn(self, response: Awaitable[Any]) -> Any:
-        """Await the handler, then a turn of the loop: thousands of group members may be answered at once."""
-        answered = await response
-        if self.route.api.key not in (PRODUCE, FETCH):
-            await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
-        return answered
 
     async def _forward_to_new_controller(self) -> Bytes:
         """This node is not the active controller any more: forward the request, which may have been carried out."""
@@ -437,7 +435,7 @@ class Call(AfterWrite[Settled]):
 def _is_from_node(api: Api, request: Any) -> bool:
     """Whether a node has sent this request. Nodes have no quotas."""
     if api.key == FETCH:
-        return bool(max(request.replica_id, request.replica_state.replica_id) >= 0)
+        return bool(request.replica_id >= 0 or request.replica_state.replica_id >= 0)
     return api.planes == CONTROLLER or api.key == WRITE_TXN_MARKERS
 
 

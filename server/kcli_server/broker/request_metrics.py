@@ -7,8 +7,9 @@ Fast paths keep the result of `of_api`, and count many requests at once. Log-ins
 """
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from enum import Enum
+from functools import cache
 from typing import Any, get_args, get_type_hints
 
 from kcli_server.model.duration_histogram import DurationHistogram
@@ -46,7 +47,7 @@ class ApiMetrics:
 
     def count_errors(self, response: Any) -> None:
         """Count the errors of a response."""
-        codes = list(errors(response))
+        codes = _error_codes(response)
         if codes:
             self.failed += 1
             self.errors.update(codes)
@@ -78,37 +79,35 @@ class RequestMetrics:
         return iter([(name, version, served) for (name, version), served in self._apis.items()])
 
 
-def errors(response: Any) -> Iterator[int]:
+def _error_codes(response: Any) -> list[int]:
     """The error codes of a response: its own, and those of its outermost rows that have some."""
-    own, lists = _shape(type(response))
-    if own and response.error_code:
-        yield response.error_code
+    kind: type = type(response)
+    has_code, lists = _shape(kind)
+    codes = [response.error_code] if has_code and response.error_code else []
     for name in lists:
-        yield from _of_rows(getattr(response, name) or ())
+        if rows := getattr(response, name):
+            _add_error_codes(rows, codes)
+    return codes
 
 
-def _of_rows(rows: Any) -> Iterator[int]:
-    if not rows:
+def _add_error_codes(rows: Sequence[Any], codes: list[int]) -> None:
+    kind: type = type(rows[0])
+    has_code, lists = _shape(kind)
+    if has_code:
+        codes += [row.error_code for row in rows if row.error_code]
         return
-    own, lists = _shape(type(rows[0]))
-    if own:
-        yield from [row.error_code for row in rows if row.error_code]
-    else:
-        for name in lists:
-            for row in rows:
-                yield from _of_rows(getattr(row, name) or ())
+    for name in lists:
+        for row in rows:
+            if inner_rows := getattr(row, name):
+                _add_error_codes(inner_rows, codes)
 
 
-_shapes: dict[type, tuple[bool, tuple[str, ...]]] = {}
-
-
+@cache
 def _shape(kind: type) -> tuple[bool, tuple[str, ...]]:
     """Whether a struct has an error code, and which of its lists contain error codes."""
-    if kind not in _shapes:
-        lists = []
-        for name, hint in get_type_hints(kind).items():
-            rows = [arg for part in (hint, *get_args(hint)) for arg in get_args(part) if hasattr(arg, "__slots__")]
-            if any(_shape(row) != (False, ()) for row in rows if row is not kind):
-                lists.append(name)
-        _shapes[kind] = ERROR in kind.__annotations__, tuple(lists)
-    return _shapes[kind]
+    lists = []
+    for name, hint in get_type_hints(kind).items():
+        rows = [arg for part in (hint, *get_args(hint)) for arg in get_args(part) if hasattr(arg, "__slots__")]
+        if any(_shape(row) != (False, ()) for row in rows if row is not kind):
+            lists.append(name)
+    return ERROR in kind.__annotations__, tuple(lists)

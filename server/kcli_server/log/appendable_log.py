@@ -202,7 +202,7 @@ class AppendableLog(TruncatableLog):
         straddling = self._straddling(view)
         if straddling is not None:
             expected = straddling
-        for at, _ in batch.headers(view):
+        for at, size, _ in batch.frames(view):
             head = batch.verify(view, at)
             if leader_epoch is not None and head.partition_leader_epoch > leader_epoch:
                 break
@@ -213,21 +213,22 @@ class AppendableLog(TruncatableLog):
             if head.is_control and head.producer_id >= 0:
                 read_marker(view, at, head)  # raises here, before anything has changed
             expected = head.next_offset
-            batches.append((at, head))
+            batches.append((at, size, expected - 1, head))
         if straddling is not None and batches:
             start = self.log_start_offset
             self.truncate_fully_and_start_at(straddling, timestamp_ms)
             self.log_start_offset = start
             with self.fence_on_error():
                 self.owner.checkpoint_now(self)
-        for at, head in batches:
-            self._roll_if_needed(head.size, head.last_offset, head.max_timestamp, timestamp_ms)
+        for at, size, last, head in batches:
+            if not self._active.note_if_fits(size, last, head.max_timestamp, self._room):
+                self._roll_if_needed(size, last, head.max_timestamp, timestamp_ms)
+                self._active.note_batch(size, last, head.max_timestamp)
             latest = self.epochs.latest
             if latest is None or head.partition_leader_epoch > latest:
                 self.epochs.assign(head.partition_leader_epoch, head.base_offset)
-            self._active.note_batch(head.size, head.last_offset, head.max_timestamp)
-            self._pending.append(view[at : at + head.size])
-            self.leo = head.next_offset
+            self._pending.append(view[at : at + size])
+            self.leo = last + 1
             aborted = self.producers.replay(head, view, at)
             if aborted is not None:
                 self._active.txns.add(aborted)

@@ -328,7 +328,7 @@ class Connection(asyncio.BufferedProtocol):
                         continue
                 elif type(answer) is not list:
                     if answer is not None:
-                        waiting = cast(Awaitable[Bytes | None], answer)
+                        waiting = cast("Awaitable[Bytes | None]", answer)
                         self._task = self._loop.create_task(self._await_answer(waiting))
                     continue
                 if self._waiting_answers:
@@ -388,7 +388,7 @@ class Connection(asyncio.BufferedProtocol):
             self.resume()
 
     def _send(self, out: Bytes) -> None:
-        if self._transport is not None:
+        if out and self._transport is not None:
             self._send_queue.send(out)
 
     def _on_sent(self) -> None:

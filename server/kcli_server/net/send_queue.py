@@ -126,7 +126,7 @@ class SendQueue:
                 if sent == size:
                     return
                 room = SMALL_PORTION_BYTES
-        portion = list[Buffer]()
+        portion: list[Buffer] = []
         try:
             self._fill(portion, room)
         finally:

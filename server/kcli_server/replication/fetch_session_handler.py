@@ -49,7 +49,8 @@ class FetchSessionHandler:
         """Fetch this partition from the next request on, from its offset there."""
         key = topic_id, partition.partition
         former = self.partitions.get(key)
-        if former == partition:
+        # Under load the offset differs, and comparing whole messages is slow.
+        if former is not None and former.fetch_offset == partition.fetch_offset and former == partition:
             return
         self.partitions[key] = partition
         if former is None and key not in self._forgotten:

@@ -113,7 +113,8 @@ class Partition:
 
     @property
     def lso(self) -> int:
-        return min(self.log.lso(self.hw), self.hw)
+        hw = self.hw
+        return min(self.log.lso(hw), hw)
 
     @property
     def log_start_offset(self) -> int:

@@ -89,8 +89,9 @@ class DelayedFetch:
         """Return whether to look again; False if the time is over."""
         try:
             return await self._future
-        finally:
+        except asyncio.CancelledError:
             self._end(False)
+            raise
 
     def _end(self, look_again: bool) -> None:
         self._timer.cancel()

@@ -140,8 +140,9 @@ def read_partitions(
                     if max_bytes <= 0 and tracked.want.fetch_offset < partition.leo:
                         result.is_delayed = True
             result.partitions.append(partition)
-            result.read.append((partition.metrics, len(row.records or b"")))
-            result.size += len(row.records or b"")
+            size = len(row.records or b"")
+            result.read.append((partition.metrics, size))
+            result.size += size
             result.must_answer |= row.diverging_epoch.end_offset >= 0 or row.preferred_read_replica >= 0
             result.lags |= follower is not None and tracked.needs_update(row.high_watermark, row.log_start_offset)
             if caches_reads and row.diverging_epoch.end_offset < 0:
@@ -237,9 +238,8 @@ def _refer_to_nearer(
 
 
 def _empty_row(partition: Partition, tracked: SessionPartition) -> PartitionData:
-    row = PartitionData(tracked.want.partition, aborted_transactions=None, records=b"")
-    row.high_watermark, row.last_stable_offset = partition.hw, partition.lso
-    row.log_start_offset = partition.log_start_offset
+    row = PartitionData(tracked.want.partition, 0, partition.hw, partition.lso, partition.log.log_start_offset)
+    row.aborted_transactions, row.records = None, b""
     return row
 
 
@@ -272,13 +272,18 @@ def read_partition(
             row.diverging_epoch = EpochEndOffset(epoch, end)
             return row, []
     committed = request.isolation_level == READ_COMMITTED
+    if follower is None and want.fetch_offset == partition.log.leo:
+        row.aborted_transactions = [] if committed else None
+        return row, []
+    # What a follower in sync lacks was written moments ago, so the system calls that ask the page cache are saved.
+    is_recent = leader is not None and request.replica_id in leader.isr
     end_offset = (
         partition.leo if request.replica_id >= 0 else row.last_stable_offset if committed else row.high_watermark
     )
     max_bytes, uncached = max(min(limit, want.partition_max_bytes), 0), []
     if not (minimum_one or max_bytes):
         end_offset = want.fetch_offset  # the response is full: the file is not touched
-    elif want.fetch_offset < end_offset and not waits_for_disk:
+    elif want.fetch_offset < end_offset and not (waits_for_disk or is_recent):
         uncached = partition.log.uncached_parts(want.fetch_offset, max_bytes, end_offset)
         if uncached:
             end_offset = want.fetch_offset
