@@ -18,6 +18,7 @@ from tests.support.nodes import Node
 from tests.support.waiting import until
 
 PROPERTIES = {
+    "group.consumer.assignment.interval.ms": "0",
     "group.consumer.min.session.timeout.ms": "1000",
     "group.consumer.session.timeout.ms": "6000",
     "group.consumer.min.heartbeat.interval.ms": "100",

@@ -19,6 +19,7 @@ PROPERTIES = {
     "group.min.session.timeout.ms": "1000",
     "offsets.topic.num.partitions": "5",
     "offsets.topic.replication.factor": "1",
+    "group.consumer.assignment.interval.ms": "0",
     "group.consumer.min.session.timeout.ms": "1000",
     "group.consumer.session.timeout.ms": "3000",
     "group.consumer.min.heartbeat.interval.ms": "100",

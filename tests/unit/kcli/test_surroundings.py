@@ -11,6 +11,7 @@ import pytest
 from kcli.errors import Failure
 from kcli.testing import Cluster
 from tests.support.environments import IMPOSSIBLE_NAMES, ODD_NAME, Surrounding
+from tests.support.nodes import Node
 from tests.support.waiting import free_port
 
 
@@ -158,15 +159,9 @@ def test_a_missing_address_of_localhost_is_reported(tmp_path: Path) -> None:
     ]
 
 
-def test_another_package_named_kafka_is_reported(tmp_path: Path) -> None:
-    surrounding = Surrounding(tmp_path).with_package("kafka")
-    port = free_port()
-    try:
-        assert surrounding.kcli("cluster", "up", "--port", str(port)).returncode == 0
-        result = surrounding.kcli("acls", "--list", "--bootstrap-server", f"localhost:{port}")
-        assert result.stderr.startswith("The Python package 'kafka' that is installed here is not kafka-python 3")
-    finally:
-        surrounding.kcli("cluster", "kill", "0")
+def test_another_package_named_kafka_is_reported(tmp_path: Path, broker: Node) -> None:
+    result = Surrounding(tmp_path).with_package("kafka").kcli("acls", "--list", "--bootstrap-server", broker.bootstrap)
+    assert result.stderr.startswith("The Python package 'kafka' that is installed here is not kafka-python 3")
 
 
 def test_a_full_disk_is_reported_and_no_process_remains(tmp_path: Path) -> None:
