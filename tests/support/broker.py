@@ -4,7 +4,8 @@ import os
 import subprocess
 import sys
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from typing import ClassVar, Self
 
@@ -40,18 +41,15 @@ class RunningKcli:
     """kcli as a process beside the test, forked if there is a fork server. The end of a `with` block kills it."""
 
     def __init__(self, *args: str, stdin: bytes = b"", cwd: Path | None = None, **environment: str) -> None:
-        self._args, self._folder = args, tempfile.TemporaryDirectory(prefix="kcli-streams-")
-        streams = source, self._out, self._err = [Path(self._folder.name, name) for name in ("in", "out", "err")]
-        for stream in streams:
-            stream.write_bytes(stdin if stream is source else b"")
-        variables = {**os.environ, "PYTHONPATH": str(ROOT), **environment}
-        self.process: subprocess.Popen[bytes] | ForkedProcess
-        if fork_server := Broker.fork_servers.get("kcli"):
-            self.process = fork_server.start(args, cwd or Path.cwd(), variables, streams)
-            return
-        with source.open("rb") as given, self._out.open("ab") as out, self._err.open("ab") as err:
-            command = [sys.executable, "-m", "kcli", *args]
-            self.process = subprocess.Popen(command, cwd=cwd, env=variables, stdin=given, stdout=out, stderr=err)
+        self._args = args
+        with ExitStack() as cleanup:
+            folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="kcli-streams-"))
+            streams = source, self._out, self._err = [Path(folder, name) for name in ("in", "out", "err")]
+            for stream in streams:
+                stream.write_bytes(stdin if stream is source else b"")
+            variables = {**os.environ, "PYTHONPATH": str(ROOT), **environment}
+            self.process = _start_kcli(args, cwd or Path.cwd(), variables, streams)
+            self._cleanup = cleanup.pop_all()
 
     @property
     def stdout(self) -> bytes:
@@ -76,7 +74,17 @@ class RunningKcli:
     def __exit__(self, *_: object) -> None:
         self.process.kill()
         self.process.wait()
-        self._folder.cleanup()
+        self._cleanup.close()
+
+
+def _start_kcli(
+    args: Sequence[str], cwd: Path, environment: Mapping[str, str], streams: Sequence[Path]
+) -> "subprocess.Popen[bytes] | ForkedProcess":
+    if fork_server := Broker.fork_servers.get("kcli"):
+        return fork_server.start(args, cwd, environment, streams)
+    with streams[0].open("rb") as source, streams[1].open("ab") as out, streams[2].open("ab") as err:
+        command = [sys.executable, "-m", "kcli", *args]
+        return subprocess.Popen(command, cwd=cwd, env=environment, stdin=source, stdout=out, stderr=err)
 
 
 def kcli(
