@@ -51,7 +51,7 @@ def test_names_of_users_stay_text(editor, admin) -> None:
     admin.alter_client_quotas((("user", TRAP),), {"consumer_byte_rate": 5e6})
     editor.go("security")
     editor.row("Quotas", "<img src=x").get_by_role("button", name="Remove").click()
-    expect(editor.dialog).to_contain_text("consumer_byte_rate: 5000000")
+    expect(editor.dialog).to_contain_text("consumer_byte_rate: 5MB/s")
     editor.confirm()
     assert admin.describe_client_quotas({"user": True}) == {}
 
@@ -84,7 +84,7 @@ def test_a_token_is_created_renewed_and_expired_and_its_secret_is_not_listed(edi
 def test_a_brokers_setting_is_changed_and_shows_among_the_differences(editor) -> None:
     editor.go("broker", name=1, **{"settings.find": "log.cleaner.backoff.ms"})
     expect(editor.section("Log directories")).to_contain_text("node-1")
-    editor.change("Change log.cleaner.backoff.ms", {"New value": "20s", "this broker": True}, preview="-> 20000")
+    editor.change("Change log.cleaner.backoff.ms", {"New value": "20s", "this broker": True}, preview="-> 20s")
     editor.go("brokers")
     expect(editor.row("Settings that differ between brokers", "log.cleaner.backoff.ms")).to_contain_text(
         "Broker 1: 20000"

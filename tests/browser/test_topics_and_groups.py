@@ -61,9 +61,9 @@ def test_a_shorter_retention_shows_what_it_deletes_and_can_be_reset(editor, clus
     produce(cluster.bootstrap, topic, [b"1", b"2", b"3"], timestamp=time.time_ns() // 1_000_000 - 5 * HOUR_MS)
     editor.go("topic", name=topic)
     expect(editor.preview("Change retention.ms", {"New value": "1h"})).to_contain_text("older than 1h 0m: 3 now")
-    expect(editor.dialog).to_contain_text("-> 3600000 (1h)")
+    expect(editor.dialog).to_contain_text("-> 1h")
     editor.confirm()
-    editor.change("Reset retention.ms", preview="3600000 -> ")
+    editor.change("Reset retention.ms", preview="1h -> not set")
     expect(editor.row("Settings", "The age at which a segment is deleted")).to_contain_text("7d (604800000)")
 
 
@@ -71,7 +71,7 @@ def test_settings_are_copied_to_another_topic(editor, cluster, topic: str) -> No
     source = create_topic(cluster.bootstrap, segment_ms="60000")
     editor.go("topic", name=source)
     editor.shows("1m (60000)")
-    editor.change("Copy settings", {"To the topic": topic}, preview="-> 60000")
+    editor.change("Copy settings", {"To the topic": topic}, preview="-> 1m")
     editor.go("topic", name=topic)
     editor.shows("1m (60000)")
 
