@@ -115,6 +115,12 @@ def evaluate(database: Database, expression: str, column: str) -> float | None:
     return None if value is None or is_volatile else float(value)
 
 
+def is_in_transaction(database: Database) -> bool:
+    """Whether the user has begun one. Otherwise, each statement is a transaction of its own."""
+    first, second = (database.execute("SELECT txid_current()").fetchall() for _ in range(2))
+    return first == second
+
+
 def user_tables(database: Database) -> list[str]:
     """The tables and views that earlier statements have created."""
     names = f"SELECT table_name FROM information_schema.tables WHERE table_schema <> {literal(CLUSTER_SCHEMA)}"

@@ -1,8 +1,11 @@
 """Collects the records of batches column by column, as DuckDB takes them."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property, partial
 from itertools import repeat
 from operator import attrgetter
+
+import pyarrow
 
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.commands.sql.field_usage import PARTS
@@ -14,6 +17,26 @@ from kcli_protocol.errors import Rejected
 from kcli_protocol.records import fast_reader
 from kcli_protocol.records.fast_reader import FastRecord
 
+# Python's objects are converted to Arrow in small portions, so that the next ones reuse their memory.
+MAX_UNCONVERTED_BYTES = 1 << 20
+HEADER = pyarrow.struct([("name", pyarrow.string()), ("value", pyarrow.binary())])
+SCHEMA = pyarrow.struct(
+    [("type", pyarrow.string()), ("id", pyarrow.int64()), ("guid", pyarrow.string()), ("message", pyarrow.string())]
+)
+ARROW_TYPES = {
+    "partition": pyarrow.int32(),
+    "offset": pyarrow.int64(),
+    "timestamp": pyarrow.int64(),
+    "key": pyarrow.large_binary(),
+    "value": pyarrow.large_binary(),
+    "headers": pyarrow.map_(pyarrow.string(), pyarrow.string()),
+    "key_bytes": pyarrow.large_binary(),
+    "value_bytes": pyarrow.large_binary(),
+    "header_list": pyarrow.list_(HEADER),
+    "key_schema": SCHEMA,
+    "value_schema": SCHEMA,
+}
+
 
 class RecordColumns:
     """The values of some columns of one topic.
@@ -23,9 +46,10 @@ class RecordColumns:
     """
 
     def __init__(self, names: Sequence[str], decoder: RecordDecoder, census: SchemaCensus) -> None:
-        self._names, self._decoder, self._census = names, decoder, census
-        self._values: list[list[object]] = [[] for _ in names]
-        self.count = self.size = 0
+        self._decoder, self._census = decoder, census
+        self._values: dict[str, list[object]] = {name: [] for name in names}
+        self._converted: list[pyarrow.Table] = []
+        self.count = self.size = self._converted_size = 0
         # The records of one schema share its facts, so their identity is the quickest key.
         self.schemas: dict[str, dict[int, SchemaFacts]] = {
             part: {} for part in PARTS if part in names or f"{part}_schema" in names
@@ -34,19 +58,42 @@ class RecordColumns:
     def add(self, batch: FetchedBatch) -> None:
         """Append the records of a batch to the columns. Raises Corrupt."""
         data = bytes(batch.decompressed())
+        may_have_schema_header = bool(self._decodable_parts) and framing.HEADER_ENDING in data
         try:
-            records = list(fast_reader.records(data, batch.head)) if batch.is_whole else batch.records()
+            for records in fast_reader.record_lists(data, batch.head) if batch.is_whole else [batch.records()]:
+                self._add_records(batch, records, may_have_schema_header=may_have_schema_header)
         except Rejected as error:
             raise Corrupt(f"{batch.description} has a record that cannot be read") from error
-        self.count, self.size = self.count + len(records), self.size + len(data)
-        decoded = {part: self._decode(part, batch, records) for part in self.schemas if self._decoder.is_active}
-        for name, values in zip(self._names, self._values, strict=True):
+        self.size += len(data)
+        if self.size - self._converted_size >= MAX_UNCONVERTED_BYTES:
+            self._convert()
+
+    def take(self) -> pyarrow.Table:
+        self._convert()
+        tables, self._converted = self._converted, []
+        self.count = self.size = self._converted_size = 0
+        return pyarrow.concat_tables(tables)
+
+    def _add_records(self, batch: FetchedBatch, records: Sequence[FastRecord], *, may_have_schema_header: bool) -> None:
+        self.count += len(records)
+        decoded = {}
+        for part in self._decodable_parts:
+            contents = list(map(attrgetter(part), records))
+            if may_have_schema_header or _may_have_schema_prefix(contents):
+                decoded[part] = self._decode(part, batch, records)
+            else:
+                offsets = partial(_offsets_with, part, records)
+                self._census.add_plain(batch.topic, batch.partition, part, len(records) - contents.count(None), offsets)
+        for name, values in self._values.items():
             values += repeat(batch.partition, len(records)) if name == "partition" else _column(name, records, decoded)
 
-    def take(self) -> list[list[object]]:
-        values, self._values = self._values, [[] for _ in self._names]
-        self.count = self.size = 0
-        return values
+    @cached_property
+    def _decodable_parts(self) -> list[str]:
+        return [part for part in self.schemas if self._decoder.is_active]
+
+    def _convert(self) -> None:
+        self._converted.append(to_arrow(self._values))
+        self._values, self._converted_size = {name: [] for name in self._values}, self.size
 
     def _decode(self, part: str, batch: FetchedBatch, records: Sequence[FastRecord]) -> list[Decoded | None]:
         if part == KEY:
@@ -65,6 +112,19 @@ class RecordColumns:
         self._census.add_framed(batch.topic, part, len(schemas), undecodable)
         self._census.add_plain(batch.topic, batch.partition, part, len(plain), lambda: plain)
         return decoded
+
+
+def to_arrow(columns: Mapping[str, Sequence[object]]) -> pyarrow.Table:
+    return pyarrow.table({name: pyarrow.array(values, ARROW_TYPES[name]) for name, values in columns.items()})
+
+
+def _may_have_schema_prefix(contents: Iterable[bytes | None]) -> bool:
+    """Such a prefix begins with a zero byte, so it sorts first."""
+    return min(filter(None, contents), default=b"").startswith(framing.ID_MAGIC)
+
+
+def _offsets_with(part: str, records: Sequence[FastRecord]) -> list[int]:
+    return [record.offset for record in records if getattr(record, part) is not None]
 
 
 def _column(

@@ -72,10 +72,10 @@ class StoredValues:
         if len(path) != 1 or not isinstance(field := path[0], str):
             return None
         by_type = f"""
-            SELECT json_type({self.document}, {_pointer(field)}) AS kind, any_value({self.document}) AS example
+            SELECT json_type({self.document}, {json_pointer(field)}) AS kind, any_value({self.document}) AS example
             FROM {self._table} GROUP BY kind
         """
-        kinds, examples = self._ask(f"SELECT list(kind), list(example->{_pointer(field)}) FROM ({by_type})")
+        kinds, examples = self._ask(f"SELECT list(kind), list(example->{json_pointer(field)}) FROM ({by_type})")
         if not kinds or {"OBJECT", "ARRAY"} & {*kinds}:
             return None
         return f"SELECT unnest([{', '.join(literal(example or 'null') for example in examples)}])::JSON AS item"
@@ -115,7 +115,7 @@ class StoredValues:
             if isinstance(step, Every):
                 expression, rows = "item", f"(SELECT unnest({expression}->'{step.value}') AS item FROM {rows})"
             else:
-                expression = f"({expression}->{_pointer(step)})"
+                expression = f"({expression}->{json_pointer(step)})"
         return f"SELECT {expression}::JSON AS item FROM {rows}"
 
     def _ask(self, query: str) -> tuple[Any, ...]:
@@ -124,7 +124,7 @@ class StoredValues:
         return self._answers[query]
 
 
-def _pointer(field: str) -> str:
+def json_pointer(field: str) -> str:
     """Source: RFC 6901."""
     return literal("/" + field.replace("~", "~0").replace("/", "~1"))
 

@@ -6,13 +6,14 @@ from functools import cache, cached_property, partial
 from typing import NamedTuple
 
 import duckdb
+import pyarrow
 
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.commands.sql import topic_ranges
 from kcli.commands.sql.column_types import Typing
 from kcli.commands.sql.database import Database
-from kcli.commands.sql.declared_types import Declared
+from kcli.commands.sql.declared_types import Declared, Entries
 from kcli.commands.sql.field_usage import PARTS
 from kcli.commands.sql.plan import Needs
 from kcli.commands.sql.record_columns import RecordColumns
@@ -51,10 +52,15 @@ class ReadOptions(NamedTuple):
 
 
 class Chunk(NamedTuple):
-    """Records of a topic, column by column. `records_so_far` counts those of all topics."""
+    """Records of a topic.
+
+    has_maps        a schema declares its keys or values to be maps
+    records_so_far  counts those of all topics
+    """
 
     topic: str
-    columns: Sequence[Sequence[object]]
+    records: pyarrow.Table
+    has_maps: bool
     records_so_far: int
     is_last: bool = False
 
@@ -178,7 +184,7 @@ class TopicReading:
             for chunk in chunks:
                 if storing is not None:
                     storing.result()
-                storing = thread.submit(self._tables[chunk.topic].append, chunk.columns)
+                storing = thread.submit(self._store, chunk)
             if storing is not None:
                 storing.result()
 
@@ -186,7 +192,7 @@ class TopicReading:
         """Try the statement whenever the records have doubled. The user is asked if the first chunk is not enough."""
         next_try = 0
         for chunk in chunks:
-            self._tables[chunk.topic].append(chunk.columns)
+            self._store(chunk)
             if chunk.is_last or chunk.records_so_far < next_try:
                 continue
             self._publish()
@@ -195,6 +201,9 @@ class TopicReading:
             if not next_try:
                 self._confirm(size)
             next_try = 2 * chunk.records_so_far
+
+    def _store(self, chunk: Chunk) -> None:
+        self._tables[chunk.topic].append(chunk.records, has_maps=chunk.has_maps)
 
     def _read_chunks(self, reader: RangeReader) -> Iterator[Chunk]:
         count = 0
@@ -205,7 +214,10 @@ class TopicReading:
             enough = min(max(count, FIRST_CHUNK_RECORDS), MAX_CHUNK_RECORDS)
             if records.count >= enough or records.size >= MAX_CHUNK_BYTES:
                 count += records.count
-                yield Chunk(batch.topic, records.take(), count)
+                yield Chunk(batch.topic, records.take(), self._has_maps(batch.topic), count)
         for topic, records in self._records.items():
             count += records.count
-            yield Chunk(topic, records.take(), count, is_last=True)
+            yield Chunk(topic, records.take(), self._has_maps(topic), count, is_last=True)
+
+    def _has_maps(self, topic: str) -> bool:
+        return any(isinstance(other, Entries) for declared in self._declared(topic).values() for other in declared)

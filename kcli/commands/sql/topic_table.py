@@ -4,38 +4,23 @@ The types come from the schemas and from all records that were read, so no field
 """
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 import duckdb
 import orjson
 import pyarrow
 
+from kcli.commands.sql import stored_columns
 from kcli.commands.sql.column_types import Contents, TypeChooser, Typing
+from kcli.commands.sql.database import is_in_transaction
 from kcli.commands.sql.declared_types import TEXT, Decimal, Declared
 from kcli.commands.sql.field_usage import PARTS
 from kcli.commands.sql.plan import COLUMNS, EXACT_COLUMNS, EXPLAIN, Columns
+from kcli.commands.sql.record_columns import to_arrow
 from kcli.commands.sql.statements import literal, quote
 from kcli.commands.sql.stored_values import StoredValues
 from kcli.text.units import count_of
-
-MAX_TIMESTAMP_MS = 9 * 10**15  # SQL has no later times; some producers write nanoseconds by mistake
-HEADER = pyarrow.struct([("name", pyarrow.string()), ("value", pyarrow.binary())])
-SCHEMA = pyarrow.struct(
-    [("type", pyarrow.string()), ("id", pyarrow.int64()), ("guid", pyarrow.string()), ("message", pyarrow.string())]
-)
-ARROW_TYPES = {
-    "partition": pyarrow.int32(),
-    "offset": pyarrow.int64(),
-    "timestamp": pyarrow.int64(),
-    "key": pyarrow.large_binary(),
-    "value": pyarrow.large_binary(),
-    "headers": pyarrow.map_(pyarrow.string(), pyarrow.string()),
-    "key_bytes": pyarrow.large_binary(),
-    "value_bytes": pyarrow.large_binary(),
-    "header_list": pyarrow.list_(HEADER),
-    "key_schema": SCHEMA,
-    "value_schema": SCHEMA,
-}
 
 
 class TypedColumn(NamedTuple):
@@ -52,17 +37,28 @@ class TopicTable:
     """
 
     def __init__(self, database: duckdb.DuckDBPyConnection, topic: str, columns: Columns) -> None:
-        self._database, self._topic, self._fields = database, topic, columns
+        self._database, self._topic = database, topic
         self.columns = [name for name in (*COLUMNS, *EXACT_COLUMNS) if name in columns] or ["partition"]
+        self._fields = {name: columns.get(name) for name in self.columns}
         self._stored = quote(f"records of {topic}")  # no topic has such a name
         self._values: dict[str, StoredValues] = {}
         self.definition = ""
-        self._insert(f"CREATE OR REPLACE TEMP TABLE {self._stored} AS", [[] for _ in self.columns])
+        no_records = to_arrow(dict.fromkeys(self.columns, ()))
+        self._insert(f"CREATE OR REPLACE TEMP TABLE {self._stored} AS", no_records, self._fields)
 
-    def append(self, values: Sequence[Sequence[object]]) -> None:
-        """Add records: a list of values for each of `columns`."""
-        self._insert(f"INSERT INTO {self._stored}", values)
+    def append(self, records: pyarrow.Table, *, has_maps: bool = False) -> None:
+        """Add records that have `columns`; if possible, with only the fields that the statement names.
+
+        has_maps  a schema declares keys or values to be maps, whose type depends on all their entries
+        """
         self._values.clear()
+        action = f"INSERT INTO {self._stored}"
+        # Invalid JSON lets the first attempt fail, which would abort a transaction of the user.
+        if any(self._fields.values()) and not has_maps and not is_in_transaction(self._database):
+            with suppress(duckdb.InvalidInputException):
+                self._insert(action, records, self._fields)
+                return
+        self._insert(action, records, dict.fromkeys(self.columns))
 
     def publish(self, typing: Typing, declared: Mapping[str, Declared]) -> list[str]:
         """Create the view with the topic's name over the records so far; returns warnings for the user.
@@ -83,12 +79,10 @@ class TopicTable:
     def drop(self) -> None:
         self._database.execute(f"DROP VIEW IF EXISTS temp.{quote(self._topic)}; DROP TABLE temp.{self._stored}")
 
-    def _insert(self, action: str, values: Sequence[Sequence[object]]) -> None:
-        arrays = [pyarrow.array(column, ARROW_TYPES[name]) for name, column in zip(self.columns, values, strict=True)]
-        expressions = ", ".join(map(_stored_columns, self.columns))
-        self._database.register("new records", pyarrow.table(arrays, names=self.columns))
+    def _insert(self, action: str, records: pyarrow.Table, columns: Columns) -> None:
+        self._database.register("new records", records)
         try:
-            self._database.execute(f'{action} SELECT {expressions} FROM "new records"')
+            self._database.execute(f"{action} {stored_columns.select(quote('new records'), columns)}")
         finally:
             self._database.unregister("new records")
 
@@ -164,23 +158,6 @@ def _fits_types(database: duckdb.DuckDBPyConnection, statement: str) -> bool:
         # The statement reports other errors when it runs.
         return not isinstance(error, duckdb.BinderException)
     return True
-
-
-def _stored_columns(name: str) -> str:
-    if name == "timestamp":
-        return f"CASE WHEN {name} BETWEEN 0 AND {MAX_TIMESTAMP_MS} THEN make_timestamptz({name} * 1000) END AS {name}"
-    return _stored_part(name) if name in PARTS else quote(name)
-
-
-def _stored_part(part: str) -> str:
-    """Keys and values are stored as text, or else as bytes. Numbers and Avro have zero bytes, which no text has."""
-    decoded = f"decode({part}, 'replace')"
-    return f"""
-        CASE WHEN encode({decoded}) = {part} AND NOT contains({decoded}, chr(0)) THEN {decoded} END AS {part}_text,
-        CASE WHEN {part}_text IS NULL THEN {part} END AS {part}_binary,
-        CASE WHEN starts_with({part}_text, '{{') THEN true ELSE regexp_matches({part}_text, '^\\s*[[{{]') END
-            AND json_valid({part}_text) AS {part}_is_document
-    """
 
 
 def _converted(values: StoredValues, sql_type: str) -> str:

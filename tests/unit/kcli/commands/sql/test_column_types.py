@@ -10,6 +10,7 @@ import pytest
 
 from kcli.commands.sql import database, plan
 from kcli.commands.sql.column_types import Typing
+from kcli.commands.sql.record_columns import to_arrow
 from kcli.commands.sql.topic_schemas import TopicSchemas
 from kcli.commands.sql.topic_table import TopicTable, publish_for
 from kcli.errors import Failure
@@ -60,7 +61,7 @@ class Topic:
     def query(self, statement):
         needs = plan.analyse(statement, ["t"], lambda expression, column: None)
         table, schemas = TopicTable(self._duck, "t", {"value": needs.columns["value"]}), TopicSchemas(self.schemas)
-        table.append([self._values])
+        table.append(to_arrow({"value": self._values}))
         declared = {"t": {"value": schemas.declared("t", "value", self._named)}}
         self.warnings = publish_for(self._duck, statement, {"t": table}, declared, Typing(needs.usage))
         self.warnings += schemas.problems

@@ -10,6 +10,7 @@ import pytest
 from confluent_kafka import Producer
 
 from kcli import cli
+from kcli.records.serialization import framing
 from tests.support.broker import Broker
 from tests.support.nodes import free_port
 
@@ -126,6 +127,16 @@ def test_records_without_a_schema_are_named_and_large_products_are_doubles(sql, 
         "1 of 2 values has no schema: mixed-0, offset 1.",
         "A result has too many digits for DECIMAL, so decimals are rounded to DOUBLE in this statement.",
     ]
+
+
+def test_a_header_may_name_the_schema_and_all_entries_of_a_map_decide_its_type(sql, node, tmp_path, capsys):
+    (tmp_path / "counts.avsc").write_text('{"type": "map", "values": ["long", "string"]}')
+    assert kcli(node, "schemas", "register", "counts-value", "counts.avsc", "--output", "json") == 0
+    schema_id = json.loads(capsys.readouterr().out)["id"]
+    # This is {"a": 1, "b": "x"} in Avro.
+    value = b"\x04\x02a\x00\x02\x02b\x02\x02x\x00"
+    write(node, "counts", [{"value": value, "headers": [("__value_schema_id", framing.prefix(schema_id))]}])
+    assert sql("SELECT value.a, typeof(value.a) AS type FROM counts", "--output", "csv")[0] == "a,type\n1,JSON\n"
 
 
 def test_only_a_time_range_is_read(sql):

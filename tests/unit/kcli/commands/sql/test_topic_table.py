@@ -1,10 +1,13 @@
 """The types that keys and values get from their contents."""
 
+import duckdb
 import pytest
 
 from kcli.commands.sql import database
 from kcli.commands.sql.column_types import Typing
 from kcli.commands.sql.field_usage import FieldUsage
+from kcli.commands.sql.record_columns import to_arrow
+from kcli.commands.sql.statements import quote
 from kcli.commands.sql.topic_table import TopicTable
 
 
@@ -17,7 +20,7 @@ def duck():
 def query(duck, values, expression, fields=None):
     table = TopicTable(duck, "t", {"value": fields})
     for value in values:
-        table.append([[value]])
+        table.append(to_arrow({"value": [value]}))
     warnings = table.publish(Typing(FieldUsage()), {})
     rows = duck.execute(f"SELECT {expression} FROM t").fetchall()
     table.drop()
@@ -52,6 +55,34 @@ def test_a_field_is_found_in_any_case_where_only_it_is_used(duck, field):
     assert query(duck, [b'{"status": "paid", "id": 1}'], f"value.{field}", {field}) == (["paid"], [])
 
 
+@pytest.mark.parametrize(
+    ("values", "fields", "expected"),
+    [
+        ([b'{"a": 1, "b": "x", "c": 0}', b'{"b": "y"}', None], ["a", "b"], [(1, "x"), (None, "y"), (None, None)]),
+        ([b'{"a": "null", "b": 0}', b'{"a": null}', b'\n{"a": "\\u00e4\\n"}'], ["a"], [("null",), (None,), ("ä\n",)]),
+        ([b'{"a": {"b": [1.50]}, "c": 0}'], ["a"], [({"b": [1.5]},)]),
+        ([b'{"a": 18446744073709551615, "b": 0}'], ["a"], [(2**64 - 1,)]),
+        ([b'{"a": null, "A": null, "B": 2}'], ["b"], [(2,)]),
+        ([b'{"it\'s ~/\\"": 1, "b": 0}'], ["it's ~/\""], [(1,)]),
+        ([b'{"0": 1}', b"[2]"], ["0"], [(1,), (None,)]),
+    ],
+)
+def test_fields_keep_their_values_where_only_they_are_used(duck, values, fields, expected):
+    expression = f"row({', '.join(f'value.{quote(name)}' for name in fields)})"
+    assert query(duck, values, expression, fields) == (expected, [])
+
+
+def test_a_mistyped_field_is_compared_with_all_names(duck):
+    with pytest.raises(duckdb.BinderException, match='"status"'):
+        query(duck, [b'{"id": 1, "status": "paid"}'], "value.id, value.statu", {"id", "statu"})
+
+
+def test_invalid_json_does_not_abort_a_transaction(duck):
+    duck.execute("BEGIN")
+    assert query(duck, [b'{"a": 1}', b'{"a": '], "value.a", {"a"})[0] == [1, None]
+    duck.execute("COMMIT")
+
+
 def test_a_field_with_numbers_and_texts_is_json(duck):
     warning = "value.a of t has numbers and other values, so its type is JSON."
     assert query(duck, [b'{"a": 1}', b'{"a": "x"}'], "value.a") == (["1", '"x"'], [warning])
@@ -62,14 +93,16 @@ def test_a_deeply_nested_field_leaves_the_others_their_types(duck, nested):
     assert query(duck, [b'{"id": 1, "deep": %b}' % nested, b'{"id": 2}'], "value.id + 1") == ([2, 3], [])
 
 
-def test_records_that_are_not_json_among_others_are_counted(duck):
+@pytest.mark.parametrize("fields", [None, {"a"}])
+def test_records_that_are_not_json_among_others_are_counted(duck, fields):
     warning = "value is NULL for 2 records of t without a JSON object or array. The column value_bytes has the bytes."
-    assert query(duck, [b'{"a": 1}', b'{"a": ', b'{"a": 3}', b"\xff"], "value.a") == ([1, None, 3, None], [warning])
+    values = [b'{"a": 1}', b'{"a": ', b'{"a": 3}', b"\xff"]
+    assert query(duck, values, "value.a", fields) == ([1, None, 3, None], [warning])
 
 
 def test_a_timestamp_that_is_none_or_impossible_is_null(duck):
     table = TopicTable(duck, "t", {"timestamp": None})
-    table.append([[-1, None, 1500, 1_800_000_000_000_000_000]])
+    table.append(to_arrow({"timestamp": [-1, None, 1500, 1_800_000_000_000_000_000]}))
     table.publish(Typing(FieldUsage()), {})
     assert duck.execute("SELECT epoch_ms(timestamp) FROM t").fetchall() == [(None,), (None,), (1500,), (None,)]
     table.drop()
