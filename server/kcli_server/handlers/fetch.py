@@ -228,19 +228,20 @@ def _response(
         wait_ms = meter.record_fetched(result.size, broker.clock.now_ms())
         if wait_ms:
             return FetchResponse(throttle_time_ms=wait_ms, session_id=broker.fetch_sessions.withhold(plan))
-    topics: dict[str | UUID, FetchableTopicResponse] = {}
-    rows: dict[str | UUID, list[PartitionData]] = {}
-    changed = plan.changed_partitions(result.rows)
-    for tracked, row in changed:
-        topic = tracked.topic_id if by_id else tracked.topic
-        if topic not in topics:
-            rows[topic] = []
-            topics[topic] = FetchableTopicResponse(tracked.topic, tracked.topic_id, rows[topic])
-        rows[topic].append(row)
+    topics: list[FetchableTopicResponse] = []
+    rows_by_topic: dict[str | UUID, list[PartitionData]] = {}
+    leaders: set[int] = set()
+    for tracked, row in plan.changed_partitions(result.rows):
+        rows = rows_by_topic.setdefault(tracked.topic_id if by_id else tracked.topic, [])
+        if not rows:
+            topics.append(FetchableTopicResponse(tracked.topic, tracked.topic_id, rows))
+        rows.append(row)
+        if row.current_leader.leader_id != NO_LEADER:
+            leaders.add(row.current_leader.leader_id)
     result.count()
     if result.throttled_bytes:
         broker.throttles.leader.record_bytes(result.throttled_bytes, broker.clock.now_ms())
-    response = FetchResponse(session_id=plan.session_id, responses=list(topics.values()))
-    if leaders := {row.current_leader.leader_id for _, row in changed} - {NO_LEADER}:
+    response = FetchResponse(session_id=plan.session_id, responses=topics)
+    if leaders:
         response.node_endpoints = [NodeEndpoint(*end_point) for end_point in end_points(broker, ctx.listener, leaders)]
     return response

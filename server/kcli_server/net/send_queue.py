@@ -16,6 +16,7 @@ from kcli_protocol.errors import Rejected
 from kcli_server.net.connection_limits import PORTION_BYTES, SENT_AT_ONCE_BYTES, SMALL_PORTION_BYTES, WRITES_A_TURN
 
 IN_MEMORY = (bytes, bytearray, memoryview)
+_IN_MEMORY_TYPES = frozenset(IN_MEMORY)
 # In these versions `writelines` of asyncio's own transports, used without uvloop, ignores the limit (gh-127655).
 _FORGETS_LIMIT = (3, 12) <= sys.version_info < (3, 12, 9) or (3, 13) <= sys.version_info < (3, 13, 2)
 
@@ -62,14 +63,16 @@ class SendQueue:
         self._transport.set_write_buffer_limits(high=1, low=0)
 
     def send(self, pieces: list[Piece]) -> None:
-        """Send the pieces of some answers. The first piece of each answer is in memory."""
+        """Send the pieces of one or more answers. The first piece of each answer is in memory."""
         if self._transport.is_closing():
             return  # uvloop raises an error if it is written to before it has called connection_lost
         if self.is_full:
             self._pieces += pieces
         elif len(pieces) == 1:
             self._transport.write(cast(Buffer, pieces[0]))
-        elif pieces:
+        elif _fits_one_write(pieces):
+            self._write_buffers(cast("list[Buffer]", pieces))
+        else:
             self._pieces += pieces
             self._has_waited = False
             self._write()
@@ -130,9 +133,12 @@ class SendQueue:
         try:
             self._fill(portion, room)
         finally:
-            self._transport.writelines(portion)
-            if _FORGETS_LIMIT:
-                self.limit()
+            self._write_buffers(portion)
+
+    def _write_buffers(self, buffers: list[Buffer]) -> None:
+        self._transport.writelines(buffers)
+        if _FORGETS_LIMIT:
+            self.limit()
 
     def _is_worth_sending_from_file(self, piece: Stored) -> bool:
         """Small pieces are cheaper to read, and to write together with others."""
@@ -176,3 +182,8 @@ class SendQueue:
         if self._sent_bytes == len(self._pieces[0]):
             self._pieces.popleft()
             self._sent_bytes = self._cached_bytes = 0
+
+
+def _fits_one_write(pieces: list[Piece]) -> bool:
+    """Portions of what is in memory anyway save nothing, and each costs a system call and wakes the receiver."""
+    return _IN_MEMORY_TYPES.issuperset(map(type, pieces)) and sum(map(len, pieces)) <= SENT_AT_ONCE_BYTES

@@ -203,7 +203,8 @@ class FetchPlan:
         Partitions that returned records move behind the others, so that each gets its turn when responses are full.
         """
         answered = [(partition, row) for partition, row in zip(self.partitions, rows, strict=True) if row is not None]
-        answered += [(partition, _refusal(partition)) for partition in self.refused]
+        if self.refused:
+            answered += [(partition, _refusal(partition)) for partition in self.refused]
         if self.session is None:
             return answered
         new_results = [pair for pair in answered if pair[0].record_response(pair[1]) or self.full]

@@ -21,6 +21,14 @@ async def test_all_frames_of_a_read_are_served_and_answered_by_one_write() -> No
     assert wire.writes == [b"A;B;C;"]
 
 
+async def test_an_answer_in_memory_is_not_cut_into_portions() -> None:
+    world, pieces = World(), [b"head", bytes(2 * connection_limits.PORTION_BYTES), b"tail"]
+    world.answers["f"] = lambda: list(pieces)
+    wire = world.connect()
+    wire.send(frame(b"f"))
+    assert wire.writes == [b"".join(pieces)]
+
+
 @pytest.mark.parametrize("at_a_time", [1, 2, 3, 5, 7])
 async def test_frames_may_arrive_in_any_pieces(at_a_time: int) -> None:
     wire = World().connect()
