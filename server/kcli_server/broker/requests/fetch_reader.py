@@ -19,6 +19,7 @@ from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.fetch import (
     AbortedTransaction,
     EpochEndOffset,
+    FetchPartition,
     FetchRequest,
     LeaderIdAndEpoch,
     PartitionData,
@@ -237,6 +238,12 @@ def _refer_to_nearer(
     return row
 
 
+def _reads_recent(partition: Partition, request: FetchRequest, want: FetchPartition) -> bool:
+    """Whether a follower in sync asks for records that are not synced yet, and thus in the page cache."""
+    leader = partition.leader
+    return leader is not None and request.replica_id in leader.isr and want.fetch_offset >= partition.log.recovery_point
+
+
 def _empty_row(partition: Partition, tracked: SessionPartition) -> PartitionData:
     row = PartitionData(tracked.want.partition, 0, partition.hw, partition.lso, partition.log.log_start_offset)
     row.aborted_transactions, row.records = None, b""
@@ -275,15 +282,13 @@ def read_partition(
     if follower is None and want.fetch_offset == partition.log.leo:
         row.aborted_transactions = [] if committed else None
         return row, []
-    # What a follower in sync lacks was written moments ago, so the system calls that ask the page cache are saved.
-    is_recent = leader is not None and request.replica_id in leader.isr
     end_offset = (
         partition.leo if request.replica_id >= 0 else row.last_stable_offset if committed else row.high_watermark
     )
     max_bytes, uncached = max(min(limit, want.partition_max_bytes), 0), []
     if not (minimum_one or max_bytes):
         end_offset = want.fetch_offset  # the response is full: the file is not touched
-    elif want.fetch_offset < end_offset and not (waits_for_disk or is_recent):
+    elif want.fetch_offset < end_offset and not (waits_for_disk or _reads_recent(partition, request, want)):
         uncached = partition.log.uncached_parts(want.fetch_offset, max_bytes, end_offset)
         if uncached:
             end_offset = want.fetch_offset

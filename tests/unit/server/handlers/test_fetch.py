@@ -80,6 +80,26 @@ async def test_records_on_disk_are_loaded_by_a_thread_while_others_are_served(
     assert bases(row(await from_disk)) == [1, 2]
 
 
+@pytest.mark.parametrize(
+    ("isr", "is_synced", "loads"), [((1, 2), False, 0), ((1, 2), True, 1), ((1,), False, 1)], ids=str
+)
+async def test_only_recent_records_for_a_follower_in_sync_are_taken_to_be_cached(isr, is_synced, loads) -> None:
+    p = plane(a=1)
+    p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=isr, partition_epoch=1))
+    append(p, n=2)
+    if is_synced:
+        p.partition("a").log.flush()
+    p.disk.drop_caches()
+    p.logs.workers = threads = WaitingWorkers()
+    response = asyncio.ensure_future(fetch(p, want(), replica_id=2))
+    await asyncio.sleep(0.01)
+    assert len(threads.jobs) == loads
+    for job in threads.jobs:
+        job.run()
+        job.finish()
+    assert bases(row(await response)) == [0, 1]
+
+
 async def test_a_topic_that_is_deleted_while_it_is_loaded_gets_an_error() -> None:
     p = plane(a=1)
     append(p)
