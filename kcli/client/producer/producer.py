@@ -27,7 +27,7 @@ from kcli_protocol.records.batch import HEADER_SIZE
 
 FULL = 7 / 8
 PATIENCE = 1 / 4  # of the delivery time-out: how long records may stay in the buffer while throttled
-BURST_BYTES = 1 << 16  # closed batches are sent when they have this size, or when there are `_max_burst` of them
+BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or when there are `_max_burst` of them
 
 
 class Producer(Sender):

@@ -33,7 +33,7 @@ from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.errors import error_message
 from kcli_protocol.ids import ZERO_UUID
 
-MOST_AT_ONCE = 8  # batches that are created between two polls while the maximum is in flight
+MOST_AT_ONCE = 16  # batches that are created between two polls while the maximum is in flight
 AMPLE_BYTES, EASE_MS = 1 << 18, 100.0  # a sufficient backlog; the longest wait for it
 QUICK_POLLS = 40  # looks for a response before sleeping: waking up takes longer than these
 FULL_POLL_MS = 2.0  # how often a busy producer attends to timers, metadata and new connections
