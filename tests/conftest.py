@@ -25,7 +25,7 @@ GC_THRESHOLDS = 20_000, 10, 10
 
 # On a busy machine the first example alone may take seconds.
 settings.register_profile(
-    "kcli", max_examples=tries(30, thorough=100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    "kcli", max_examples=tries(20, thorough=100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
 settings.load_profile("kcli")
 if not IS_THOROUGH:

@@ -111,4 +111,4 @@ def test_only_the_wrong_rows_of_a_plan_are_checked_against_the_schema(tmp_path: 
             read_plan(str(path))
 
     read()  # imports jsonschema
-    assert steps(read) < 1000 * len(rows), "jsonschema takes 4000 steps for a row"
+    assert steps(read) < 200 * len(rows), "jsonschema takes 800 lines for a row"

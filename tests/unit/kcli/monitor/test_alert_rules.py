@@ -203,7 +203,8 @@ class WebhookHandler(BaseHTTPRequestHandler):
             with suppress(OSError):  # the client has disconnected
                 while not self.server.ended.wait(0.05):
                     self.wfile.write(b"x")
-        self.end_headers()
+        else:
+            self.end_headers()
 
     def log_message(self, *words: object) -> None:
         pass
