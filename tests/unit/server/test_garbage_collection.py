@@ -34,6 +34,7 @@ def test_objects_are_examined_only_once(generation: int) -> None:
 
 
 @pytest.mark.usefixtures("settled")
+@pytest.mark.slow
 def test_everything_is_examined_when_memory_has_doubled(monkeypatch: pytest.MonkeyPatch) -> None:
     garbage = [[]]
     gc.collect()

@@ -79,6 +79,7 @@ async def test_the_port_that_a_node_took_for_monitors_is_listed_among_its_settin
     await node.stop()
 
 
+@pytest.mark.slow
 async def test_a_large_topic_is_there_for_whoever_decides_next() -> None:
     """Its thousands of records are prepared in small steps."""
 

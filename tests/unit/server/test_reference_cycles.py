@@ -113,6 +113,7 @@ async def test_nothing_stays_of_clients_that_have_logged_in_read_and_joined() ->
     await world.node.stop()
 
 
+@pytest.mark.slow
 async def test_nothing_stays_of_deleted_partitions_and_their_coordinators() -> None:
     world = OneNode(properties="offsets.topic.num.partitions=2\noffsets.topic.replication.factor=1\n")
     node = await world.start()

@@ -137,6 +137,7 @@ def test_a_duration_becomes_a_number_in_the_unit_of_its_option():
                 assert typed(name, spelled, "2") == [(long_name(option), "2")]
 
 
+@pytest.mark.slow
 def test_released_abbreviations_keep_their_meaning():
     """A new option that makes one of them ambiguous belongs into NEWER_OPTIONS."""
     changed = []

@@ -84,6 +84,7 @@ WORDS = (
 
 
 @pytest.mark.parametrize("line", LINES)
+@pytest.mark.slow
 def test_mistyped_lines_never_crash(line: str, tmp_path: Path) -> None:
     chance = random.Random(line)
     for _ in range(12):

@@ -75,6 +75,7 @@ def state(log: PartitionLog) -> Any:
 
 
 @pytest.mark.parametrize("settings", SETTINGS)
+@pytest.mark.slow
 def test_the_fast_path_leads_to_the_same_log(settings: str) -> None:
     short, tried_seeds = 0, seeds(8, thorough=24)
     for seed in tried_seeds:
@@ -141,6 +142,7 @@ def test_a_log_that_failed_takes_nothing_by_the_fast_path() -> None:
 
 
 @pytest.mark.parametrize("settings", SETTINGS)
+@pytest.mark.slow
 def test_a_follower_that_looks_once_has_the_same_log_as_one_that_looks_closely(settings: str) -> None:
     short = 0
     for seed in range(8):

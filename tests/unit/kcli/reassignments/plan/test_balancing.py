@@ -47,6 +47,7 @@ def replica_counts(layout: ReplicaLayout) -> Counter:
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=3))
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.slow
 def test_a_plan_reaches_all_goals_and_a_second_one_is_empty(kind, seed):
     before = uneven_cluster(seed, **KINDS[kind])
     after = carried_out(before, balance(before))
