@@ -40,6 +40,8 @@ class TopicTable:
         self._database, self._topic = database, topic
         self.columns = [name for name in (*COLUMNS, *EXACT_COLUMNS) if name in columns] or ["partition"]
         self._fields = {name: columns.get(name) for name in self.columns}
+        # An attempt to select fields may fail, which would abort a transaction of the user.
+        self._may_select_fields = any(self._fields.values()) and not is_in_transaction(database)
         self._stored = quote(f"records of {topic}")  # no topic has such a name
         self._values: dict[str, StoredValues] = {}
         self.definition = ""
@@ -53,8 +55,8 @@ class TopicTable:
         """
         self._values.clear()
         action = f"INSERT INTO {self._stored}"
-        # Invalid JSON lets the first attempt fail, which would abort a transaction of the user.
-        if any(self._fields.values()) and not has_maps and not is_in_transaction(self._database):
+        if self._may_select_fields and not has_maps:
+            # If an object is not valid JSON, all of these records are stored whole.
             with suppress(duckdb.InvalidInputException):
                 self._insert(action, records, self._fields)
                 return
