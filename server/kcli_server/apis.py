@@ -7,7 +7,6 @@ Source: KIP-35 (ApiVersions); KafkaApis and ControllerApis of Apache Kafka, and 
 """
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from functools import cache
 from importlib import import_module
 from inspect import iscoroutinefunction
@@ -16,6 +15,7 @@ from typing import Any
 from kcli_protocol import api as wire
 from kcli_protocol.acls import Operation as Op
 from kcli_protocol.frames import response_frame, response_head
+from kcli_protocol.values import value_class
 from kcli_server.authorization import cluster_rules, group_rules, token_rules, topic_rules, transaction_rules
 from kcli_server.authorization.filtered_request import AuthorizationRule
 from kcli_server.broker.broker import Broker
@@ -28,7 +28,7 @@ BROKER, CONTROLLER = 1, 2  # the planes: whose listeners an API is served on
 BOTH = BROKER | CONTROLLER
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Api:
     """One row of the table of APIs.
 
@@ -183,7 +183,7 @@ def advertised(plane: int) -> Mapping[int, tuple[int, int]]:
     return served | {PRODUCE: (0, served[PRODUCE][1])} if PRODUCE in served else served
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Route:
     """One (API, version), ready to run."""
 

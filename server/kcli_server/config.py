@@ -8,12 +8,13 @@ Source: KIP-500 (process.roles), KIP-103 and KIP-291 (listeners), KIP-595 and KI
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 
 from kcli_protocol import config_providers, properties
 from kcli_protocol.config_providers import ValueSources
 from kcli_protocol.errors import Rejected
 from kcli_protocol.ids import NodeId
+from kcli_protocol.values import value_class
 from kcli_server.model.connection_overrides import OVERRIDES, names, overrides
 from kcli_server.model.listener_config import BadSetting, Listener, resolve
 from kcli_server.model.settings.broker import BROKER
@@ -55,14 +56,14 @@ class ConfigError(Exception):
     """The configuration cannot be used. The message is for the user, with one line for each problem."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Voter:
     node_id: NodeId
     host: str
     port: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class NodeConfig:
     """The configuration of a node. number(), flag(), word() and words() return settings without an attribute here."""
 
@@ -141,7 +142,7 @@ def check_together(config: NodeConfig, texts: Mapping[str, str]) -> None:
     _Reading(config.path, given, _values(config.path, given)).checked()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class _Given:
     """A value that the user has set.
 

@@ -12,11 +12,11 @@ from __future__ import (
 )
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol, TypeVar
 from uuid import UUID
 
 from kcli_protocol.buffers import Buffer, Socket
+from kcli_protocol.values import value_class
 
 if TYPE_CHECKING:
     import asyncio
@@ -142,7 +142,7 @@ class Listening(Protocol):
     def close(self) -> None: ...
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Tls:
     """The encryption of a port.
 

@@ -6,7 +6,7 @@ Source: KIP-98 (markers), KIP-595 (LeaderChange), KIP-630 (snapshots), KIP-853 (
 
 import struct
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from uuid import UUID
 
 from kcli_protocol.codec import decoder, encoder
@@ -16,12 +16,13 @@ from kcli_protocol.records import build
 from kcli_protocol.records.batch import Record
 from kcli_protocol.schema import Struct
 from kcli_protocol.schema_text import parse
+from kcli_protocol.values import value_class
 
 _KEY = struct.Struct(">hh")  # version 0, type
 ABORT, COMMIT, LEADER_CHANGE, SNAPSHOT_HEADER, SNAPSHOT_FOOTER, KRAFT_VERSION, VOTERS = range(7)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EndTxn:
     """The marker that ends a producer's transaction in one partition."""
 
@@ -29,13 +30,13 @@ class EndTxn:
     coordinator_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class VoterId:
     voter_id: int
     voter_directory_id: UUID = ZERO_UUID
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class LeaderChange:
     """The first record of a raft epoch. Kafka writes and reads version 0 only, which has no directory ids."""
 
@@ -45,31 +46,31 @@ class LeaderChange:
     version: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SnapshotHeader:
     last_contained_log_timestamp: int
     version: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SnapshotFooter:
     version: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class KRaftVersion:
     kraft_version: int
     version: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class VoterEndpoint:
     name: str
     host: str
     port: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SupportedVersions:
     """The kraft.version levels that a voter can take part in, both ends inclusive."""
 
@@ -77,7 +78,7 @@ class SupportedVersions:
     max_supported_version: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Voter:
     voter_id: int
     voter_directory_id: UUID
@@ -85,7 +86,7 @@ class Voter:
     kraft_version_feature: SupportedVersions = field(default_factory=SupportedVersions)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Voters:
     voters: tuple[Voter, ...]
     version: int = 0
@@ -94,7 +95,7 @@ class Voters:
 Control = EndTxn | LeaderChange | SnapshotHeader | SnapshotFooter | KRaftVersion | Voters
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class _Marker:
     version: int
     coordinator_epoch: int

@@ -5,10 +5,10 @@ Source: KIP-11; the lines are those of Kafka's authorizer, so that tools which r
 """
 
 import logging
-from dataclasses import dataclass
 
 from kcli_protocol.acls import CLUSTER_NAME, Operation, Resource
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 from kcli_server.metadata.authorizer import AuthorizationResult, StandardAuthorizer
 from kcli_server.metadata.image import Image
 
@@ -36,7 +36,7 @@ def refusal_message(code: ErrorCode, api_key: int) -> str | None:
     return "Authorization failed." if api_key == CREATE_TOPICS else f"{resource} authorization failed."
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class AccessCheck:
     """The sender of a request, the request's API, and the metadata at this moment.
 

@@ -6,12 +6,12 @@ Source: KIP-714.
 
 from collections import deque
 from collections.abc import Iterator
-from dataclasses import dataclass
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import uuid_text
 from kcli_protocol.messages.push_telemetry import PushTelemetryRequest
+from kcli_protocol.values import value_class
 from kcli_server.metadata.client_metrics_subscriptions import (
     ClientMetricsSubscription,
     ClientMetricsSubscriptions,
@@ -26,7 +26,7 @@ KEPT_MS = 15 * 60_000
 ROW_BYTES = 1_000  # the memory for a push besides its metrics
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TelemetryPush:
     """One push of a client. Pushes are numbered from 0 when the node starts."""
 
@@ -39,7 +39,7 @@ class TelemetryPush:
     metrics: bytes
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class _RemoveClient:
     """Removes a client when its connection has ended."""
 

@@ -1,8 +1,7 @@
 """What most parts of a broker use: settings, logs, metadata, a clock, and the network to other brokers."""
 
-from dataclasses import dataclass
-
 from kcli_protocol.ids import NodeId
+from kcli_protocol.values import value_class
 from kcli_server.broker.metadata_cache import MetadataCache
 from kcli_server.config import NodeConfig
 from kcli_server.log.log_manager import LogManager
@@ -10,7 +9,7 @@ from kcli_server.metadata.image import Image
 from kcli_server.ports import Clock, Network
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class BrokerEnvironment:
     """What the parts of a broker share. Its `network` reaches the other brokers of the cluster."""
 

@@ -5,11 +5,11 @@ code.
 """
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass
 from typing import Protocol
 
 from kcli_protocol.ids import BrokerEpoch, NodeId
 from kcli_protocol.messages.fetch import FetchRequest
+from kcli_protocol.values import value_class
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.log.appendable_log import StageBatches
 from kcli_server.net.node_client import RepeatedRequest
@@ -51,7 +51,7 @@ def _leave_to_fetcher(
     return None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FastPathHooks:
     """The functions of the fast paths that are switched on.
 

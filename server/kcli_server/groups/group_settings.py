@@ -1,10 +1,12 @@
 """The settings of the group coordinator: those of the broker, and those that a group can override."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
+
+from kcli_protocol.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ConsumerSettings:
     """The settings group.consumer.*, with times in ms.
 
@@ -23,7 +25,7 @@ class ConsumerSettings:
     downgrades: bool = True
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ShareSettings:
     """The settings group.share.* that concern members, with times in ms.
 
@@ -36,7 +38,7 @@ class ShareSettings:
     assignment_ms: int = 1_000
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StreamsSettings:
     """The settings group.streams.*, with times in ms.
 
@@ -61,7 +63,7 @@ class StreamsSettings:
     keeps_topologies: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class GroupSettings:
     """The settings group.*, offset.* and offsets.*, with times in ms."""
 

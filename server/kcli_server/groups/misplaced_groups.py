@@ -8,13 +8,13 @@ because their type is unknown to it.
 """
 
 from collections.abc import Container, Iterable
-from dataclasses import dataclass
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.coordinator_schemas import Schema
 from kcli_protocol.hashing import partition_for
 from kcli_protocol.records import batch, body, control
 from kcli_protocol.records.batch import Record
+from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Entry
 from kcli_server.model.coordinator_partitions import former_partition_for
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
@@ -25,14 +25,14 @@ OFFSET_PREFIXES = (b"\0\0", b"\0\1")
 GROUP_ID_START = 4
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TakeoverKey:
     """Names the partition whose misplaced groups were taken over."""
 
     partition: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TakeoverValue:
     """Says at which offset the next scan of that partition starts."""
 

@@ -5,11 +5,12 @@ Source: KIP-848, KIP-932, KIP-1071, KIP-1251 (assignment epochs), KIP-1263 (assi
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import fields, is_dataclass
 from typing import get_args
 from uuid import UUID
 
 from kcli_protocol.coordinator_schemas import schemas
+from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Entry
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 
@@ -19,31 +20,31 @@ NO_TOPOLOGY = -1
 NO_DESCRIPTION = -1
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class GroupKey:
     """The base of all keys: which group a record belongs to."""
 
     group_id: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EpochKey(GroupKey):
     """The group epoch. Its tombstone removes the group."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class MemberKey(GroupKey):
     """A member as it described itself."""
 
     member_id: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TargetEpochKey(GroupKey):
     """The epoch of the target assignment."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TargetEpochValue:
     """The epoch of a target assignment, and the time in ms at which it was made."""
 
@@ -51,14 +52,14 @@ class TargetEpochValue:
     assignment_timestamp: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TargetKey(GroupKey):
     """The target assignment of a member."""
 
     member_id: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class CurrentKey(GroupKey):
     """The current assignment of a member."""
 
@@ -68,7 +69,7 @@ class CurrentKey(GroupKey):
 # Values of both consumer and share groups
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EpochValue:
     """The group epoch, and the hash of the subscribed topics at this epoch."""
 
@@ -76,13 +77,13 @@ class EpochValue:
     metadata_hash: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Partitions:
     topic_id: UUID
     partitions: Sequence[int]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TargetValue:
     topic_partitions: Sequence[Partitions]
 
@@ -90,13 +91,13 @@ class TargetValue:
 # Consumer groups
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Protocol:
     name: str
     metadata: bytes
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ClassicMember:
     """What a member that still uses the classic protocol sent in its JoinGroup."""
 
@@ -109,7 +110,7 @@ class ClassicMember:
 MISSING = ClassicMember()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ConsumerMemberValue:
     instance_id: str | None
     rack_id: str | None
@@ -122,7 +123,7 @@ class ConsumerMemberValue:
     classic_member_metadata: ClassicMember | None = MISSING
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class CurrentPartitions:
     """`assignment_epochs` has the epoch in which the member got each partition. It is empty in older logs."""
 
@@ -131,7 +132,7 @@ class CurrentPartitions:
     assignment_epochs: Sequence[int] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ConsumerCurrentValue:
     member_epoch: int
     previous_member_epoch: int
@@ -140,14 +141,14 @@ class ConsumerCurrentValue:
     partitions_pending_revocation: Sequence[CurrentPartitions]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RegexKey(GroupKey):
     """The topics that a regular expression matches."""
 
     regular_expression: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RegexValue:
     """The names of the matching topics, with the metadata version and the time (in ms) of their lookup."""
 
@@ -159,7 +160,7 @@ class RegexValue:
 # Share groups
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ShareMemberValue:
     rack_id: str | None
     client_id: str
@@ -167,7 +168,7 @@ class ShareMemberValue:
     subscribed_topic_names: Sequence[str]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ShareCurrentValue:
     """The state is always 0 (stable), because a member gets its target assignment at once."""
 
@@ -177,25 +178,25 @@ class ShareCurrentValue:
     assigned_partitions: Sequence[Partitions]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StatesKey(GroupKey):
     """The partitions for which the share coordinator has a state."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StatesTopic:
     topic_id: UUID
     topic_name: str
     partitions: Sequence[int]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DeletingTopic:
     topic_id: UUID
     topic_name: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StatesValue:
     """The partitions whose state the share coordinator was asked to initialize, has, and was asked to delete."""
 
@@ -207,13 +208,13 @@ class StatesValue:
 # Streams groups
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Pair:
     key: str
     value: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StreamsEpochValue:
     """The epoch of a streams group, and what it was based on.
 
@@ -232,12 +233,12 @@ class StreamsEpochValue:
     failed_description_topology_epoch: int = NO_DESCRIPTION
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TopologyKey(GroupKey):
     """The topology of the group."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TopicInfo:
     """An internal topic. Its partitions and its replication factor are 0 if the topology leaves them open."""
 
@@ -247,7 +248,7 @@ class TopicInfo:
     topic_configs: Sequence[Pair] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class CopartitionGroup:
     """Topics that need the same number of partitions, as indexes into the lists of the subtopology."""
 
@@ -256,7 +257,7 @@ class CopartitionGroup:
     repartition_source_topics: Sequence[int] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Subtopology:
     subtopology_id: str
     source_topics: Sequence[str] = ()
@@ -267,19 +268,19 @@ class Subtopology:
     copartition_groups: Sequence[CopartitionGroup] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TopologyValue:
     epoch: int
     subtopologies: Sequence[Subtopology]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Endpoint:
     host: str
     port: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StreamsMemberValue:
     instance_id: str | None
     rack_id: str | None
@@ -292,20 +293,20 @@ class StreamsMemberValue:
     client_tags: Sequence[Pair]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TargetTasks:
     subtopology_id: str
     partitions: Sequence[int]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StreamsTargetValue:
     active_tasks: Sequence[TargetTasks]
     standby_tasks: Sequence[TargetTasks]
     warmup_tasks: Sequence[TargetTasks]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class CurrentTasks:
     """`assignment_epochs` has the epoch in which the member got each active task. It is empty for other tasks."""
 
@@ -314,7 +315,7 @@ class CurrentTasks:
     assignment_epochs: Sequence[int] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StreamsCurrentValue:
     member_epoch: int
     previous_member_epoch: int

@@ -3,11 +3,11 @@
 Source: KIP-211 (version 2: offsets expire by the group's state), KIP-320 (leader epochs).
 """
 
-from dataclasses import dataclass
 from uuid import UUID
 
 from kcli_protocol.coordinator_schemas import schemas
 from kcli_protocol.ids import ZERO_UUID
+from kcli_protocol.values import value_class
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 
 NO_TIMESTAMP = -1
@@ -15,14 +15,14 @@ NO_TIMESTAMP = -1
 EXPIRE_TIMESTAMP_VERSION = 1
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class OffsetCommitKey:
     group: str
     topic: str
     partition: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class OffsetCommitValue:
     """A committed offset, with timestamps in ms. Only very old clients set an expiry time."""
 

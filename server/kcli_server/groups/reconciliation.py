@@ -9,9 +9,11 @@ Source: KIP-848, KIP-1071, KIP-1251 (assignment epochs).
 """
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import KW_ONLY, field, replace
 from enum import IntEnum
 from typing import Any, Generic, TypeVar
+
+from kcli_protocol.values import value_class
 
 # These member epochs have a special meaning in requests.
 LEAVE_EPOCH, STATIC_LEAVE_EPOCH, JOIN_EPOCH = -1, -2, 0
@@ -26,7 +28,7 @@ class MemberState(IntEnum):
     UNKNOWN = 127
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@value_class
 class ReconcilingMember(Generic[Item]):
     """A member that moves towards its target assignment. Its items are partitions or tasks.
 
@@ -35,6 +37,7 @@ class ReconcilingMember(Generic[Item]):
     revoking  items that it was asked to give up, and has not confirmed yet
     """
 
+    _: KW_ONLY
     epoch: int = 0
     previous_epoch: int = 0
     state: MemberState = MemberState.STABLE
@@ -48,7 +51,7 @@ class ReconcilingMember(Generic[Item]):
 M = TypeVar("M", bound=ReconcilingMember[Any])
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ReconciliationStep(Generic[Item]):
     """One step of a member towards its target assignment.
 

@@ -5,12 +5,12 @@ result with the current ones.
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import NamedTuple
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, build, compression, record_validation
 from kcli_protocol.records.batch import HEADER_SIZE, RecordsRejected
+from kcli_protocol.values import value_class
 from kcli_server.ports import Disk
 
 
@@ -35,7 +35,7 @@ class ExaminedBatch(NamedTuple):
     data: bytes | None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ExamineBatch:
     """A job for the worker process: examine one batch whose header and CRC were checked."""
 

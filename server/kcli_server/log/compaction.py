@@ -12,7 +12,7 @@ Source: KIP-58, KIP-98 (transactions), KIP-534 (delete horizon).
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import chain, groupby, starmap
 from operator import attrgetter
 from typing import NamedTuple
@@ -21,6 +21,7 @@ from kcli_protocol.buffers import Buffer
 from kcli_protocol.records import batch, compression, fast_reader, filtering
 from kcli_protocol.records.batch import CONTROL, CRC_FROM, DELETE_HORIZON, HEADER_SIZE, TRANSACTIONAL, Header
 from kcli_protocol.records.fast_reader import FastRecord
+from kcli_protocol.values import value_class
 from kcli_server.log import batch_scan, file_names, txn_index
 from kcli_server.log.cleaned_transaction_metadata import CleanedTransactionMetadata
 from kcli_server.log.latest_records import STAYS, SUPERSEDED, TOMBSTONE, Keys, LatestRecords
@@ -59,7 +60,7 @@ class CleanedUpTo(NamedTuple):
     end: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Compaction:
     """The work of one round.
 

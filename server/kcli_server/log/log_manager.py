@@ -12,11 +12,11 @@ Source: KIP-112, KIP-858.
 """
 
 from collections.abc import Callable, Collection, Generator, Iterator, Sequence
-from dataclasses import dataclass
 from typing import NamedTuple
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import METADATA_TOPIC, METADATA_TOPIC_ID, DirectoryId, TopicId
+from kcli_protocol.values import value_class
 from kcli_server.background.inline_workers import InlineWorkers
 from kcli_server.background.steps import Step
 from kcli_server.log import directory_identity, file_names
@@ -64,7 +64,7 @@ class DirDescription(NamedTuple):
     logs: tuple[LogSize, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class LogManagerSettings:
     """The limits and intervals of a node's logs.
 

@@ -1,10 +1,10 @@
 """The owner of a log, to which the log reports that its disk failed."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Generic, Protocol, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.ports import SYNCS, ThreadJob
 
@@ -41,7 +41,7 @@ class LogOwner(Protocol[L]):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class LogContext(Generic[K]):
     """What the logs of a directory share.
 

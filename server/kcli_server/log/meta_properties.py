@@ -4,11 +4,11 @@ A Java .properties file. Version 1 is KRaft's; version 0 (broker.id, maybe no cl
 Source: KIP-631, KIP-858.
 """
 
-from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from kcli_protocol import properties
 from kcli_protocol.ids import RESERVED_UUIDS, DirectoryId, uuid_of, uuid_text
+from kcli_protocol.values import value_class
 
 FILE = "meta.properties"
 
@@ -21,7 +21,7 @@ class NotFormatted(UnusableDirectory):
     """It holds no meta.properties."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class MetaProperties:
     """None: the file does not have the value."""
 

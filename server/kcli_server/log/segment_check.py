@@ -6,9 +6,9 @@ may die at any time.
 
 import logging
 from collections.abc import Generator, Iterator
-from dataclasses import dataclass
 
 from kcli_protocol.errors import Rejected
+from kcli_protocol.values import value_class
 from kcli_server.log import batch_scan
 from kcli_server.log.leader_epoch_cache import LeaderEpochCache
 from kcli_server.log.log_segment import Indexes, LogSegment
@@ -23,7 +23,7 @@ log = logging.getLogger(__name__)
 TURN_BYTES, TURN_BATCHES = 4 << 20, 500
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SegmentLocation:
     """Where a segment is stored. Only the first `size` bytes of its file count."""
 
@@ -41,7 +41,7 @@ class SegmentLocation:
         return LogSegment(OpenFiles(disk), self.folder, self.base, self.size, interval=interval, created_ms=0)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class CheckedSegment:
     """The result of reading a segment up to its first damage.
 
@@ -57,7 +57,7 @@ class CheckedSegment:
     producers: ProducerStateManager
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class CheckSegment:
     """A job that checks one segment. `epochs` and `producers` are the state of the log where it begins."""
 
@@ -74,7 +74,7 @@ class CheckSegment:
         yield CheckedSegment(end, leo, segment.indexes, epochs.entries, self.producers)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RebuildIndexes:
     """Build the offset and the time index of segments that have lost them."""
 

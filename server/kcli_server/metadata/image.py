@@ -9,11 +9,12 @@ copies one topic and the map of topics, but not the partitions of other topics.
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import NamedTuple
 from uuid import UUID
 
 from kcli_protocol.ids import BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, ProducerId, TopicId
+from kcli_protocol.values import value_class
 from kcli_server.metadata.metadata_records import (
     AccessControlEntryRecord,
     DelegationTokenRecord,
@@ -27,7 +28,7 @@ from kcli_server.model.features import METADATA_VERSION, OLDEST_METADATA_VERSION
 RECOVERED, RECOVERING = 0, 1
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Partition:
     """The replicas and the leader of a partition. `directories` is in the order of `replicas`."""
 
@@ -48,14 +49,14 @@ class Partition:
         return self.directories[self.replicas.index(node)]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Topic:
     name: str
     topic_id: TopicId
     partitions: Mapping[int, Partition] = field(default_factory=dict)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Broker:
     """A registered broker. Clients do not see fenced brokers."""
 
@@ -80,7 +81,7 @@ class Broker:
         return next((end_point for end_point in self.end_points if end_point.name == listener), None)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Controller:
     controller_id: NodeId
     incarnation_id: UUID
@@ -102,7 +103,7 @@ class Resource(NamedTuple):
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Image:
     """The cluster's metadata at one offset.
 

@@ -7,10 +7,10 @@ Source: KIP-631 (records), KIP-516 (topic ids), KIP-858 (directories), KIP-966 (
 (transactions), KIP-1066 (cordoned directories).
 """
 
-from dataclasses import dataclass
 from uuid import UUID
 
 from kcli_protocol.ids import NO_LEADER, ZERO_UUID, BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, ProducerId, TopicId
+from kcli_protocol.values import value_class
 
 NO_LEADER_CHANGE = NodeId(-2)
 NO_ID = NodeId(0)
@@ -21,7 +21,7 @@ FIRST_PRODUCER_ID = ProducerId(0)
 NO_TOPIC = TopicId(ZERO_UUID)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EndPoint:
     """One listener of a node. `security_protocol` is 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL."""
 
@@ -31,7 +31,7 @@ class EndPoint:
     security_protocol: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FeatureRange:
     """The levels of a feature that a node can run at; both ends inclusive."""
 
@@ -40,7 +40,7 @@ class FeatureRange:
     max_supported_version: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RegisterBrokerRecord:
     broker_id: NodeId = NO_ID
     is_migrating_zk_broker: bool = False
@@ -55,19 +55,19 @@ class RegisterBrokerRecord:
     cordoned_log_dirs: tuple[DirectoryId, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UnregisterBrokerRecord:
     broker_id: NodeId = NO_ID
     broker_epoch: BrokerEpoch = FIRST_BROKER_EPOCH
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TopicRecord:
     name: str = ""
     topic_id: TopicId = NO_TOPIC
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PartitionRecord:
     partition_id: int = -1
     topic_id: TopicId = NO_TOPIC
@@ -84,7 +84,7 @@ class PartitionRecord:
     last_known_elr: tuple[NodeId, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ConfigRecord:
     """Sets one key of one resource; the value None deletes it. `resource_type` is a `model.settings.ResourceType`."""
 
@@ -94,7 +94,7 @@ class ConfigRecord:
     value: str | None = ""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PartitionChangeRecord:
     """Change one partition; every change bumps its partition epoch, one that names a leader its leader epoch too."""
 
@@ -111,24 +111,24 @@ class PartitionChangeRecord:
     last_known_elr: tuple[NodeId, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FenceBrokerRecord:
     id: NodeId = NO_ID
     epoch: BrokerEpoch = FIRST_BROKER_EPOCH
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UnfenceBrokerRecord:
     id: NodeId = NO_ID
     epoch: BrokerEpoch = FIRST_BROKER_EPOCH
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RemoveTopicRecord:
     topic_id: TopicId = NO_TOPIC
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DelegationTokenRecord:
     owner: str = ""
     requester: str = ""
@@ -139,7 +139,7 @@ class DelegationTokenRecord:
     token_id: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UserScramCredentialRecord:
     """A user's SCRAM credential. `mechanism` is 1 for SCRAM-SHA-256 and 2 for SCRAM-SHA-512."""
 
@@ -151,13 +151,13 @@ class UserScramCredentialRecord:
     iterations: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FeatureLevelRecord:
     name: str = ""
     feature_level: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class QuotaEntity:
     """What a quota applies to. `entity_type` is user, client-id or ip; without a name, it is that type's default."""
 
@@ -165,7 +165,7 @@ class QuotaEntity:
     entity_name: str | None = ""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ClientQuotaRecord:
     entity: tuple[QuotaEntity, ...] = ()
     key: str = ""
@@ -173,7 +173,7 @@ class ClientQuotaRecord:
     remove: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ProducerIdsRecord:
     """The block that ends below next_producer_id belongs to this broker."""
 
@@ -182,7 +182,7 @@ class ProducerIdsRecord:
     next_producer_id: ProducerId = FIRST_PRODUCER_ID
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class BrokerRegistrationChangeRecord:
     """A change of a broker's registration.
 
@@ -198,7 +198,7 @@ class BrokerRegistrationChangeRecord:
     cordoned_log_dirs: tuple[DirectoryId, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class AccessControlEntryRecord:
     id: UUID = ZERO_UUID
     resource_type: int = 0
@@ -210,48 +210,48 @@ class AccessControlEntryRecord:
     permission_type: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RemoveAccessControlEntryRecord:
     id: UUID = ZERO_UUID
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class NoOpRecord:
     """Says nothing; the controller writes one when idle, so that offsets keep moving (KIP-835)."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ZkMigrationStateRecord:
     zk_migration_state: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RemoveUserScramCredentialRecord:
     name: str = ""
     mechanism: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class BeginTransactionRecord:
     name: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EndTransactionRecord:
     pass
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class AbortTransactionRecord:
     reason: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RemoveDelegationTokenRecord:
     token_id: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RegisterControllerRecord:
     controller_id: NodeId = NO_ID
     incarnation_id: UUID = ZERO_UUID
@@ -260,12 +260,12 @@ class RegisterControllerRecord:
     features: tuple[FeatureRange, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UnregisterControllerRecord:
     controller_id: NodeId = NO_ID
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ClearElrRecord:
     """Forget the eligible leader replicas of one topic; the empty name means every topic."""
 

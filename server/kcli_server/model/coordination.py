@@ -7,8 +7,9 @@ at once, and a failover loses it. It must stay valid if the records of the decis
 """
 
 from collections.abc import Hashable
-from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+
+from kcli_protocol.values import value_class
 
 R_co = TypeVar("R_co", covariant=True)
 
@@ -34,7 +35,7 @@ class Producer(NamedTuple):
     epoch: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Answer:
     """Answer a waiting request when all records that were appended before are committed."""
 
@@ -42,7 +43,7 @@ class Answer:
     response: Any
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Timer:
     """Call `on_timer(key)` at `at_ms` (monotonic). Replaces an earlier timer of this key, unless that has `stay`."""
 
@@ -51,7 +52,7 @@ class Timer:
     stay: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Cancel:
     """Cancel the timer of this key; with `if_recorded`, only if the records of the decision can be appended."""
 
@@ -59,7 +60,7 @@ class Cancel:
     if_recorded: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Decision(Generic[R_co]):
     """What a coordinator has decided about a request.
 

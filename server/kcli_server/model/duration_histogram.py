@@ -6,8 +6,9 @@ more than a few hundred different ones.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from math import ceil
+
+from kcli_protocol.values import value_class
 
 EXACT_BITS = 7
 EXACT_MS = 1 << EXACT_BITS
@@ -15,7 +16,7 @@ PERIOD_MS = 60_000
 QUANTILES = (0.5, 0.75, 0.95, 0.98, 0.99, 0.999)  # those of Apache Kafka's histograms
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DurationSummary:
     """A summary of the last one to two periods.
 

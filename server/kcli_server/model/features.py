@@ -7,7 +7,8 @@ Source: KIP-584, KIP-778 (metadata.version), KIP-1022 (defaults by release).
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+
+from kcli_protocol.values import value_class
 
 METADATA_VERSION = "metadata.version"
 KRAFT_VERSION = "kraft.version"
@@ -49,7 +50,7 @@ CONTROLLER_UNREGISTRATION_SINCE = LEVELS["4.4-IV2"]
 DEAD_LETTERS_SINCE = 2
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Feature:
     """One feature besides metadata.version.
 

@@ -8,9 +8,10 @@ Source: KIP-103, KIP-291, KIP-631.
 
 import re
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from ipaddress import ip_address
 
+from kcli_protocol.values import value_class
 from kcli_server.model.settings.definition import Value
 
 ANY_ADDRESS = "0.0.0.0"
@@ -25,7 +26,7 @@ class BadSetting(ValueError):
         self.name = name
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Listener:
     """An empty host stands for all interfaces, port 0 for any free port."""
 
@@ -55,7 +56,7 @@ _URL = re.compile(r"(.*)://(\[[0-9a-zA-Z\-%._:]*\]|[0-9a-zA-Z\-%._:]*):([0-9]{1,
 _V4 = re.compile(r"[0-9.]+", re.ASCII)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Listeners:
     """The listeners of a node.
 

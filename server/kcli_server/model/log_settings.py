@@ -1,12 +1,12 @@
 """The settings of a topic that its logs use, with defaults applied."""
 
-from dataclasses import dataclass
+from kcli_protocol.values import value_class
 
 LONG_MAX = (1 << 63) - 1
 ARRAY_MAX = (1 << 31) - 9  # the length of Java's longest array
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class LogSettings:
     """Kafka's topic settings in snake case. A limit of -1 means that there is none."""
 

@@ -4,12 +4,12 @@ Compiling an expression may take a second, during which the interpreter lock is 
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RegexMatch:
     regex: str
     names: Sequence[str]

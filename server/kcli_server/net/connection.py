@@ -15,11 +15,11 @@ import asyncio
 import ssl
 from collections import deque
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
 from struct import Struct
 from typing import Any, cast
 
 from kcli_protocol.errors import Rejected
+from kcli_protocol.values import value_class
 from kcli_server.net.connection_limits import (
     ANSWERED_AT_ONCE_BYTES,
     PIPELINED_ANSWERS,
@@ -35,7 +35,7 @@ SIZE_BYTES = 4
 _size = Struct(">i").unpack_from
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ConnectionOptions:
     """How connections of one listener are served.
 

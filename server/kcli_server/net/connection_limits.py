@@ -1,7 +1,9 @@
 """Limits of connections: constants, and those that settings change."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
+
+from kcli_protocol.values import value_class
 
 KIB = 1024
 READ_MIN_BYTES = 16 * KIB  # receive buffer of a quiet connection
@@ -23,7 +25,7 @@ HANDSHAKE_SECONDS = 10  # for one TLS handshake
 INT_MAX = 2**31 - 1
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ConnectionLimits:
     """The limits that settings change, under Kafka's names. `..._of_listener`: for single listeners, by their names."""
 

@@ -25,6 +25,7 @@ from kcli_protocol.codec import Malformed
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import RequestHeader, decode_response_header, request_frame
 from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from kcli_protocol.values import value_class
 from kcli_server.model import software_names
 from kcli_server.ports import Network
 from kcli_server.shared_futures import result_of
@@ -49,7 +50,7 @@ class Unreachable(Exception):
         self.sent = sent
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class NodeClientLimits:
     max_response_bytes: int = 128 << 20
     requests_in_flight: int = 64

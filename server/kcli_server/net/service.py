@@ -15,10 +15,11 @@ If a service raises Disconnect, its connection is closed, with one line in the l
 
 from asyncio import Future
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Generic, Protocol, TypeVar
 
 from kcli_protocol.buffers import Piece
+from kcli_protocol.values import value_class
 
 T = TypeVar("T")
 Bytes = list[Piece]
@@ -63,7 +64,7 @@ class RepeatingService(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ConnectionPeer:
     """The other end of a connection.
 

@@ -7,11 +7,11 @@ Source: KIP-595, KIP-630, KIP-778, KIP-853.
 
 import logging
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import METADATA_TOPIC, UNASSIGNED_DIR, NodeId, RaftEpoch
 from kcli_protocol.records import batch, body, control
+from kcli_protocol.values import value_class
 from kcli_server.background.steps import run_to_end
 from kcli_server.config import NodeConfig
 from kcli_server.log import file_names
@@ -45,7 +45,7 @@ MAX_BATCH_BYTES = 8 << 20
 READ_BYTES = 1 << 20
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class OpenedQuorum:
     quorum: MetadataQuorum
     bootstrap_records: tuple[Record, ...]

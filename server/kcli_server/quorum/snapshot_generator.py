@@ -7,10 +7,10 @@ Source: KIP-630.
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.records.control import Control, KRaftVersion
+from kcli_protocol.values import value_class
 from kcli_server.metadata import snapshot_records
 from kcli_server.metadata.image import Image
 from kcli_server.quorum.metadata_snapshots import SnapshotId, Snapshots, pieces
@@ -19,7 +19,7 @@ from kcli_server.raft.voters import VoterHistory
 KEPT_SNAPSHOTS = 2
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SnapshotLimits:
     """When a snapshot is made, and how much of the metadata log is kept.
 

@@ -5,25 +5,24 @@ takes them for done. So a Persist or a Truncate is on disk before a later Send l
 later: the core neither counts nor acknowledges what is not flushed, and waits for Flushed.
 """
 
-from dataclasses import dataclass
-
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.ids import NodeId, RaftEpoch
 from kcli_protocol.records.control import Control
+from kcli_protocol.values import value_class
 from kcli_server.raft.election_state import ElectionState
 from kcli_server.raft.events import Token
 from kcli_server.raft.rpc import OffsetAndEpoch, Request, Response
 from kcli_server.raft.voters import RaftPeer
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Persist:
     """Write quorum-state, durably."""
 
     state: ElectionState
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Promise:
     """Record that others are about to rely on this log up to `end`; after a restart it is LogView.promised.
 
@@ -35,7 +34,7 @@ class Promise:
     lowered: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Send:
     """Send once; then step with ResponseReceived or RequestFailed. The core resends by itself after a time-out."""
 
@@ -43,7 +42,7 @@ class Send:
     request: Request
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Respond:
     """Answer the request that was received with this token.
 
@@ -54,7 +53,7 @@ class Respond:
     response: Response
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class AppendControl:
     """Append these as one control batch of `epoch` at `base_offset`, the end of the log; flush; step with Flushed.
 
@@ -66,7 +65,7 @@ class AppendControl:
     epoch: RaftEpoch
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class AppendFetched:
     """Append a leader's batches as they are; flush; step with Flushed.
 
@@ -78,14 +77,14 @@ class AppendFetched:
     end_offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Truncate:
     """Cut the log, durably, so that it ends at `end_offset`, exclusive. Never below the high watermark."""
 
     end_offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StoreSnapshot:
     """Write `data` at `position` of the unfinished snapshot `id`; position 0 begins it anew."""
 
@@ -94,7 +93,7 @@ class StoreSnapshot:
     data: Buffer
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class LoadSnapshot:
     """The fetched snapshot is complete: read it in the background, and then step with SnapshotLoaded.
 
@@ -104,7 +103,7 @@ class LoadSnapshot:
     id: OffsetAndEpoch
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class InstallSnapshot:
     """Replace the log by the loaded snapshot: finish the file durably, truncate the log fully to start at its end.
 
@@ -114,14 +113,14 @@ class InstallSnapshot:
     id: OffsetAndEpoch
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class HwAdvanced:
     """Records below `offset` are committed, and always will be: apply them."""
 
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Lead:
     """This node leads `epoch`. It may decide once it has applied everything below `start_offset` and the first record
     of the epoch is committed: HwAdvanced beyond `start_offset`."""
@@ -130,7 +129,7 @@ class Lead:
     start_offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Follow:
     """This node does not lead, or no longer: `leader_id` does, or an unknown node.
 

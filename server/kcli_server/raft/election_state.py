@@ -5,16 +5,16 @@ data_version 1 once they are in the log. Source: KIP-595, KIP-853.
 """
 
 import json
-from dataclasses import dataclass
 from typing import Any
 
 from kcli_protocol.ids import NO_LEADER, UNASSIGNED_DIR, DirectoryId, NodeId, RaftEpoch, uuid_of, uuid_text
+from kcli_protocol.values import value_class
 from kcli_server.raft.voters import ReplicaKey
 
 FIRST_EPOCH = RaftEpoch(0)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ElectionState:
     """An epoch, its leader if known, and the candidate that got this node's vote in it."""
 

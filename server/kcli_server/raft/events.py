@@ -1,25 +1,25 @@
 """The events that a step of RaftNode processes."""
 
 from collections.abc import Hashable
-from dataclasses import dataclass
 
+from kcli_protocol.values import value_class
 from kcli_server.raft.rpc import OffsetAndEpoch, Request, Response
 from kcli_server.raft.voters import RaftPeer, VoterSet
 
 Token = Hashable  # the shell's key of a request that waits for its response
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Started:
     """The first event: begin. A quorum of one leads at once."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Ticked:
     """Time has passed; step with this at `next_deadline_ms`, and harmlessly at any other time."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RequestReceived:
     """A request was received. Its response leaves as Respond(token, ...), in this step or in a later one."""
 
@@ -27,7 +27,7 @@ class RequestReceived:
     request: Request
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ResponseReceived:
     """A peer answered a Send. The request is included, so that late responses can be recognized."""
 
@@ -36,7 +36,7 @@ class ResponseReceived:
     response: Response
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RequestFailed:
     """A Send failed: no connection, a time-out, or a response that could not be read.
 
@@ -48,35 +48,35 @@ class RequestFailed:
     refused: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Appended:
     """The leader's shell appended records of the current epoch: the log now ends at `end_offset`, exclusive."""
 
     end_offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Flushed:
     """What was appended below `end_offset` is on disk. Only then it counts towards the majority."""
 
     end_offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SnapshotTaken:
     """This node finished a snapshot of its own. `id.offset` is at most the high watermark."""
 
     id: OffsetAndEpoch
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SnapshotLoaded:
     """LoadSnapshot is done: the snapshot can be installed at once."""
 
     id: OffsetAndEpoch
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SnapshotInstalled:
     """InstallSnapshot is done.
 
@@ -88,14 +88,14 @@ class SnapshotInstalled:
     voters: VoterSet | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class LogStartMoved:
     """Records below `offset` were deleted, with the snapshots that ended there; one snapshot ends at or behind it."""
 
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Upgrade:
     """Raise kraft.version to `version`, so that the voters are in the log.
 
@@ -105,12 +105,12 @@ class Upgrade:
     version: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Resign:
     """The shell cannot lead any longer (it failed to apply or to write): step down if leading."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Stopping:
     """The node shuts down: a leader resigns and names its successors. From here on every request is refused."""
 

@@ -3,10 +3,9 @@
 Source: KIP-595, KIP-630 (snapshots), KIP-1166 (a fetch is answered when the follower's high watermark is behind).
 """
 
-from dataclasses import dataclass
-
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import NodeId, RaftEpoch
+from kcli_protocol.values import value_class
 from kcli_server.raft.effects import HwAdvanced, Respond
 from kcli_server.raft.events import Token
 from kcli_server.raft.leader_state import LeaderState
@@ -25,7 +24,7 @@ from kcli_server.raft.rpc import (
 MAX_DELAYED = 10_000
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DelayedFetch:
     """A fetch that waits until there is something to return."""
 

@@ -1,9 +1,9 @@
 """The time-outs of a quorum, under Kafka's names and with Kafka's defaults."""
 
-from dataclasses import dataclass
+from kcli_protocol.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RaftSettings:
     """The settings controller.quorum.* of the configuration; `listener` is the first of controller.listener.names."""
 

@@ -6,13 +6,13 @@ Source: KIP-595 (Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch), KIP-630 (FetchS
 endpoints), KIP-996 (pre-vote), KIP-1166 (the fetcher's high watermark).
 """
 
-from dataclasses import dataclass
 from typing import NamedTuple
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import DirectoryId, NodeId, RaftEpoch
 from kcli_protocol.records.control import Control
+from kcli_protocol.values import value_class
 from kcli_server.raft.voters import Endpoint, RaftPeer, ReplicaKey, Voter
 
 UNKNOWN_HW = (1 << 63) - 1
@@ -26,7 +26,7 @@ class OffsetAndEpoch(NamedTuple):
     epoch: RaftEpoch
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class VoteRequest:
     """Request the vote of `voter` in `epoch`; a pre-vote asks whether it would vote so in the next epoch."""
 
@@ -37,7 +37,7 @@ class VoteRequest:
     pre_vote: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class VoteResponse:
     error: ErrorCode
     epoch: RaftEpoch
@@ -46,7 +46,7 @@ class VoteResponse:
     leader: RaftPeer | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class BeginEpochRequest:
     """The leader of `epoch` announces itself. `voter` None: an older sender, which does not say whom it addresses."""
 
@@ -56,7 +56,7 @@ class BeginEpochRequest:
     endpoints: tuple[Endpoint, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class BeginEpochResponse:
     error: ErrorCode
     epoch: RaftEpoch
@@ -64,7 +64,7 @@ class BeginEpochResponse:
     leader: RaftPeer | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EndEpochRequest:
     """The leader of `epoch` resigns, and names its successors, the most advanced log first."""
 
@@ -74,7 +74,7 @@ class EndEpochRequest:
     endpoints: tuple[Endpoint, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EndEpochResponse:
     error: ErrorCode
     epoch: RaftEpoch
@@ -82,7 +82,7 @@ class EndEpochResponse:
     leader: RaftPeer | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FetchRequest:
     """Request what follows `offset`, after a record of `last_epoch`.
 
@@ -107,7 +107,7 @@ class FetchedBatch(NamedTuple):
     controls: tuple[tuple[int, Control], ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FetchResponse:
     """At most one of `diverging`, `snapshot`, `batches` is set.
 
@@ -131,7 +131,7 @@ class FetchResponse:
     leader: RaftPeer | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FetchSnapshotRequest:
     epoch: RaftEpoch
     replica: ReplicaKey
@@ -139,7 +139,7 @@ class FetchSnapshotRequest:
     position: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FetchSnapshotResponse:
     """`data` is the part at `position` of a snapshot of `size` bytes.
 
@@ -157,25 +157,25 @@ class FetchSnapshotResponse:
     leader: RaftPeer | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class AddVoterRequest:
     voter: Voter
     timeout_ms: int
     ack_when_committed: bool = True
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RemoveVoterRequest:
     voter: ReplicaKey
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UpdateVoterRequest:
     epoch: RaftEpoch
     voter: Voter
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ChangeVotersResponse:
     """The response to the three requests above."""
 
@@ -186,14 +186,14 @@ class ChangeVotersResponse:
     leader: RaftPeer | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SupportRequest:
     """Ask which kraft.versions a node supports (ApiVersions on the wire), before it becomes a voter."""
 
     voter: ReplicaKey
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SupportResponse:
     error: ErrorCode
     min_kraft_version: int = 0

@@ -7,11 +7,11 @@ Source: KIP-853.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from typing import NamedTuple
 
 from kcli_protocol.ids import UNASSIGNED_DIR, DirectoryId, NodeId
 from kcli_protocol.records import control
+from kcli_protocol.values import value_class
 
 
 class ReplicaKey(NamedTuple):
@@ -44,7 +44,7 @@ class RaftPeer(NamedTuple):
     port: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Voter:
     key: ReplicaKey
     endpoints: tuple[Endpoint, ...] = ()

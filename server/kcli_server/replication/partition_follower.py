@@ -15,13 +15,13 @@ there. All other errors are temporary: it backs off until the metadata changes.
 Source: KIP-101, KIP-279 (epochs), KIP-595 (diverging epochs in Fetch), KIP-320 (fencing), KIP-107 (log start).
 """
 
-from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import LeaderEpoch
 from kcli_protocol.messages.fetch import PartitionData
+from kcli_protocol.values import value_class
 from kcli_server.replication.partition_leader import HwAdvanced
 
 NO_EPOCH = -1
@@ -60,40 +60,40 @@ class Position(NamedTuple):
     last_fetched_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Append:
     """Append these batches as they are."""
 
     records: Buffer
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Truncate:
     """Drop every batch that holds `offset` or follows it."""
 
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StartAt:
     """Drop everything; the log continues at `offset`."""
 
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class LogStartAdvanced:
     """The leader deleted everything before `offset`."""
 
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Locate:
     """Ask the leader for the start and the end of its log; the answer is processed by `located`."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class BackOff:
     """Send nothing for a while."""
 

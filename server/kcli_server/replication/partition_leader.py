@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
 from kcli_protocol.ids import LeaderEpoch, NodeId
+from kcli_protocol.values import value_class
 from kcli_server.replication.replica_selector import Readable
 
 
@@ -30,7 +31,7 @@ class HwAdvanced(NamedTuple):
     hw: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ProposeIsr:
     """Send AlterPartition: the controller decides, and its answer arrives by registered() or proposal_refused()."""
 

@@ -8,9 +8,10 @@ Source: KIP-103, KIP-285, KIP-368, KIP-684 (client certificates together with SA
 import os
 import ssl
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from kcli_protocol.errors import Rejected
+from kcli_protocol.values import value_class
 from kcli_security import jaas, kerberos, login, oauthbearer, tls
 from kcli_security.security_error import SecurityError
 from kcli_server.model.listener_config import Listener
@@ -43,7 +44,7 @@ PLUGINS = ("principal.builder.class", "sasl.server.callback.handler.class", "sas
            "sasl.login.class")  # fmt: skip
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ListenerAccess:
     """How clients log in to one listener.
 
@@ -65,7 +66,7 @@ class ListenerAccess:
     failure_delay_ms: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class NodeLogin:
     """How this node connects to a listener of other nodes.
 

@@ -16,6 +16,7 @@ from typing import NamedTuple, TypeVar
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Decision, Entry, Now, Timer
 from kcli_server.shares.share_state_records import TYPES, SnapshotKey, SnapshotValue, UpdateKey, UpdateValue
 from kcli_server.shares.state_batches import StateBatch, combine_batches
@@ -26,7 +27,7 @@ R = TypeVar("R")
 T = TypeVar("T")
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ShareCoordinatorSettings:
     """The number of updates between two snapshots of a state, and the time between checks for redundant records."""
 
@@ -34,7 +35,7 @@ class ShareCoordinatorSettings:
     upkeep_ms: int = 300_000
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DeleteBefore:
     """An effect: the records of this log before `offset` are redundant."""
 

@@ -4,15 +4,15 @@ Source: KIP-932, KIP-1226 (delivery complete count).
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from uuid import UUID
 
 from kcli_protocol.coordinator_schemas import schemas
+from kcli_protocol.values import value_class
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 from kcli_server.shares.state_batches import StateBatch
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PartitionKey:
     """A partition in a share group."""
 
@@ -21,12 +21,12 @@ class PartitionKey:
     partition: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SnapshotKey(PartitionKey):
     pass
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SnapshotValue:
     """Timestamps are ms. write_timestamp is later than create_timestamp if an old snapshot was written again."""
 
@@ -40,12 +40,12 @@ class SnapshotValue:
     delivery_complete_count: int = -1
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UpdateKey(PartitionKey):
     pass
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UpdateValue:
     snapshot_epoch: int
     leader_epoch: int

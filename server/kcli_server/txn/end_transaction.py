@@ -20,9 +20,8 @@ written, the client has to repeat both requests.
 Source: KIP-98, KIP-890, KAFKA-18464.
 """
 
-from dataclasses import dataclass
-
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Decision, Now, Producer
 from kcli_server.txn.transaction_metadata import (
     AT_REST,
@@ -41,7 +40,7 @@ from kcli_server.txn.transaction_state_manager import SendMarkers, TransactionSt
 NO_PRODUCER = Producer(-1, -1)  # the response to clients of transactions v1
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TransactionEnd:
     """What a producer requests. `version` is the client's transaction.version."""
 

@@ -6,9 +6,8 @@ an error, instead of being taken for a new one; it is refused if another produce
 Source: KIP-98, KIP-360, KIP-890.
 """
 
-from dataclasses import dataclass
-
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Decision, Now, Producer
 from kcli_server.txn.end_transaction import abort_transaction
 from kcli_server.txn.transaction_metadata import (
@@ -22,7 +21,7 @@ from kcli_server.txn.transaction_metadata import (
 from kcli_server.txn.transaction_state_manager import TransactionStateManager
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ProducerInit:
     """What a producer requests. `current` is the id and the epoch that it has, if any."""
 

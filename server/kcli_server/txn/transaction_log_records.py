@@ -6,10 +6,10 @@ Source: KIP-98 (version 0), KIP-890 (version 1).
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
 
 from kcli_protocol.codec import Malformed
 from kcli_protocol.coordinator_schemas import schemas
+from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Entry
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 from kcli_server.txn.transaction_metadata import TopicPartition, TransactionMetadata, TransactionState
@@ -17,18 +17,18 @@ from kcli_server.txn.transaction_metadata import TopicPartition, TransactionMeta
 FLEXIBLE_SINCE = 1  # the level of transaction.version
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TransactionLogKey:
     transactional_id: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PartitionsSchema:
     topic: str
     partition_ids: Sequence[int]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TransactionLogValue:
     producer_id: int
     producer_epoch: int

@@ -16,9 +16,11 @@ client, so that it can always be fenced; it gets a new producer id instead, whic
 Source: KIP-98, KIP-360 (epochs rise without a new id), KIP-890 (transactions v2).
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import IntEnum
 from typing import NamedTuple
+
+from kcli_protocol.values import value_class
 
 NO_ID = NO_EPOCH = NO_TIME = -1
 MAX_EPOCH = 32767
@@ -55,7 +57,7 @@ class TopicPartition(NamedTuple):
     partition: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TransactionMetadata:
     """The state of one transactional id.
 

@@ -6,10 +6,10 @@ Source: KIP-360.
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Decision, Entry
 from kcli_server.txn.transaction_log_records import read_transaction_record, transaction_record
 from kcli_server.txn.transaction_metadata import NO_EPOCH, TransactionMetadata, TransactionState
@@ -17,7 +17,7 @@ from kcli_server.txn.transaction_metadata import NO_EPOCH, TransactionMetadata, 
 R = TypeVar("R")
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TransactionSettings:
     """The settings of the transaction coordinator.
 
@@ -33,7 +33,7 @@ class TransactionSettings:
     expired_interval_ms: int = 3_600_000
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SendMarkers:
     """An effect: write the markers of this prepared transaction, then decide `complete_transaction`."""
 

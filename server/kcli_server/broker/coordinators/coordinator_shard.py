@@ -22,13 +22,13 @@ import logging
 from collections import deque
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Generic, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, build, control
 from kcli_protocol.records.batch import Record
+from kcli_protocol.values import value_class
 from kcli_server.broker.coordinators.legacy_group_migration import ShardMigration
 from kcli_server.broker.coordinators.shard_loading import load
 from kcli_server.broker.coordinators.shard_timers import ShardTimers, ShardTurns
@@ -63,7 +63,7 @@ CLIENT_ERRORS = {
 TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class CoordinatorSettings:
     """The settings of a coordinator's shards.
 

@@ -20,7 +20,6 @@ Source: KIP-73 (throttles), KIP-227 (sessions), KIP-516 (ids), KIP-595 (divergin
 import asyncio
 import logging
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
 from functools import partial
 from uuid import UUID
 
@@ -28,6 +27,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import BrokerEpoch, NodeId
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, PartitionData, ReplicaState
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+from kcli_protocol.values import value_class
 from kcli_server.broker.fast_path_hooks import FastPathHooks
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.replication.replication_throttles import ReplicationThrottles
@@ -50,7 +50,7 @@ LIMITS = NodeClientLimits(receive_bytes=256 << 10)
 Address = tuple[str, int]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ReplicaFetcherSettings:
     """The settings replica.fetch.* and replica.socket.timeout.ms."""
 
@@ -71,7 +71,7 @@ class ReplicaFetcherSettings:
         return min(FIRST_BACKOFF_MS << min(failures, 16), self.backoff_ms) / 1000
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FetchingEnvironment:
     """What all fetchers of a node share."""
 

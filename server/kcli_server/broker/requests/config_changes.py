@@ -6,10 +6,11 @@ Source: KIP-226, KIP-412 (loggers), KIP-590 (what is forwarded), KIP-1066 (cordo
 
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, Generic, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.settings import logger_levels
 from kcli_server.metadata import reconfiguration_checks
@@ -28,7 +29,7 @@ Answer = tuple[int, str | None]
 Row = TypeVar("Row")
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class AlterApi(Generic[Row]):
     """What differs between AlterConfigs and IncrementalAlterConfigs.
 

@@ -24,6 +24,7 @@ from kcli_protocol.messages.fetch import (
     LeaderIdAndEpoch,
     PartitionData,
 )
+from kcli_protocol.values import value_class
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.broker_topic_stats import BrokerTopicMetrics
 from kcli_server.broker.partitions.partition import ANY_EPOCH, Partition
@@ -164,7 +165,7 @@ def _refusal(broker: Broker, topic: str | UUID, index: int, code: ErrorCode, *, 
     return row
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class _LeaderThrottle:
     """How much may be sent to one follower at this moment."""
 

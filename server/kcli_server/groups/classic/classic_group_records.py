@@ -4,19 +4,19 @@ Source: KIP-345 (static members).
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 from kcli_protocol.coordinator_schemas import schemas
+from kcli_protocol.values import value_class
 from kcli_server.groups.offset_records import NO_TIMESTAMP
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class GroupMetadataKey:
     group: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class MemberMetadata:
     """A member as it is stored. Its subscription is its metadata for the chosen protocol, and timeouts are in ms."""
 
@@ -30,7 +30,7 @@ class MemberMetadata:
     group_instance_id: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class GroupMetadataValue:
     protocol_type: str
     generation: int

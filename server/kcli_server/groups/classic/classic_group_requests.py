@@ -7,13 +7,12 @@ Source: KIP-62, KIP-345 (static members), KIP-394 (a member gets its id first), 
 KIP-814.
 """
 
-from dataclasses import dataclass
-
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.heartbeat import HeartbeatRequest
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupResponse
 from kcli_protocol.messages.leave_group import LeaveGroupRequest, LeaveGroupResponse, MemberIdentity, MemberResponse
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupResponse
+from kcli_protocol.values import value_class
 from kcli_server.groups.classic.classic_group import ClassicGroup, ClassicGroupMember, ClassicGroupState, Protocols
 from kcli_server.groups.classic.classic_group_rebalance import (
     UNKNOWN_MEMBER,
@@ -33,7 +32,7 @@ FIRST_KNOWN_MEMBER_VERSION = 4
 FIRST_SKIP_ASSIGNMENT_VERSION = 9
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class JoinGroupCaller:
     """The sender of a JoinGroup.
 

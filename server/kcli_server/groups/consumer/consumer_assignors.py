@@ -12,17 +12,17 @@ Source: KIP-848 (server-side assignors).
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
 from uuid import UUID
 
 from kcli_protocol.ids import TopicIdPartition
+from kcli_protocol.values import value_class
 from kcli_server.groups.consumer.consumer_group_member import TopicIdPartitions
 
 Assignment = dict[str, TopicIdPartitions]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SubscribedMember:
     """A member as assignors see it: the ids of its existing topics, and its target assignment so far."""
 

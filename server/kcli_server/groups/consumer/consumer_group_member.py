@@ -4,10 +4,11 @@ Source: KIP-848, KIP-1251 (assignment epochs).
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from uuid import UUID
 
 from kcli_protocol.ids import TopicIdPartition
+from kcli_protocol.values import value_class
 from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.reconciliation import MemberState, ReconcilingMember
 
@@ -15,7 +16,7 @@ TopicIdPartitions = frozenset[TopicIdPartition]
 NO_PARTITIONS: TopicIdPartitions = frozenset()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
     """A member of a consumer group.
 

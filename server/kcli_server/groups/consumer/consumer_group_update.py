@@ -7,11 +7,12 @@ Source: KIP-848, KIP-1263 (least time between assignments).
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
+from kcli_protocol.values import value_class
 from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_assignors import ASSIGNORS, SubscribedMember
 from kcli_server.groups.consumer.consumer_group import (
@@ -34,7 +35,7 @@ REJOIN, SYNC = "member rejoin", "member sync"
 REGEX_RESOLUTION_INTERVAL_MS = 600_000
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ResolveRegexes:
     """An effect: find the topics that these regular expressions match, then call `on_regexes_resolved`.
 

@@ -9,7 +9,7 @@ Source: KIP-932.
 
 from collections.abc import Iterable, Mapping
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 from uuid import UUID
 
@@ -17,6 +17,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.share_group_describe import Assignment, DescribedGroup, TopicPartitions
 from kcli_protocol.messages.share_group_describe import Member as DescribedMember
+from kcli_protocol.values import value_class
 from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, TopicIdPartitions, partitions_by_topic
 from kcli_server.groups.modern_group import EMPTY, FIRST_EPOCH, STABLE, ModernGroup, Topics
@@ -28,7 +29,7 @@ UNKNOWN_TOPIC = "<UNKNOWN>"
 PartitionsByTopic = Mapping[UUID, frozenset[int]]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ShareGroupMember:
     """A member of a share group. Its epoch is that of the target assignment that it has."""
 

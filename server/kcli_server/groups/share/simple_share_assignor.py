@@ -8,17 +8,17 @@ Source: KIP-932.
 """
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
 from math import ceil
 from uuid import UUID
 
 from kcli_protocol.ids import TopicIdPartition
+from kcli_protocol.values import value_class
 from kcli_server.groups.consumer.consumer_group_member import TopicIdPartitions
 
 Assignment = dict[str, set[TopicIdPartition]]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ShareSubscriber:
     """A member as the assignor sees it: the ids of its existing topics, and its target assignment so far."""
 

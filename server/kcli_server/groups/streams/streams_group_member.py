@@ -4,9 +4,10 @@ Source: KIP-1071.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from kcli_protocol.messages import streams_group_describe as describe_messages
+from kcli_protocol.values import value_class
 from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.reconciliation import MemberState, ReconcilingMember
 from kcli_server.groups.streams.task_offsets import TaskOffsets, describe_offsets
@@ -22,7 +23,7 @@ _STATE_NUMBERS = {
 _STATES = {number: state for state, number in _STATE_NUMBERS.items()}
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class StreamsGroupMember(ReconcilingMember[TaskCopy]):
     """A member of a streams group.
 

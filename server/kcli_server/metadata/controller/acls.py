@@ -4,7 +4,7 @@ Source: KIP-140, KIP-290, KIP-801; the error messages are Kafka's.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from uuid import UUID
 
 from kcli_protocol.acls import CLUSTER_NAME, WILDCARD, Operation, Pattern, Permission, Resource
@@ -18,13 +18,14 @@ from kcli_protocol.messages.delete_acls import (
     DeleteAclsRequest,
     DeleteAclsResponse,
 )
+from kcli_protocol.values import value_class
 from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord, Record, RemoveAccessControlEntryRecord
 from kcli_server.model.features import ACL_RANGES_SINCE, NAMES
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class AclFilter:
     """None and ANY match everything."""
 

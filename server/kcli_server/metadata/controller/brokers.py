@@ -10,7 +10,6 @@ shutdown), KIP-1066 (cordoned directories).
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 
@@ -19,6 +18,7 @@ from kcli_protocol.ids import RESERVED_UUIDS, BrokerEpoch, DirectoryId, NodeId, 
 from kcli_protocol.messages.broker_heartbeat import BrokerHeartbeatRequest, BrokerHeartbeatResponse
 from kcli_protocol.messages.broker_registration import BrokerRegistrationRequest, BrokerRegistrationResponse
 from kcli_protocol.messages.unregister_broker import UnregisterBrokerRequest, UnregisterBrokerResponse
+from kcli_protocol.values import value_class
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.leader_election import (
     leads_any_partition,
@@ -272,7 +272,7 @@ def unfence_broker(image: Image, static: StaticSettings, broker_id: NodeId) -> C
     return ControllerResult((record, *changes), None)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class _NextState:
     fenced: bool
     shutting_down: bool

@@ -5,9 +5,9 @@ metadata log, the response is sent when they are committed there, and the image 
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Generic, TypeVar
 
+from kcli_protocol.values import value_class
 from kcli_server.metadata.metadata_records import Record
 
 MAX_RECORDS_A_REQUEST = 10_000
@@ -17,7 +17,7 @@ ChargeQuota = Callable[[int], None]  # for the partitions that a client creates 
 R_co = TypeVar("R_co", covariant=True)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ControllerResult(Generic[R_co]):
     """`records` are appended as one batch, all or none."""
 

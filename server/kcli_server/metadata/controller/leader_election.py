@@ -13,11 +13,12 @@ KIP-455 (reassignment).
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from functools import cache
 
 from kcli_protocol.ids import LOST_DIR, NO_LEADER, RESERVED_UUIDS, DirectoryId, NodeId, TopicId
+from kcli_protocol.values import value_class
 from kcli_server.metadata.image import RECOVERED, RECOVERING, Image, Partition, PartitionRow
 from kcli_server.metadata.metadata_records import NO_LEADER_CHANGE, PartitionChangeRecord
 from kcli_server.metadata.settings_lookup import StaticSettings, topic_setting
@@ -40,7 +41,7 @@ class Election(Enum):
     UNCLEAN = "unclean"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ElectionRules:
     """What an election depends on, besides the partition.
 
@@ -66,7 +67,7 @@ class ElectionRules:
     longest_log_replica: NodeId | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class TargetReplicas:
     """The replicas that a partition is to have, including those that are being added and removed.
 
@@ -90,7 +91,7 @@ class TargetReplicas:
         )
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class _ElectionResult:
     leader: NodeId
     isr: tuple[NodeId, ...]

@@ -12,11 +12,11 @@ Source: KIP-36 (racks), KIP-631 (fenced brokers); StripedReplicaPlacer of Apache
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
 from typing import NamedTuple, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import UNASSIGNED_DIR, DirectoryId, NodeId
+from kcli_protocol.values import value_class
 from kcli_server.metadata.image import Broker, Image
 
 T = TypeVar("T")
@@ -24,7 +24,7 @@ RandomBelow = Callable[[int], int]  # a random number from 0 up to, but not incl
 Replicas = tuple[NodeId, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UsableBroker:
     """A broker that may get a replica."""
 

@@ -20,10 +20,11 @@ Source: KIP-966, part 2.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NamedTuple
 
 from kcli_protocol.ids import BrokerEpoch, NodeId, TopicId
+from kcli_protocol.values import value_class
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.leader_election import (
     ElectionRules,
@@ -46,7 +47,7 @@ class LogEnd(NamedTuple):
     end_offset: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ReplicaLogEnds:
     """The responses of the live replicas of one partition.
 

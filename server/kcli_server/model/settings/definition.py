@@ -6,11 +6,11 @@ module imports little, as kcli uses it to check topic settings before it opens a
 
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
 from enum import Enum, IntEnum, StrEnum
 from typing import Final, Protocol
 
 from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.values import value_class
 
 INT_MAX = (1 << 31) - 1
 LONG_MAX = (1 << 63) - 1
@@ -64,7 +64,7 @@ class Validator(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Setting:
     """One setting.
 

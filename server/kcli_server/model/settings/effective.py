@@ -5,9 +5,10 @@ that is set, or else from the first one with a default.
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields, replace
 from enum import IntEnum
 
+from kcli_protocol.values import value_class
 from kcli_server.model.log_settings import LogSettings
 from kcli_server.model.settings.broker import BROKER
 from kcli_server.model.settings.definition import Setting, Value, parse
@@ -28,7 +29,7 @@ class Source(IntEnum):
     DYNAMIC_GROUP = 8
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class BrokerSettings:
     """The settings of one broker, as text, in three layers.
 

@@ -1,12 +1,12 @@
 """Validators of settings, with Kafka's error messages. The `str` of a validator is its text in Kafka's manual."""
 
 import re
-from dataclasses import dataclass
 
+from kcli_protocol.values import value_class
 from kcli_server.model.settings.definition import Value, java_double, sentence
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Range:
     """A number from `least` to `most`, both inclusive."""
 
@@ -26,7 +26,7 @@ class Range:
         return f"[{_number(self.least)},...{'' if self.most is None else f',{_number(self.most)}'}]"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class GzipLevel:
     """1 to 9, or -1 for the library's default."""
 

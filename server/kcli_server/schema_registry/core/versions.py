@@ -1,10 +1,10 @@
 """A schema as the registry keeps it, and a version of a subject."""
 
 import hashlib
-from dataclasses import dataclass
 from typing import NamedTuple
 from uuid import UUID
 
+from kcli_protocol.values import value_class
 from kcli_server.schema_registry.core import subject_names
 from kcli_server.schema_registry.core.data_contracts import Metadata, RuleSet
 from kcli_server.schema_registry.core.json_fields import Fields, JsonObject, without_empty
@@ -29,7 +29,7 @@ class Reference(NamedTuple):
         return VersionKey(subject_names.relative_to(referring_subject, self.subject), self.version)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Schema:
     """What an id stands for."""
 
@@ -75,7 +75,7 @@ class Schema:
         return str(UUID(bytes=digest.digest()))
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Version:
     """One version of a subject.
 
