@@ -12,6 +12,8 @@ from tests.sim.worlds import KINDS, MIX, SECONDS, kind_of, play
 from tests.support.thorough import IS_THOROUGH, tries
 
 CHEAPEST_KIND = "raft"
+# These take seconds, and have tests of their own. Only `make thorough` plays them twice.
+COSTLY_KINDS = ("group", "reader", "reassign", "share", "txn", "update")
 DIGESTS = """
 import logging, sys
 from tests.sim.test_worlds import digest
@@ -28,7 +30,7 @@ def digest(kind: str, seed: int) -> str:
     return digest.hexdigest()
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", [kind for kind in KINDS if IS_THOROUGH or kind not in COSTLY_KINDS])
 def test_a_world_is_the_same_after_another_one(kind: str) -> None:
     first, other, again = digest(kind, 4), digest(kind if IS_THOROUGH else CHEAPEST_KIND, 3), digest(kind, 4)
     assert first == again
