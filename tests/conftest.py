@@ -54,7 +54,7 @@ def pytest_xdist_auto_num_workers() -> int:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Begin with the tests that have a time-out of their own: most are long, and at the end the others would wait."""
+    """Run the tests with their own time-out first. Most are long, and would leave a core idle at the end."""
     items.sort(key=lambda item: item.get_closest_marker("timeout") is None)
 
 

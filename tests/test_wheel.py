@@ -82,17 +82,8 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run(tool("git"), "init", "--quiet", "--bare", repository, **no_settings)
     run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_settings)
     run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_settings)
-    run(
-        sys.executable,
-        "-m",
-        "pip",
-        "wheel",
-        "--quiet",
-        "--no-deps",
-        "--wheel-dir",
-        folder,
-        f"git+{repository.as_uri()}",
-    )
+    url = f"git+{repository.as_uri()}"
+    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", folder, url)
     (built,) = folder.glob("*.whl")
     return built
 

@@ -1,7 +1,7 @@
-"""A decorator for the server's values, which makes a dataclass in a third of the time of @dataclass(frozen=True).
+"""A decorator for the server's values. It creates a dataclass much faster than @dataclass(frozen=True) does.
 
-That compiles six methods for each of two hundred classes, which would be a quarter of a node's start. Here only the
-constructor is compiled, and it is the type checker that forbids assignments to the fields.
+For a frozen dataclass, Python compiles six methods. With two hundred classes, that would be a quarter of a node's
+start. This decorator compiles only the constructor, and lets the type checker forbid assignments to the fields.
 """
 
 from dataclasses import dataclass, field, fields

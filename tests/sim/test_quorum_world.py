@@ -38,6 +38,19 @@ def test_what_the_controller_acknowledged_stays(seed: int) -> None:
     quorum_world.run(seed)
 
 
+def test_a_world_can_be_played_again() -> None:
+    """The same seed gives the same trace, line for line."""
+
+    def traced() -> list[str]:
+        lines: list[str] = []
+        quorum_world.run(3, 5, lines.append)
+        return lines
+
+    first = traced()
+    assert len(first) > 10
+    assert traced() == first
+
+
 async def fenced_after(nodes: SimNodes, broker_id: int, seconds: float) -> float | None:
     """How long it takes until the active controller has fenced a broker; None: longer than that."""
     now = asyncio.get_running_loop().time

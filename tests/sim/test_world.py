@@ -14,3 +14,11 @@ def test_a_world_keeps_its_promises(seed: int) -> None:
     report = run(seed)
     assert report.acknowledged > 0
     assert report.kills + report.power_cuts + report.link_cuts + report.disk_faults > 0
+
+
+def test_one_seed_is_one_trace() -> None:
+    first: list[str] = []
+    again: list[str] = []
+    assert run(1_000_000, trace=first.append) == run(1_000_000, trace=again.append)
+    assert first == again
+    assert len(first) > 1000

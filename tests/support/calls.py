@@ -1,4 +1,4 @@
-"""Calls of kcli as a process that share a folder for their journals."""
+"""Runs kcli as a process, many times. All these calls write their journals to one folder."""
 
 import subprocess
 import tempfile

@@ -48,7 +48,7 @@ def fill(bootstrap: str, topic: str) -> None:
 
 
 def _call(step: records.Step, place: records.Place, run: records.Run) -> None:
-    differences = ""
+    differences = "the call has timed out"
 
     def is_settled() -> bool:
         nonlocal differences

@@ -87,13 +87,8 @@ def _valid(data: Buffer, count: int, keyed: bool, is_all: bool) -> bool:
             if size & 1 or delta != index << 1 or (keyed and key & 1):
                 return False
             at += 0 if key & 1 else key >> 1
-            byte, more = data[at], data[at + 1]
-            if byte < 0x80:
-                value, at = byte, at + 1
-            elif more < 0x80:
-                value, at = byte & 0x7F | more << 7, at + 2
-            else:
-                value, at = body.number(data, at)
+            byte = data[at]
+            value, at = (byte, at + 1) if byte < 0x80 else body.number(data, at)
             at += 0 if value & 1 else value >> 1
             at = _skip_headers(data, at) if data[at] else at + 1
             if at != end:

@@ -39,12 +39,13 @@ from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.request_context import ClientConnection
 from tests.support.asking import KEYS
 from tests.support.one_node import OneNode
+from tests.support.thorough import tries
 from tests.support.turns import busiest_turn
 from tests.unit.server.net.wires import Wire
 from tests.unit.server.net.wires import frame as framed
 
 MOST = 60_000  # calls
-TOPICS, LARGE, CLIENTS, GROUPS = 2_000, 3_000, 30, 2_000
+TOPICS, LARGE, CLIENTS, GROUPS = 2_000, 3_000, tries(30, thorough=100), 2_000
 TOPIC, BROKERS = 2, 4
 NAMES_TOPICS = 8  # the last version of OffsetCommit that does
 

@@ -49,6 +49,7 @@ def test_a_document_that_does_not_is_refused(text: bytes, complaint: str) -> Non
         ("a: !!int ''", "x.yaml, line 1: '' cannot be read"),
         ("a: !!bool x", "x.yaml, line 1: 'x' cannot be read"),
         ("a: !!timestamp x", "x.yaml, line 1: 'x' cannot be read"),
+        (1_000 * "[", "x.yaml: it is nested too deeply"),
         (5_000 * "- ", "x.yaml: it is nested too deeply"),
         ("? [a]\n: b", "x.yaml, line 1: the name sequence is not text"),
         ("a: &a [*a]", "x.yaml: an alias refers to itself"),
