@@ -52,7 +52,7 @@ fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
 test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 thorough: $(READY)     ; @THOROUGH=1 $(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 quick: $(READY)        ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="$(QUICK_TESTS)"
-pytest: $(READY)       ; $(BIN)/pytest -n auto --dist worksteal $(PYTEST_OPTIONS)
+pytest: $(READY)       ; $(BIN)/pytest -n auto --dist loadfile --no-loadscope-reorder $(PYTEST_OPTIONS)
 sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) $(if $(WORLD),--world $(WORLD)) $(if $(SEED),--seed $(SEED) --trace)
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
 chaos: $(READY)        ; $(BIN)/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)

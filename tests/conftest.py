@@ -5,6 +5,7 @@ import gc
 import inspect
 import os
 import signal
+import zlib
 from collections.abc import Iterator
 from contextlib import closing
 
@@ -22,6 +23,13 @@ from tests.support.nodes import Node
 from tests.support.thorough import IS_THOROUGH, tries
 
 GC_THRESHOLDS = 20_000, 10, 10
+ONLY_COMPUTING = (
+    "tests/unit/protocol/",
+    "tests/unit/server/groups/",
+    "tests/unit/server/log/",
+    "tests/unit/server/metadata/",
+    "tests/unit/server/raft/",
+)
 
 # On a busy machine the first example alone may take seconds.
 settings.register_profile(
@@ -53,9 +61,21 @@ def pytest_xdist_auto_num_workers() -> int:
     return cores + 2
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the tests with their own time-out first. Most are long, and would leave a core idle at the end."""
-    items.sort(key=lambda item: item.get_closest_marker("timeout") is None)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Order the files so that the workers, which take one after the other, leave no core idle.
+
+    Long ones come first: they have their own time-out. Those that only compute fill the end. The others are mixed, or
+    else all workers would wait for servers at the same time.
+    """
+    if not hasattr(config, "workerinput"):
+        return
+    long_files = {item.path for item in items if item.get_closest_marker("timeout")}
+
+    def rank(item: pytest.Item) -> tuple[bool, bool, int]:
+        file = item.nodeid.partition("::")[0]
+        return item.path not in long_files, file.startswith(ONLY_COMPUTING), zlib.crc32(file.encode())
+
+    items.sort(key=rank)
 
 
 @pytest.hookimpl(wrapper=True)

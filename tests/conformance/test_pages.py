@@ -7,11 +7,15 @@ Neither is run.
 import os
 import re
 import shlex
+import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+
+from tests.support import fork_client, forks
+from tests.support.thorough import IS_THOROUGH
 
 ROOT = Path(__file__).parents[2]
 
@@ -127,22 +131,35 @@ def write_page(page: str, folder: Path) -> str:
     return f"(cd {folder.name} && bash -ex commands.sh) > {folder.name}.txt 2>&1"
 
 
+def write_program(path: Path, fork_server: socket.socket) -> None:
+    """Write the script `kcli`. Forking is five times as quick, and `make thorough` starts Python for each command."""
+    forked = ["-I", "-S", fork_client.__file__, fork_server.getsockname()]
+    path.parent.mkdir()
+    path.write_text(
+        f'#!/bin/sh\nexec {shlex.join([sys.executable, *(["-m", "kcli"] if IS_THOROUGH else forked)])} "$@"\n'
+    )
+    path.chmod(0o755)
+
+
 def run_pages(pages: list[str], home: Path) -> dict[str, str]:
     """Run the commands of pages on one new machine, whose home folder is empty, and return what each page printed."""
-    program = home / "bin" / "kcli"
-    program.parent.mkdir()
-    program.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m kcli "$@"\n')
-    program.chmod(0o755)
     environment = {
         "HOME": str(home),
-        "PATH": f"{program.parent}{os.pathsep}{os.environ['PATH']}",
+        "PATH": f"{home / 'bin'}{os.pathsep}{os.environ['PATH']}",
         "PYTHONPATH": str(ROOT),
     }
     folders = {page: home / Path(page).stem for page in pages}
-    lines = ["ip link set lo up", *(write_page(page, folder) for page, folder in folders.items())]
-    result = subprocess.run(
-        [*NEW_MACHINE, "bash", "-ec", "\n".join(lines)], cwd=home, env=environment, timeout=SECONDS, check=False
-    )
+    with forks.listening_socket() as listener:
+        write_program(home / "bin" / "kcli", listener)
+        lines = [
+            "ip link set lo up",
+            f"coproc {shlex.join(forks.server_command('kcli', listener))}",
+            *(write_page(page, folder) for page, folder in folders.items()),
+        ]
+        command = [*NEW_MACHINE, "bash", "-ec", "\n".join(lines)]
+        result = subprocess.run(
+            command, cwd=home, env=environment, pass_fds=[listener.fileno()], timeout=SECONDS, check=False
+        )
     logs = {page: folder.with_suffix(".txt") for page, folder in folders.items()}
     printed = {page: log.read_text() for page, log in logs.items() if log.exists()}
     assert result.returncode == 0, "\n".join(f"{page}:\n{text}" for page, text in list(printed.items())[-1:])

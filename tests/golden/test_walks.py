@@ -1,7 +1,6 @@
 """kcli on our cluster prints what Apache Kafka's tools printed on theirs, while nodes stop and start.
 
-Stopping and starting a broker is what `kcli cluster stop N` and `start N` do. A walk ends at the first tool that kcli
-has not got.
+A walk ends at the first tool that kcli has not got.
 """
 
 from collections.abc import Iterator
@@ -9,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
-from kcli.testing import Cluster
 from tests.support import in_process, records, walks
+from tests.support.cluster import Cluster
 
 WALKS = sorted(Path(__file__).with_name("walks").glob("*.record"))
 
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    with Cluster(tmp_path / "cluster", brokers=4) as running:
+    with Cluster(tmp_path / "cluster", brokers=4, controllers=1) as running:
         yield running
 
 
@@ -29,6 +28,9 @@ def test_a_walk_prints_what_kafka_printed(path: Path, cluster: Cluster, tmp_path
         records.parse(path.read_text()),
         place,
         lambda tool, args, stdin: in_process.kcli([tool, *args], stdin, place.work),
-        {"stop-broker": lambda node: cluster.stop(int(node)), "start-broker": lambda node: cluster.start(int(node))},
+        {
+            "stop-broker": lambda node: cluster.nodes[int(node)].stop(),
+            "start-broker": lambda node: cluster.nodes[int(node)].start(),
+        },
     )
     assert played_calls

@@ -33,7 +33,6 @@ class Broker(Node):
         is_this_checkout = command[:2] == [sys.executable, "-m"] and environment.get("PYTHONPATH") == str(ROOT)
         if not is_this_checkout or command[2] not in self.fork_servers:
             return super().spawn(command, log)
-        log.touch()
         return self.fork_servers[command[2]].start(command[3:], self.folder, environment, [Path(os.devnull), log, log])
 
 

@@ -1,27 +1,31 @@
 """Starts kcli and its server many times, each time as a new process, but imports their modules only once.
 
-`python -m tests.support.forks PROGRAM` imports a program, and forks a child for each start. From there on, the child is
-what `python -m PROGRAM` is: it has its own arguments, folder, environment, standard streams, signals and exit code.
+`python -m tests.support.forks PROGRAM DESCRIPTOR` imports a program, and forks a child for each connection to the
+listening socket with this descriptor. From there on, the child is what `python -m PROGRAM` is: it has its own
+arguments, folder, environment, standard streams, signals and exit code. The server ends with its standard input.
 """
 
 import gc
 import importlib
-import json
+import marshal
 import os
 import pkgutil
+import select
 import signal
+import socket
 import subprocess
 import sys
+import tempfile
 import threading
-import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import NoReturn
+
+from tests.support.fork_client import NUMBER_BYTES, receive_number, request_start
 
 ROOT = Path(__file__).parent.parent.parent
 CRASHED = 70
-POLL_S = 0.004
-TURN_S = 0.05  # a thread that waits for a child lets other threads use the fork server this often
 # What a program imports only when it needs it. Importing would be two thirds of a short command.
 LAZY_PACKAGES = {"kcli": ("kcli", "kcli_protocol"), "kcli_server": ("kcli_server.handlers", "kcli_protocol")}
 LAZY_LIBRARIES = {"kcli": ("aiokafka.record", "crc32c", "tabulate"), "kcli_server": ("aiokafka.record", "uvloop")}
@@ -29,12 +33,25 @@ LAZY_LIBRARIES = {"kcli": ("aiokafka.record", "crc32c", "tabulate"), "kcli_serve
 LEFT_OUT = ("kcli.commands.hosts", "kcli.commands.sql", "kcli.monitor", "kcli.pytest_plugin")
 
 
+@contextmanager
+def listening_socket() -> Iterator[socket.socket]:
+    """A socket for a fork server. Clients may connect to it before the server runs."""
+    with tempfile.TemporaryDirectory(prefix="kcli-forks-") as folder, socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(f"{folder}/socket")
+        listener.listen()
+        yield listener
+
+
+def server_command(program: str, listener: socket.socket) -> list[str]:
+    return [sys.executable, "-m", __name__, program, str(listener.fileno())]
+
+
 class ForkServer:
     """Starts processes of one program. Its own process begins with the first start, and ends with `close`."""
 
     def __init__(self, program: str) -> None:
-        self._program, self._lock = program, threading.Lock()
-        self._process: subprocess.Popen[str] | None = None
+        self._program, self._lock, self._cleanup = program, threading.Lock(), ExitStack()
+        self._address: str | None = None
         # The test that needs the first start may have changed the environment.
         self._environment = dict(os.environ)
 
@@ -42,70 +59,96 @@ class ForkServer:
         self, args: Sequence[str], cwd: Path, environment: Mapping[str, str], streams: Sequence[Path]
     ) -> "ForkedProcess":
         """Start the program. The streams are the file that it reads, and the two to which it appends."""
-        start = {"args": args, "cwd": str(cwd), "environment": dict(environment), "streams": list(map(str, streams))}
-        return ForkedProcess(self, args, self._request(start))
-
-    def exit_code(self, pid: int, seconds: float) -> int | None:
-        """Wait for the end of a child. Returns None if it still runs after this time."""
-        return self._request({"pid": pid, "seconds": seconds})
+        address = self._running_server()
+        with streams[0].open("rb") as source, streams[1].open("ab") as out, streams[2].open("ab") as err:
+            descriptors = [file.fileno() for file in (source, out, err)]
+            return ForkedProcess(args, request_start(address, list(args), str(cwd), dict(environment), descriptors))
 
     def close(self) -> None:
-        if self._process:
-            assert self._process.stdin
-            assert self._process.stdout
-            self._process.stdin.close()
-            self._process.wait()
-            self._process.stdout.close()
+        self._cleanup.close()
 
-    def _request(self, request: Mapping[str, object]) -> Any:
-        with self._lock:
-            if self._process is None:
-                command = [sys.executable, "-m", __name__, self._program]
-                pipe = subprocess.PIPE
-                self._process = subprocess.Popen(
-                    command, cwd=ROOT, env=self._environment, stdin=pipe, stdout=pipe, text=True
+    def _running_server(self) -> str:
+        """The address of the server, which the first call starts."""
+        with self._lock, ExitStack() as cleanup:
+            if self._address is None:
+                listener = cleanup.enter_context(listening_socket())
+                command, inherited = server_command(self._program, listener), [listener.fileno()]
+                cleanup.enter_context(
+                    subprocess.Popen(
+                        command, cwd=ROOT, env=self._environment, stdin=subprocess.PIPE, pass_fds=inherited
+                    )
                 )
-            assert self._process.stdin
-            assert self._process.stdout
-            # A test that is stopped by its time-out leaves a response unread: each has the id of its request.
-            request_id = time.monotonic_ns()
-            self._process.stdin.write(json.dumps([request_id, request]) + "\n")
-            self._process.stdin.flush()
-            while True:
-                response_id, response = json.loads(self._process.stdout.readline())
-                if response_id == request_id:
-                    return response
+                self._address, self._cleanup = str(listener.getsockname()), cleanup.pop_all()
+                listener.close()  # or else a client would wait forever for a server that has crashed
+            return self._address
 
 
 class ForkedProcess:
     """The part of `subprocess.Popen` that tests use, for a child of a fork server."""
 
-    def __init__(self, server: ForkServer, args: Sequence[str], pid: int) -> None:
-        self._server, self.args, self.pid = server, args, pid
+    def __init__(self, args: Sequence[str], connection: socket.socket) -> None:
+        self.args, self._connection, self._lock = args, connection, threading.Lock()
+        self.pid = receive_number(connection)
         self.returncode: int | None = None
 
-    def poll(self, seconds: float = 0) -> int | None:
-        if self.returncode is None and (code := self._server.exit_code(self.pid, seconds)) is not None:
-            self.returncode = code
+    def poll(self) -> int | None:
+        with self._lock:
+            if self.returncode is None and self._has_ended(0):
+                self.returncode = receive_number(self._connection)
         return self.returncode
 
     def wait(self, timeout: float | None = None) -> int:
-        began = time.monotonic()
-        while (code := self.poll(TURN_S)) is None:
-            if timeout is not None and time.monotonic() - began > timeout:
-                raise subprocess.TimeoutExpired(self.args, timeout)
-        return code
+        self._has_ended(timeout)
+        if (exit_code := self.poll()) is None:
+            raise subprocess.TimeoutExpired(self.args, timeout or 0)
+        return exit_code
 
     def send_signal(self, number: int) -> None:
         if self.poll() is None:
-            os.kill(self.pid, number)
+            with suppress(ProcessLookupError):  # it has just ended
+                os.kill(self.pid, number)
 
     def kill(self) -> None:
         self.send_signal(signal.SIGKILL)
 
+    def _has_ended(self, seconds: float | None) -> bool:
+        """The server closes the connection after the exit code, so it stays readable for all threads that wait."""
+        readable = select.poll()
+        readable.register(self._connection, select.POLLIN)
+        return bool(readable.poll(None if seconds is None else seconds * 1000))
 
-def serve(program: str) -> None:
-    """Answer requests, a line of JSON each: a start with the id of the process, and a wait with its exit code."""
+    def __del__(self) -> None:
+        self._connection.close()
+
+
+def serve(program: str, listener: socket.socket) -> None:
+    _import_program(program)
+    connections_by_pid: dict[int, socket.socket] = {}
+
+    def report_exits(*_: object) -> None:
+        while connections_by_pid and (ended := os.waitpid(-1, os.WNOHANG))[0]:
+            pid, status = ended
+            with connections_by_pid.pop(pid) as connection:
+                _send_number(connection, os.waitstatus_to_exitcode(status))
+
+    signal.signal(signal.SIGCHLD, report_exits)
+    while sys.stdin not in select.select([sys.stdin, listener], [], [])[0]:
+        connection, _ = listener.accept()
+        # A child may end before its connection is noted.
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])
+        if (pid := os.fork()) == 0:
+            _run(program, connection, [listener, *connections_by_pid.values()])
+        connections_by_pid[pid] = connection
+        _send_number(connection, pid)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGCHLD])
+
+
+def _send_number(connection: socket.socket, number: int) -> None:
+    with suppress(BrokenPipeError):  # the client no longer waits
+        connection.sendall(number.to_bytes(NUMBER_BYTES, signed=True))
+
+
+def _import_program(program: str) -> None:
     gc.disable()
     importlib.import_module(f"{program}.__main__")
     for package in LAZY_PACKAGES[program]:
@@ -114,16 +157,6 @@ def serve(program: str) -> None:
         importlib.import_module(library)
     gc.freeze()  # or else each child would copy the memory that its garbage collector examines
     gc.enable()
-    exit_codes: dict[int, int] = {}
-    for line in sys.stdin:
-        request_id, request = json.loads(line)
-        if "pid" in request:
-            response = _wait(request["pid"], request["seconds"], exit_codes)
-        else:
-            response = os.fork() or _run(program, request)
-            exit_codes.pop(response, None)
-        sys.stdout.write(json.dumps([request_id, response]) + "\n")
-        sys.stdout.flush()
 
 
 def _import_with_all_modules(name: str) -> None:
@@ -132,42 +165,44 @@ def _import_with_all_modules(name: str) -> None:
             _import_with_all_modules(f"{name}.{module.name}")
 
 
-def _wait(pid: int, seconds: float, exit_codes: dict[int, int]) -> int | None:
-    deadline = time.monotonic() + seconds
-    while pid not in exit_codes:
-        ended, status = os.waitpid(pid, os.WNOHANG)
-        if ended:
-            exit_codes[pid] = os.waitstatus_to_exitcode(status)
-        elif time.monotonic() >= deadline:
-            return None
-        else:
-            time.sleep(POLL_S)
-    return exit_codes[pid]
-
-
-def _run(program: str, start: Mapping[str, Any]) -> NoReturn:
+def _run(program: str, connection: socket.socket, other_sockets: Sequence[socket.socket]) -> NoReturn:
     code: object = CRASHED
     try:
-        for descriptor, path in enumerate(start["streams"]):
-            opened = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND if descriptor else os.O_RDONLY, 0o600)
-            os.dup2(opened, descriptor)
-            os.close(opened)
-        os.chdir(start["cwd"])
-        os.environ.clear()
-        os.environ.update(start["environment"])
-        sys.stdin = os.fdopen(0, closefd=False)
-        sys.argv = [program, *start["args"]]
+        for other_socket in other_sockets:
+            other_socket.close()
+        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGCHLD])
+        args = _take_over_start(connection)
+        sys.argv = [program, *args]
         main = sys.modules[f"{program}.__main__"].main
-        code = main() if program == "kcli" else main(start["args"])
+        code = main() if program == "kcli" else main(args)
     except SystemExit as e:
         code = e.code
     except BaseException:
         sys.excepthook(*sys.exc_info())
     finally:
-        sys.stdout.flush()
-        sys.stderr.flush()
+        with suppress(OSError):  # nothing may keep the child from ending here
+            sys.stdout.flush()
+            sys.stderr.flush()
         os._exit(code if isinstance(code, int) else int(code is not None))
 
 
+def _take_over_start(connection: socket.socket) -> list[str]:
+    """Give this process the streams, folder and environment that the client sends. Return the arguments."""
+    with connection, connection.makefile("rb") as request:
+        _, streams, _, _ = socket.recv_fds(connection, 1, 3)
+        args, cwd, environment = marshal.load(request)
+    for descriptor, stream in enumerate(streams):
+        os.dup2(stream, descriptor)
+        os.close(stream)
+    # The old objects remember what kind of file they had.
+    sys.stdin = os.fdopen(0, errors=sys.stdin.errors, closefd=False)
+    sys.stdout = os.fdopen(1, "w", errors=sys.stdout.errors, closefd=False)
+    os.chdir(cwd)
+    os.environ.clear()
+    os.environ.update(environment)
+    return list(args)
+
+
 if __name__ == "__main__":
-    serve(sys.argv[1])
+    serve(sys.argv[1], socket.socket(fileno=int(sys.argv[2])))

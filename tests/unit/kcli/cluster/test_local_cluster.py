@@ -214,10 +214,11 @@ def test_a_node_is_killed_if_its_record_cannot_be_written(tmp_path: Path, monkey
     program = f"import os, time; open({str(pid)!r}, 'w').write(str(os.getpid())); time.sleep(60)"
     monkeypatch.setattr(servers, "server_command", lambda config: [sys.executable, "-c", program])
     os.makedirs(f"{folder.path}/process.tmp")  # makes writing fail, like a full disk
+    children_of_other_tests = list(processes._children)
     with pytest.raises(Failure, match=r"^Cannot write .*/node-0/process: Is a directory\.$"):
         folder.start()
     assert folder.state() == NodeState("stopped")
-    assert not processes._children
+    assert all(child in children_of_other_tests for child in processes._children)
 
 
 def test_a_node_that_ends_after_a_stop_request_has_not_crashed(tmp_path: Path) -> None:
