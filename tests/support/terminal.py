@@ -1,12 +1,20 @@
 """A terminal with a test before it: keys go in, and what is shown can be waited for."""
 
 import contextlib
+import io
 import os
 import pty
 
 from tests.support.waiting import until
 
 SECONDS = 60
+
+
+class TerminalText(io.StringIO):
+    """A standard stream in memory that a command regards as a terminal."""
+
+    def isatty(self) -> bool:
+        return True
 
 
 class Terminal:

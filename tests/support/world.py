@@ -61,6 +61,7 @@ from kcli.client.model.features import Features
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 from kcli_server.model.settings.topic import TOPIC
+from tests.support.terminal import TerminalText
 from tests.support.world_acls import AclsScript, AclsWorld
 from tests.support.world_features import FeaturesWorld
 from tests.support.world_groups import GroupsScript, GroupsWorld
@@ -493,17 +494,12 @@ def output_of(args: Sequence[str], world: Any, home: Path) -> str:
     return ENTRY.sub("ENTRY", "\n".join(lines + ([f"exit {code}"] if code else [])))
 
 
-class _TerminalText(io.StringIO):
-    def isatty(self) -> bool:
-        return True
-
-
 def run(args: Sequence[str], world: Any, home: Path, *, columns: int | None = None) -> tuple[str, str, int]:
     """Run one kcli command line on `world`: standard output, standard error, exit code.
 
     With `columns`, standard output is a terminal of this width.
     """
-    out, err = io.StringIO() if columns is None else _TerminalText(), io.StringIO()
+    out, err = io.StringIO() if columns is None else TerminalText(), io.StringIO()
     environment = {"XDG_CONFIG_HOME": str(home), "XDG_STATE_HOME": str(home), "KCLI_BOOTSTRAP_SERVER": ""}
     environment |= {} if columns is None else {"COLUMNS": str(columns)}
     home.mkdir(exist_ok=True)

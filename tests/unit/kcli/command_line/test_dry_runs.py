@@ -1,18 +1,13 @@
 """Dry runs change nothing, and on a terminal they all end with the same sentence."""
 
-import io
 import os
 
 import pytest
 
 from kcli.commands.hosts.plan.host_files import NODES
 from tests.support.nodes import CLUSTER_ID
+from tests.support.terminal import TerminalText
 from tests.support.world import Script
-
-
-class Terminal(io.StringIO):
-    def isatty(self):
-        return True
 
 
 @pytest.mark.parametrize(
@@ -32,7 +27,7 @@ def test_a_dry_run_says_once_and_last_that_nothing_was_changed(line, tmp_path, m
     script = Script(tmp_path)
     script("broker 1 2 3\ntopic orders 2:12:12\nlog orders 0 0 20\ngroup billing Classic consumer Empty")
     script("file kafka.yaml 'topics: {refunds: {partitions: 1}}'")
-    monkeypatch.setattr("io.StringIO", Terminal)
+    monkeypatch.setattr("io.StringIO", TerminalText)
     printed = [text for text in script(f"kcli {line}").splitlines() if not text.startswith("!")]
     assert printed[-1] == "Nothing was changed."
     assert [text for text in printed[:-1] if "nothing" in text.lower()] == []

@@ -1,6 +1,5 @@
 """Read-only and protected contexts, with a real broker and its schema registry."""
 
-import io
 import json
 import os
 import re
@@ -19,6 +18,7 @@ from kcli.command_line.help_page import help_page
 from tests.support.broker import Broker
 from tests.support.nodes import CLUSTER_ID, HOST, OPEN_WITH_ACLS
 from tests.support.reference import command_contexts
+from tests.support.terminal import TerminalText
 from tests.support.waiting import free_port
 
 READ_ONLY = "The cluster of context 'prod' is read-only. To allow changes: kcli context set prod --writable\n"
@@ -37,11 +37,6 @@ class Result(NamedTuple):
     code: int
     out: str
     err: str
-
-
-class Keyboard(io.StringIO):
-    def isatty(self):
-        return True
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +58,7 @@ def kcli(node, tmp_path, monkeypatch, capfd):
         own_input = os.dup(0)
         with open("input") as file, monkeypatch.context() as patch:
             os.dup2(file.fileno(), 0)
-            patch.setattr(sys, "stdin", file if typed is None else Keyboard(typed))
+            patch.setattr(sys, "stdin", file if typed is None else TerminalText(typed))
             try:
                 code = run(shlex.split(line))
             finally:

@@ -1,20 +1,14 @@
 """kcli get-offsets, delete-records and groups: their JSON output follows the schemas, and they send no useless
 requests."""
 
-import io
 import json
 from pathlib import Path
 
 import jsonschema
 import pytest
 
+from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
-
-
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
-
 
 SCHEMAS = Path(__file__).parents[4] / "schemas/output"
 FILE = '{"partitions": [{"topic": "t", "partition": 0, "offset": 2}, {"topic": "t", "partition": 1, "offset": 2}]}'
@@ -68,7 +62,7 @@ def test_on_a_terminal_deletion_shows_a_preview_and_asks(
     answer: str, code: int, start: int, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "one.json").write_text('{"partitions": [{"topic": "t", "partition": 0, "offset": 2}]}')
-    monkeypatch.setattr("sys.stdin", Terminal(answer))
+    monkeypatch.setattr("sys.stdin", TerminalText(answer))
     _, err, ended = run(["delete-records", "--offset-json-file", "one.json"], world, tmp_path)
     assert "1 record(s) of 1 partition(s) would be deleted\nDelete these records at localhost:9092? [y/N]: " in err
     assert (ended, world.logs["t", 0].start) == (code, start)

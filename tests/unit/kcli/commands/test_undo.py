@@ -1,11 +1,11 @@
 """Every `undo` behaves alike, and reads the journals of older versions."""
 
-import io
 import json
 from pathlib import Path
 
 import pytest
 
+from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
 
 WORLD = """\
@@ -26,11 +26,6 @@ CHANGES = {
     "share-groups": ("--reset-offsets --group queue --topic t --to-latest --execute", "t"),
     "features": ("disable --feature share.version", "share.version"),
 }
-
-
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
 
 
 @pytest.fixture
@@ -67,7 +62,7 @@ def test_undo_asks_on_a_terminal(tool: str, world: World, tmp_path: Path, monkey
     change, shown = CHANGES[tool]
     run([tool, *change.split()], world, tmp_path)
     after = state(world)
-    monkeypatch.setattr("sys.stdin", Terminal("n\n"))
+    monkeypatch.setattr("sys.stdin", TerminalText("n\n"))
     _, err, code = run([tool, "undo"], world, tmp_path)
     assert (shown in err, err.endswith("Nothing was changed.\n"), code) == (True, True, 1)
     assert state(world) == after

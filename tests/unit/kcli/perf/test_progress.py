@@ -7,15 +7,11 @@ import pytest
 
 from kcli.perf.model import StatsWindow
 from kcli.perf.progress import ProgressBar
-
-
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
+from tests.support.terminal import TerminalText
 
 
 def test_a_terminal_sees_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
-    terminal = Terminal()
+    terminal = TerminalText()
     monkeypatch.setattr(sys, "stderr", terminal)
     bar = ProgressBar(200, lambda text: None)
     bar.update(100, 1 << 20, 500.0)

@@ -1,6 +1,5 @@
 """kcli consumer-groups: its JSON output follows the schema, it asks before changes, and they can be undone."""
 
-import io
 import json
 import re
 from pathlib import Path
@@ -10,6 +9,7 @@ import jsonschema
 import pytest
 
 from kcli.client.model.groups import CommittedOffset
+from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/consumer-groups.schema.json").read_text())
@@ -25,11 +25,6 @@ def world(tmp_path: Path) -> World:
         "group busy Consumer consumer Stable uniform\nmember busy m t:0,1"
     )
     return script.world
-
-
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
 
 
 def run_command(line: str, world: World, home: Path) -> tuple[str, str, int]:
@@ -76,7 +71,7 @@ def test_few_requests_are_sent(line: str, asked: list[str], world: World, tmp_pa
 def test_on_a_terminal_a_reset_shows_a_preview_and_asks(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sys.stdin", Terminal("n\n"))
+    monkeypatch.setattr("sys.stdin", TerminalText("n\n"))
     _, err, code = run_command(f"{RESET} --execute", world, tmp_path)
     assert err == (
         "app  t-0: 5 -> 3, repeats 2 record(s)\n"
@@ -90,7 +85,7 @@ def test_on_a_terminal_a_reset_shows_a_preview_and_asks(
 
 def test_a_long_plan_is_cut_and_summed_up(world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     world.add("wide", [world.topics["t"].partitions[0]._replace(id=index) for index in range(1000)])
-    monkeypatch.setattr("sys.stdin", Terminal("n\n"))
+    monkeypatch.setattr("sys.stdin", TerminalText("n\n"))
     _, err, _ = run_command("--reset-offsets --group app --topic wide --to-earliest --dry-run", world, tmp_path)
     lines = err.splitlines()
     assert len(lines) == 40
@@ -100,7 +95,7 @@ def test_a_long_plan_is_cut_and_summed_up(world: World, tmp_path: Path, monkeypa
 def test_on_a_terminal_the_undo_command_is_printed(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sys.stdin", Terminal("y\n"))
+    monkeypatch.setattr("sys.stdin", TerminalText("y\n"))
     _, err, _ = run_command(f"{RESET} --execute", world, tmp_path)
     way_back = r"To undo this: kcli consumer-groups undo (\S+) --bootstrap-server localhost:9092\n"
     (entry,) = re.findall(way_back, err)
@@ -171,7 +166,7 @@ def test_names_are_escaped_on_a_terminal_but_not_in_a_pipe(world: World, tmp_pat
     name = "\x1b[31mprod\x1b[0m"
     world.groups[name] = world.groups["app"]._replace(id=name)
     assert run_command("--list", world, tmp_path)[0].splitlines() == ["\x1b[31mprod\x1b[0m", "app", "busy"]
-    screen = Terminal()
+    screen = TerminalText()
     with mock.patch("tests.support.world.io.StringIO", side_effect=[screen, screen]):
         run_command(f"--describe --group {name}", world, tmp_path)
     assert "Consumer group '\\x1b[31mprod\\x1b[0m' has no active members." in screen.getvalue()
@@ -180,7 +175,7 @@ def test_names_are_escaped_on_a_terminal_but_not_in_a_pipe(world: World, tmp_pat
 
 def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_path, monkeypatch) -> None:
     world.committed["busy"] = {("t", 0): CommittedOffset(5)}
-    monkeypatch.setattr("sys.stdin", Terminal(""))
+    monkeypatch.setattr("sys.stdin", TerminalText(""))
     line = "--reset-offsets --group busy --topic t:0 --shift-by 1"
     out, err, code = run_command(f"{line} --dry-run", world, tmp_path)
     assert err == (

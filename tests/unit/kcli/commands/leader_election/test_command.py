@@ -1,12 +1,12 @@
 """kcli leader-election: its JSON output follows the schema, and it sends no useless requests."""
 
-import io
 import json
 from pathlib import Path
 
 import jsonschema
 import pytest
 
+from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/leader-election.schema.json").read_text())
@@ -51,18 +51,13 @@ def test_leaders_are_elected_in_batches(tmp_path: Path) -> None:
     assert out == ("Successfully completed leader election (PREFERRED) for partitions orders-0, orders-1, orders-2\n")
 
 
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
-
-
 @pytest.mark.parametrize(("typed", "leader", "code"), [("y\n", 2, 0), ("n\n", None, 1)])
 def test_an_unclean_election_asks_on_a_terminal(
     typed: str, leader: int | None, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     script = Script(tmp_path)
     script("broker 2\ntopic orders -:12:1")
-    monkeypatch.setattr("sys.stdin", Terminal(typed))
+    monkeypatch.setattr("sys.stdin", TerminalText(typed))
     line = "--election-type unclean --all-topic-partitions"
     _, err, ended = run(["leader-election", *line.split()], script.world, tmp_path)
     assert "orders-0: leader none -> 2" in err

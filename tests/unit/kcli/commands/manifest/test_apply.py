@@ -1,7 +1,6 @@
 """apply and undo while others change the cluster, while it refuses, and when kcli is killed."""
 
 import copy
-import io
 import re
 import shutil
 import sys
@@ -13,6 +12,7 @@ from kcli.manifests import execution, journal
 from kcli.manifests.plan.access import AccessChange, Use, own_losses, warnings
 from kcli.manifests.plan.diff import make_plan
 from tests.support.manifest_texts import read
+from tests.support.terminal import TerminalText
 from tests.support.world import World
 from tests.unit.kcli.commands.manifest.conftest import Place
 
@@ -232,22 +232,17 @@ def test_passwords_are_set_only_if_missing_or_on_request_and_never_shown(place, 
     assert "its former SCRAM-SHA-512 password" in place.data(*UNDO)["notes"][0]
 
 
-class Keyboard(io.StringIO):
-    def isatty(self):
-        return True
-
-
 @pytest.mark.parametrize(("answers", "is_applied"), [("n\n", False), ("y\n\n", False), ("y\ny\n", True)])
 def test_deleting_records_takes_a_second_yes(place, monkeypatch, answers, is_applied):
     place.script("log old 0 100 5330")
-    monkeypatch.setattr(sys, "stdin", Keyboard(answers))
+    monkeypatch.setattr(sys, "stdin", TerminalText(answers))
     _, error, _ = place.manifest("apply", "kafka.yaml", "--prune", "--interval", "1")
     assert ("new" in place.world.topics, "old" not in place.world.topics) == (is_applied, is_applied)
     assert ("This deletes 1 topic and 5230 records:\n  topic old: " in error) == answers.startswith("y")
 
 
 def test_deleting_only_empty_topics_takes_one_yes(place, monkeypatch):
-    monkeypatch.setattr(sys, "stdin", Keyboard("y\n"))
+    monkeypatch.setattr(sys, "stdin", TerminalText("y\n"))
     _, error, code = place.manifest("apply", "kafka.yaml", "--prune", "--interval", "1")
     assert (code, "old" in place.world.topics) == (0, False)
     assert re.findall(r"\[(\d)/9\]", error) == [*"123456789"]

@@ -1,7 +1,6 @@
 """kcli reassign drain, set-rf, balance, place, apply, rollback: their data, signals and files."""
 
 import contextlib
-import io
 import json
 import os
 import signal
@@ -14,6 +13,7 @@ import pytest
 from kcli.command_line.progress import write_stderr
 from kcli.reassignments.plan.throttles import DIRECTORY_RATE
 from kcli.reassignments.stop_requests import Stopped, StopRequests
+from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
 
 SCHEMAS = Path(__file__).parents[5] / "schemas"
@@ -68,16 +68,11 @@ def test_a_plan_made_after_its_execution_is_empty(line: str, world: World, tmp_p
     assert again["plan"]["partitions"] == []
 
 
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
-
-
 @pytest.mark.parametrize(("answer", "moved"), [("y\n", True), ("n\n", False), ("\n", False)])
 def test_the_user_is_asked_on_a_terminal(
     answer: str, moved: bool, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sys.stdin", Terminal(answer))
+    monkeypatch.setattr("sys.stdin", TerminalText(answer))
     out, err, code = run(["reassign", "drain", "3", "--execute", "--interval", "1"], world, tmp_path)
     assert (code, "Carry it out at localhost:9092? [y/N]" in out + err) == (0, True)
     assert (world.topics["orders"].partitions[0].replicas == (1, 2)) is moved
@@ -286,7 +281,7 @@ def test_a_rollback_shows_the_moves_and_asks(
     typed: str, code: int, after: list[Any], world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     run_json("drain 3 --yes --interval 1", world, tmp_path)
-    monkeypatch.setattr("sys.stdin", Terminal(typed))
+    monkeypatch.setattr("sys.stdin", TerminalText(typed))
     _, err, ended = run(["reassign", "rollback", "--interval", "1"], world, tmp_path)
     assert "orders-0   1,2   3,2  1.0 kB" in err
     assert (ended, replicas(world)) == (code, after)

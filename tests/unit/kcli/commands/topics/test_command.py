@@ -10,6 +10,7 @@ import yaml
 
 from kcli.client.model import Reassignment
 from kcli.topics.render.topics import question
+from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/topics.schema.json").read_text())
@@ -21,11 +22,6 @@ def world(tmp_path: Path) -> World:
     script("broker 1 2 3\ntopic orders 1:123:123 -:23::2:3\ntopic test-a 1:1:1\ntopic test-b 1:1:1\nset orders a=b")
     script.world.moves["orders", 0] = Reassignment("orders", 0, (1, 2, 3), (3,), ())
     return script.world
-
-
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
 
 
 @pytest.mark.parametrize(
@@ -108,7 +104,7 @@ def test_no_unneeded_requests_are_sent(line: str, asked: list[str], world: World
 def test_deleting_by_expression_asks_on_a_terminal(
     typed: str, left: list[str], code: int, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sys.stdin", Terminal(typed))
+    monkeypatch.setattr("sys.stdin", TerminalText(typed))
     out, err, ended = run(["topics", "--delete", "--topic", "test.*"], world, tmp_path)
     assert (sorted(world.topics), ended, out) == (left, code, "")
     assert "  test-a\n  test-b\nDelete these topics at localhost:9092? [y/N]" in err
@@ -118,7 +114,7 @@ def test_deleting_by_expression_asks_on_a_terminal(
 def test_no_question_is_asked_if_nothing_would_be_deleted(
     line: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sys.stdin", Terminal(""))
+    monkeypatch.setattr("sys.stdin", TerminalText(""))
     assert run(["topics", "--delete", *line.split()], world, tmp_path) == ("", "", 0)
 
 
@@ -136,7 +132,7 @@ def test_changing_an_internal_topic_asks_on_a_terminal(
     script = Script(tmp_path)
     script("broker 1\ntopic __consumer_offsets 1:1:1")
     before = dict(script.world.topics)
-    monkeypatch.setattr("sys.stdin", Terminal(typed))
+    monkeypatch.setattr("sys.stdin", TerminalText(typed))
     _, err, ended = run(["topics", *line.split(), "--topic", "__consumer_offsets"], script.world, tmp_path)
     assert ended == code
     assert (script.world.topics == before) == bool(code)
