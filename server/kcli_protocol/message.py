@@ -1,12 +1,14 @@
-"""A decorator for message classes, which does the same as @dataclass(slots=True) in a fifth of the time.
+"""A decorator for message classes, which does the same as @dataclass(slots=True) in a fraction of the time.
 
 There are hundreds of message classes. For each, @dataclass compiles three methods, which takes half a millisecond at
-every import; here only the constructor is compiled. Type checkers, `dataclasses.replace` and `dataclasses.fields` treat
+every import; here nothing is compiled. Type checkers, `dataclasses.replace` and `dataclasses.fields` treat
 a message as a dataclass.
 """
 
 from functools import partial
 from typing import TYPE_CHECKING, Any
+
+from kcli_protocol.constructors import constructor
 
 __all__ = ["Message", "message"]
 
@@ -59,8 +61,5 @@ else:
             return partial(message, frozen=frozen)
         names = tuple(cls.__annotations__)
         body = {name: value for name, value in vars(cls).items() if name not in ("__dict__", "__weakref__", *names)}
-        assign = " put(self, {0!r}, {0})" if frozen else " self.{0} = {0}"
-        lines = [f"def __init__(self, {', '.join(names)}):", *(assign.format(name) for name in names), " return"]
-        exec("\n".join(lines), {"put": object.__setattr__}, body)
-        body["__init__"].__defaults__ = tuple([getattr(cls, name) for name in names])
+        body["__init__"] = constructor(cls.__name__, names, [getattr(cls, name) for name in names], frozen=frozen)
         return type(cls.__name__, (Frozen if frozen else Message,), body | {"__slots__": names})

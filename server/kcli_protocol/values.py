@@ -1,12 +1,14 @@
 """A decorator for the server's values. It creates a dataclass much faster than @dataclass(frozen=True) does.
 
 For a frozen dataclass, Python compiles six methods. With two hundred classes, that would be a quarter of a node's
-start. This decorator compiles only the constructor, and lets the type checker forbid assignments to the fields.
+start. This decorator compiles at most the constructor, and lets the type checker forbid assignments to the fields.
 """
 
-from dataclasses import dataclass, field, fields
+from dataclasses import KW_ONLY, MISSING, Field, dataclass, field, fields
 from operator import attrgetter
 from typing import Any, TypeVar, dataclass_transform
+
+from kcli_protocol.constructors import constructor
 
 T = TypeVar("T")
 
@@ -14,7 +16,12 @@ T = TypeVar("T")
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def value_class(cls: type[T]) -> type[T]:
     """A dataclass with slots, whose instances are compared, hashed and shown by their fields."""
-    new_class: Any = dataclass(cls, slots=True, eq=False, repr=False)
+    is_plain = _has_plain_fields(cls)
+    cls.__doc__ = cls.__doc__ or cls.__name__  # or else dataclass would write one from the signature
+    new_class: Any = dataclass(cls, init=not is_plain, slots=True, eq=False, repr=False)
+    if is_plain:
+        defaults = [member.default for member in fields(new_class) if member.default is not MISSING]
+        new_class.__init__ = constructor(cls.__qualname__, [member.name for member in fields(new_class)], defaults)
     compared = [member.name for member in fields(new_class) if member.compare]
     values_of = attrgetter(*compared) if compared else _no_values
 
@@ -28,6 +35,16 @@ def value_class(cls: type[T]) -> type[T]:
         if name not in vars(cls):
             setattr(new_class, name, method)
     return new_class  # type: ignore[no-any-return]
+
+
+def _has_plain_fields(cls: type) -> bool:
+    """Whether the constructor has nothing to do but to store its arguments."""
+    return (
+        cls.__bases__ == (object,)
+        and not {"__init__", "__post_init__"} & vars(cls).keys()
+        and KW_ONLY not in cls.__annotations__.values()
+        and not any(isinstance(default, Field) for default in vars(cls).values())
+    )
 
 
 def _no_values(instance: object) -> tuple[()]:

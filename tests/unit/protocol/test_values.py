@@ -1,7 +1,10 @@
 """Values behave like frozen dataclasses."""
 
 import pickle
-from dataclasses import field, replace
+from dataclasses import KW_ONLY, field, replace
+from typing import ClassVar
+
+import pytest
 
 from kcli_protocol.values import value_class
 
@@ -51,3 +54,43 @@ def test_a_class_keeps_its_own_methods() -> None:
             return f"epoch {self.number}"
 
     assert repr(Epoch(3)) == "epoch 3"
+
+
+def test_a_constructor_takes_positions_names_and_defaults() -> None:
+    @value_class
+    class Range:
+        most: ClassVar[int] = 9
+        start: int
+        end: int = 5
+
+    assert [(each.start, each.end) for each in (Range(1), Range(1, 2), Range(end=4, start=3))] == [
+        (1, 5),
+        (1, 2),
+        (3, 4),
+    ]
+    with pytest.raises(TypeError, match=r"Range.__init__\(\) missing 1 required positional argument: 'start'"):
+        Range(end=1)
+
+
+def test_a_constructor_does_what_the_class_asks_for() -> None:
+    @value_class
+    class Members:
+        names: list[str] = field(default_factory=list)
+
+    @value_class
+    class Timeout:
+        _: KW_ONLY
+        ms: int
+
+    @value_class
+    class Offset:
+        number: int
+
+        def __post_init__(self) -> None:
+            raise ValueError(self.number)
+
+    assert Members().names is not Members().names
+    with pytest.raises(TypeError, match="takes 1 positional argument"):
+        Timeout(5)
+    with pytest.raises(ValueError, match="-1"):
+        Offset(-1)
