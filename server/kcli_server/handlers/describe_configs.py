@@ -66,7 +66,7 @@ class _Question:
             entries = config_descriptions.select_configs(self._entries(resource), resource.configuration_keys or None)
         except Rejected as e:
             return DescribeConfigsResult(e.code, e.message or "", resource.resource_type, resource.resource_name)
-        shared = self._default_rows
+        shared = self._default_rows if resource.resource_type == ResourceType.TOPIC else {}
         rows = [shared.get(id(entry)) or _row(self._request, entry) for entry in entries]
         return DescribeConfigsResult(ErrorCode.NONE, "", resource.resource_type, resource.resource_name, rows)
 

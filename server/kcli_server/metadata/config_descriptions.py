@@ -8,6 +8,7 @@ Source: KIP-133, KIP-226 (synonyms), KIP-569 (types and documentation), KIP-1142
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import cache
 from typing import NamedTuple
 
 from kcli_server.metadata.image import Image
@@ -93,18 +94,28 @@ def describe_broker(settings: BrokerSettings) -> list[DescribedConfig]:
     Internal settings, and those that Apache Kafka does not have, are only described if they are set: tools compare the
     brokers of a cluster.
     """
-    configs = []
-    for setting in BROKER.values():
-        set_value = settings.set_value(setting.name)
-        if set_value is None and (setting.internal or setting.name in EXTENSIONS):
-            continue
-        default = None if setting.default is REQUIRED else default_of(setting)
-        value = default if set_value is None else set_value
-        synonyms = _broker_synonyms(settings, setting)
-        configs.append(_describe(setting, value, synonyms, read_only=setting.mode is Mode.READ_ONLY))
     set_names = {**settings.static, **settings.cluster, **settings.dynamic}
+    affected = {relative for name in set_names for relative in FAMILY.get(name, (name,))}
+    configs = [
+        _describe_broker_setting(settings, setting) if name in affected else _describe_broker_default(name)
+        for name, setting in BROKER.items()
+        if not (setting.internal or name in EXTENSIONS) or settings.set_value(name) is not None
+    ]
     configs += [_describe_other_setting(settings, name) for name in set_names if name not in BROKER]
     return sorted(configs, key=lambda config: config.name)
+
+
+def _describe_broker_setting(settings: BrokerSettings, setting: Setting) -> DescribedConfig:
+    value = settings.set_value(setting.name)
+    if value is None and setting.default is not REQUIRED:
+        value = default_of(setting)
+    return _describe(setting, value, _broker_synonyms(settings, setting), read_only=setting.mode is Mode.READ_ONLY)
+
+
+@cache
+def _describe_broker_default(name: str) -> DescribedConfig:
+    """Most of a broker's hundreds of settings are not set, and monitors ask for all of them again and again."""
+    return _describe_broker_setting(BrokerSettings(), BROKER[name])
 
 
 def describe_cluster_defaults(settings: BrokerSettings) -> list[DescribedConfig]:
