@@ -11,10 +11,11 @@ from tests.cookbook.application import WAIT_S, Shop, Worker, read
 LONG_AGO_MS = 1_000_000_000_000
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def shared_cluster(kcli_session_cluster):
     few_partitions = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
-    return kcli_session_cluster(manifest=Path(__file__).with_name("kafka.yaml"), config=few_partitions)
+    with kcli_session_cluster(manifest=Path(__file__).with_name("kafka.yaml"), config=few_partitions) as cluster:
+        yield cluster
 
 
 @pytest.fixture

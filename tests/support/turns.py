@@ -6,8 +6,8 @@ assert turns.longest < MOST
 """
 
 import asyncio
+import cProfile
 import gc
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -17,31 +17,35 @@ class Turns:
     """longest: calls of one turn of the loop; total: of all of them."""
 
     def __init__(self) -> None:
-        self.longest = self.total = self._calls = 0
+        self.longest = self.total = 0
 
-    def called(self, frame: Any, event: str, argument: Any) -> None:
-        self._calls += event in ("call", "c_call")
-
-    def over(self) -> None:
-        self.longest, self.total, self._calls = max(self.longest, self._calls), self.total + self._calls, 0
+    def count(self, profile: cProfile.Profile) -> None:
+        """Note the calls of a turn that has ended, and let the profile forget them."""
+        calls = sum(function.callcount for function in profile.getstats())
+        profile.clear()
+        self.longest, self.total = max(self.longest, calls), self.total + calls
 
 
 @contextmanager
 def busiest_turn() -> Iterator[Turns]:
     loop: Any = asyncio.get_running_loop()
-    turns, run_once = Turns(), loop._run_once
+    turns, run_once, profile = Turns(), loop._run_once, cProfile.Profile()
 
     def counted() -> None:
         run_once()
-        turns.over()
+        profile.disable()
+        turns.count(profile)
+        if is_counting:
+            profile.enable()
 
     gc.disable()  # what earlier tests left would be counted where it is found
-    loop._run_once = counted
-    sys.setprofile(turns.called)
+    loop._run_once, is_counting = counted, True
+    profile.enable()
     try:
         yield turns
     finally:
-        sys.setprofile(None)
-        turns.over()
+        profile.disable()
+        is_counting = False
+        turns.count(profile)
         del loop._run_once
         gc.enable()
