@@ -19,6 +19,7 @@ endif
 READY := $(INSTALLED) $(CODECS)
 # Without bytecode, each worker and each process of a test would compile the tests and all changed sources again.
 unexport PYTHONDONTWRITEBYTECODE
+# The type checker runs with `nice`, and so takes the time in which all tests wait for servers.
 LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
 QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/chaos
 
@@ -47,7 +48,7 @@ docs: $(DOCS_BIN)/.installed
 
 demo: $(READY)         ; @$(BIN)/python -m tests.support.demo
 pictures: $(READY)     ; $(BIN)/python -m tests.support.pictures
-lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && $(BIN)/mypy && $(BIN)/lint-imports
+lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
 test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 thorough: $(READY)     ; @THOROUGH=1 $(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs

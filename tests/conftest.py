@@ -147,5 +147,6 @@ def broker_kind(request: pytest.FixtureRequest) -> type[Node]:
 @pytest.fixture(scope="session")
 def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[Node]:
     """One broker process for all tests that only need one; each takes topics of its own."""
-    with broker_kind(tmp_path_factory.mktemp("broker")) as running:
+    # It is idle for most of the session, and would then write two empty metadata records each second.
+    with broker_kind(tmp_path_factory.mktemp("broker"), {"metadata.max.idle.interval.ms": "5000"}) as running:
         yield running
