@@ -55,10 +55,10 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers() -> int:
-    """More workers than cores: a third of the tests' time is spent waiting for servers."""
+def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
+    """More workers than cores: a third of the tests' time is spent waiting for servers. `make quick` has none."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return cores + 2
+    return cores + (1 if config.pluginmanager.has_plugin("tests.support.quick") else 2)
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
