@@ -15,7 +15,7 @@ from hypothesis.internal.conjecture import providers
 from hypothesis.internal.constants_ast import Constants
 
 from tests.sim.loop import simulate
-from tests.support import kafka
+from tests.support import few_reports, kafka
 from tests.support.broker import Broker
 from tests.support.calls import Calls
 from tests.support.forks import ForkServer
@@ -48,6 +48,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
+    if hasattr(config, "workerinput") and config.option.verbose <= 0:
+        config.pluginmanager.register(few_reports)
     # Let signals do what they do at a terminal: a shell ignores them for what it starts in the background.
     for name, usual in ((signal.SIGINT, signal.default_int_handler), (signal.SIGHUP, signal.SIG_DFL)):
         if signal.getsignal(name) is signal.SIG_IGN:
@@ -56,7 +58,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
-    """More workers than cores: a third of the tests' time is spent waiting for servers. `make quick` has none."""
+    """More workers than cores: a third of the tests' time is spent waiting for servers, except in `make quick`."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return cores + (1 if config.pluginmanager.has_plugin("tests.support.quick") else 2)
 

@@ -107,7 +107,8 @@ def test_librdkafka_reports_a_throttle_time(cluster, topic) -> None:
     events = []
     with cluster.fault("Produce", throttle=0.25, times=1):
         produce(cluster.bootstrap, topic, [b"x"], config={"throttle_cb": events.append})
-    assert [event.throttle_time for event in events] == [0.25]
+    # The next response, if there is one, makes librdkafka report the end of the throttling.
+    assert [event.throttle_time for event in events] in ([0.25], [0.25, 0])
 
 
 def test_kafka_python_waits_for_a_throttle_time(cluster, topic) -> None:

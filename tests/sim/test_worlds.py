@@ -11,14 +11,16 @@ import pytest
 from tests.sim.worlds import KINDS, MIX, SECONDS, kind_of, play
 from tests.support.thorough import IS_THOROUGH, tries
 
-CHEAPEST_KIND = "raft"
 # These take seconds, and have tests of their own. Only `make thorough` plays them twice.
 COSTLY_KINDS = ("group", "reader", "reassign", "share", "txn", "update")
-DIGESTS = """
-import logging, sys
-from tests.sim.test_worlds import digest
+WORLDS = [
+    (kind, seed) for kind in KINDS if IS_THOROUGH or kind not in COSTLY_KINDS for seed in (3, 4)[: tries(1, thorough=2)]
+]
+PRINT_DIGESTS = """
+import logging
+from tests.sim.test_worlds import WORLDS, digest
 logging.disable(logging.CRITICAL)
-print(digest(sys.argv[1], int(sys.argv[2])))
+print(*(digest(*world) for world in WORLDS))
 """
 
 
@@ -30,26 +32,18 @@ def digest(kind: str, seed: int) -> str:
     return digest.hexdigest()
 
 
-@pytest.mark.parametrize("kind", [kind for kind in KINDS if IS_THOROUGH or kind not in COSTLY_KINDS])
-def test_a_world_is_the_same_after_another_one(kind: str) -> None:
-    first, other, again = digest(kind, 4), digest(kind if IS_THOROUGH else CHEAPEST_KIND, 3), digest(kind, 4)
-    assert first == again
-    assert first != other
-
-
-@pytest.mark.parametrize("kind", ["replica", "replicated"])
-def test_a_world_is_the_same_in_another_process(kind: str) -> None:
-    """With other hashes of strings, other addresses of objects, and nothing played before."""
-    environment = {**os.environ, "PYTHONHASHSEED": "12345"}
-    done = subprocess.run(
-        [sys.executable, "-c", DIGESTS, kind, "3"],
+@pytest.mark.timeout(900)
+def test_a_world_is_the_same_in_another_process_and_after_other_worlds() -> None:
+    """The other process has other hashes of strings and other addresses of objects, and plays in the opposite order."""
+    printed = subprocess.check_output(
+        [sys.executable, "-c", PRINT_DIGESTS],
         cwd=Path(__file__).parents[2],
-        env=environment,
-        capture_output=True,
+        env={**os.environ, "PYTHONHASHSEED": "12345"},
         text=True,
-        check=True,
     )
-    assert done.stdout.strip() == digest(kind, 3)
+    digests = {world: digest(*world) for world in reversed(WORLDS)}
+    assert digests == dict(zip(WORLDS, printed.split(), strict=True))
+    assert len(set(digests.values())) == len(WORLDS)
 
 
 def test_the_mix_has_every_kind() -> None:

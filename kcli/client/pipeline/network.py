@@ -124,7 +124,8 @@ class Network:
         self._selector.close()
         self._wake_sender.close()
         self._wake_receiver.close()
-        for _, _, result in self._opened_connections:
+        while self._opened_connections:  # a thread may still add one
+            _, _, result = self._opened_connections.popleft()
             if isinstance(result, BrokerConnection):
                 result.close()
 
