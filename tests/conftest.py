@@ -48,7 +48,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
-    if hasattr(config, "workerinput") and config.option.verbose <= 0:
+    if hasattr(config, "workerinput") and config.option.verbose <= 0:  # -v prints the start of each test
         config.pluginmanager.register(few_reports)
     # Let signals do what they do at a terminal: a shell ignores them for what it starts in the background.
     for name, usual in ((signal.SIGINT, signal.default_int_handler), (signal.SIGHUP, signal.SIG_DFL)):

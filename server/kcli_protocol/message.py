@@ -1,8 +1,8 @@
 """A decorator for message classes, which does the same as @dataclass(slots=True) in a fraction of the time.
 
 There are hundreds of message classes. For each, @dataclass compiles three methods, which takes half a millisecond at
-every import; here the constructor is copied, and the others are inherited. Type checkers, `dataclasses.replace` and
-`dataclasses.fields` treat a message as a dataclass.
+every import; here the constructor comes from `constructors`, and the other methods are inherited. Type checkers,
+`dataclasses.replace` and `dataclasses.fields` treat a message as a dataclass.
 """
 
 from functools import partial

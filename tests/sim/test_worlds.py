@@ -9,13 +9,12 @@ from pathlib import Path
 import pytest
 
 from tests.sim.worlds import KINDS, MIX, SECONDS, kind_of, play
-from tests.support.thorough import IS_THOROUGH, tries
+from tests.support.thorough import IS_THOROUGH, seeds, tries
 
-# These take seconds, and have tests of their own. Only `make thorough` plays them twice.
+# These take seconds, and have tests of their own. Only `make thorough` plays them here.
 COSTLY_KINDS = ("group", "reader", "reassign", "share", "txn", "update")
-WORLDS = [
-    (kind, seed) for kind in KINDS if IS_THOROUGH or kind not in COSTLY_KINDS for seed in (3, 4)[: tries(1, thorough=2)]
-]
+SEEDS = seeds(1, thorough=2, first=3)
+WORLDS = [(kind, seed) for kind in KINDS if IS_THOROUGH or kind not in COSTLY_KINDS for seed in SEEDS]
 PRINT_DIGESTS = """
 import logging
 from tests.sim.test_worlds import WORLDS, digest
@@ -43,6 +42,7 @@ def test_a_world_is_the_same_in_another_process_and_after_other_worlds() -> None
     )
     digests = {world: digest(*world) for world in reversed(WORLDS)}
     assert digests == dict(zip(WORLDS, printed.split(), strict=True))
+    assert digests == {world: digest(*world) for world in WORLDS}, "a world leaves nothing behind for its next run"
     assert len(set(digests.values())) == len(WORLDS)
 
 
@@ -55,4 +55,5 @@ def test_the_mix_has_every_kind() -> None:
     [("broker", 409), ("quorum", 20815), ("txn", 20128), ("replicated", 50241), ("group", 200536), ("group", 600662)],
 )
 def test_a_seed_that_found_a_bug_finds_none(kind: str, seed: int) -> None:
+    """A world checks its promises itself, and raises an exception if one is broken."""
     play(seed, kind)

@@ -1,6 +1,6 @@
-"""A pytest plugin for the workers of xdist: of a test that passes, they send one message instead of five.
+"""A pytest plugin for the workers of xdist: for a test that passes, they send only the report of its call.
 
-xdist encodes and decodes its messages in Python, which takes longer than most of our tests do.
+xdist encodes and decodes all reports in Python, which takes longer than pytest's own work for a test.
 """
 
 import pytest
