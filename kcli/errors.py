@@ -50,6 +50,16 @@ class Setup(Failure):
     framed = False
 
 
+class ClusterChanged(Setup):
+    """Another cluster answers than the one that the client first connected to. It is never retried."""
+
+    def __init__(self, address: str, pinned_id: str, other_id: str) -> None:
+        super().__init__(
+            f"Another cluster answers at {address} now: its id is {other_id}, and was {pinned_id}.",
+            "No change was sent to it. Check where this address leads, then run the command again.",
+        )
+
+
 class Unreachable(Failure):
     """No broker answers, or not in time, or what answers is not a broker."""
 
