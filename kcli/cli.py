@@ -11,6 +11,7 @@ import click
 
 from kcli import KAFKA_VERSION, __version__
 from kcli.client.transport import request_trace
+from kcli.command_line import kafka_scripts
 from kcli.command_line.conventions import ALIASES
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
 from kcli.text import spelling
@@ -141,8 +142,6 @@ class Commands(click.Group):
             return None, None, []  # a shell completes a word after something that is not a command, such as `help`
         name = args[0]
         if name not in COMMANDS and name not in ALIASES and name not in HIDDEN:
-            from kcli.command_line import kafka_scripts  # only for a mistake
-
             kafka_scripts.refuse_unsupported_script(typed, name)
             raise Usage(f"kcli has no command '{typed}'.", _suggest_command(name, args[1:]))
         return super().resolve_command(ctx, args)
@@ -201,8 +200,11 @@ def run(args: Sequence[str], obj: Any = None) -> int:
 
     obj  opens an Admin for a Connection, in place of `client.connect`: tests pass a simulated cluster here
     """
-    if "--explain" not in args:
-        return _run_and_report(args, obj)
+    with kafka_scripts.called_as(next((word for word in args if not word.startswith("-")), "")):
+        return _run_and_explain(args, obj) if "--explain" in args else _run_and_report(args, obj)
+
+
+def _run_and_explain(args: Sequence[str], obj: Any) -> int:
     from kcli.command_line import explain_refusals  # only with --explain
     from kcli.command_line.printing import print_safely
 
@@ -277,8 +279,6 @@ def _normalize(args: Sequence[str]) -> list[str]:
     if args[:1] == ["help"]:
         return [*args[1:], "--help"]
     if args and _command_name(args[0]) == "run-class":
-        from kcli.command_line import kafka_scripts
-
         return kafka_scripts.command_of_class(args[1:])
     if args and "-console-" in (name := _command_name(args[0])):
         from kcli.command_line import confluent_scripts

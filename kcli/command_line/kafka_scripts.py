@@ -6,7 +6,8 @@
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 
 from kcli.errors import Usage
 
@@ -125,7 +126,27 @@ CLASSES = {
 }
 _CONNECT_CLASSES = {"org.apache.kafka.connect.mirror.MirrorMaker": "connect-mirror-maker"}
 # A shell has removed the backslashes of the path before the name.
-_WINDOWS = re.compile(r"((?:kafka-|connect-|zookeeper-)[a-z0-9-]+)\.bat$")
+_WINDOWS = r"((?:kafka-|connect-|zookeeper-)[a-z0-9-]+)\.bat$"
+
+_is_script_call = False
+
+
+def is_script_call() -> bool:
+    """Whether this call runs under the name of one of Kafka's scripts, such as kafka-topics.sh or kafka-topics."""
+    return _is_script_call
+
+
+@contextmanager
+def called_as(typed: str) -> Iterator[None]:
+    """Within this, `is_script_call` answers for a call whose first word is `typed`."""
+    global _is_script_call
+    outer_call = _is_script_call
+    name = typed.rpartition("/")[2]
+    _is_script_call = name.startswith("kafka-") or name.endswith(".sh")
+    try:
+        yield
+    finally:
+        _is_script_call = outer_call
 
 
 def command_of_class(words: Sequence[str]) -> list[str]:
@@ -155,7 +176,7 @@ def refuse_unsupported_script(typed: str, name: str) -> None:
 
     name  the script's name without `kafka-` and `.sh`
     """
-    windows = _WINDOWS.search(typed)
+    windows = re.search(_WINDOWS, typed)
     if windows:
         name = windows[1].removeprefix("kafka-")
     if name in UNSUPPORTED:
