@@ -32,6 +32,8 @@ PAIR = "KEY=VALUE"
 CONTEXT = "kcli.context"
 # The keys for whether --dry-run and --yes were given.
 DRY_RUN, YES = "kcli.dry_run", "kcli.yes"
+# The key for whether the line has a short form.
+SHORT_FORM = "kcli.short_form"
 EXPLAIN_HELP = "If brokers refuse, print the commands that add the missing ACLs."
 
 
@@ -44,6 +46,8 @@ class Given:
         self.typed: list[tuple[str, str]] = []
         # The actions that were typed without dashes.
         self.action_words: list[str] = []
+        # Whether a name was typed as a plain word, or an option in a short spelling.
+        self.has_short_form = False
 
     def add(self, name: str, value: str) -> None:
         self._values.setdefault(name, []).append(value)
@@ -193,6 +197,8 @@ class KafkaCommand(click.Command):
             if self.purpose and not args:
                 raise Usage(self.purpose, self._suggest_list(ctx))
             normalized = self._normalize(ctx, args, given)
+            if given.action_words or given.has_short_form or ctx.info_name in conventions.ALIASES:
+                ctx.meta[SHORT_FORM] = True
             if given.has("help") or given.has("help-all"):
                 normalized = ["--help-all" if given.has("help-all") else "--help"]
             elif not given.has("version"):
@@ -290,6 +296,7 @@ class KafkaCommand(click.Command):
 
             named = short_forms.named_words(ctx, words, given.names())
             if named is not None:
+                given.has_short_form = True
                 return normalized + self._normalize(ctx, named, given)
             advice = self._explain_second_value(previous, words[0], given) if previous else None
             stray = next((word for word in words if "=" in word), words[0])
@@ -316,6 +323,7 @@ class KafkaCommand(click.Command):
 
             if (long_form := short_forms.long_form(ctx, token, by_spelling)) is None:
                 raise
+            given.has_short_form |= short_forms.is_short_spelling(token)
             rest[:0] = long_form
             return None
 

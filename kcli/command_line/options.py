@@ -36,6 +36,7 @@ from kcli.command_line.jopt_simple import (
     DRY_RUN,
     INT,
     LONG,
+    SHORT_FORM,
     Given,
     KafkaCommand,
     OptionalValue,
@@ -71,6 +72,7 @@ __all__ = [
     "dry_run",
     "gathered",
     "group_names",
+    "is_short_form",
     "long_name",
     "now_ms",
     "open_admin",
@@ -79,6 +81,7 @@ __all__ = [
     "print_notice",
     "run_for_report",
     "setting_names",
+    "shows_terminal_view",
     "together",
     "topic_names",
     "warn_of_ignored_settings",
@@ -138,6 +141,17 @@ def run_for_report(command: click.Command, context: click.Context) -> Report:
 def output_format() -> str:
     """The value of --output of the running command, or "text" if it has no such option."""
     return str(click.get_current_context().params.get("output", "text"))
+
+
+def is_short_form() -> bool:
+    """Whether the running command was typed in a short form (`topics delete orders`), and not in Kafka's syntax."""
+    context = click.get_current_context(silent=True)
+    return context is not None and SHORT_FORM in context.meta
+
+
+def shows_terminal_view() -> bool:
+    """Whether kcli's own text takes the place of Kafka's: for a short form whose text goes to a terminal."""
+    return is_short_form() and sys.stdout.isatty() and output_format() == "text"
 
 
 def _serialize(data: object, output: str) -> str:

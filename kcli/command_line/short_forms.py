@@ -40,6 +40,12 @@ def long_form(ctx: click.Context, token: str, by_spelling: Mapping[str, click.Op
     return [f"{current}{equals}{value}"] if current else []
 
 
+def is_short_spelling(token: str) -> bool:
+    """Whether a token with a long form makes its line a short form. Old spellings are Kafka's; -b is like --context."""
+    spelled = token.partition("=")[0]
+    return spelled != "-b" and not any(spelled in old for old in conventions.OLD_SPELLINGS.values())
+
+
 def short_option(spelled: str, options: Container[str]) -> str | None:
     """The one of a command's options that a short spelling stands for."""
     return next((name for name in conventions.SHORT_OPTIONS.get(spelled, ()) if name in options), None)

@@ -6,10 +6,11 @@ from pathlib import Path
 import click
 import pytest
 
-from kcli.cli import COMMANDS
+from kcli.cli import COMMANDS, cli
 from kcli.command_line import conventions, short_forms
 from kcli.command_line.change_history import HistoryCommand
 from kcli.command_line.jopt_simple import Given, long_name
+from kcli.command_line.options import is_short_form
 from kcli.errors import Usage
 from tests.support.parsing import parse
 from tests.support.reference import command_contexts
@@ -187,6 +188,25 @@ def test_released_abbreviations_keep_their_meaning():
 def test_a_short_line_means_the_same_as_the_long_one(short, long):
     assert parse(long).command is not None
     assert parse(short) == parse(long)
+
+
+@pytest.mark.parametrize(
+    ("line", "is_short"),
+    [
+        ("topics delete orders", True),
+        ("topics --delete orders", True),
+        ("topics --delete -t orders", True),
+        ("consume --topic orders", True),
+        ("topics --delete --topic orders", False),
+        ("topics --delete --topic orders -b a:1 --yes", False),
+        ("console-producer --topic orders --broker-list a:1", False),
+    ],
+)
+def test_a_line_is_a_short_form_unless_it_has_kafkas_syntax(line, is_short):
+    name, *words = line.split()
+    program = click.Context(cli, info_name="kcli")
+    with cli.get_command(program, name).make_context(name, words, program):
+        assert is_short_form() == is_short
 
 
 def test_an_old_spelling_works_with_a_notice():
