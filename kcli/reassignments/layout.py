@@ -1,11 +1,13 @@
 """Where the replicas of a cluster are, how large and how busy they are, and how full the disks."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Set
 
+from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import Broker, Partition, TopicPartition
 from kcli.reassignments import queries
 from kcli.reassignments.model import ClusterLayout, Disk, ReplicaLayout
+from kcli.reassignments.plan.controller_rules import Release, release_of
 from kcli.reassignments.plan.partition_status import LogDirs
 from kcli.reassignments.rates import WINDOW_MS, write_rates
 
@@ -24,6 +26,21 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     layout = build_layout(cluster.brokers, partitions, log_dirs)._replace(rates=rates)
     leaderless = frozenset(key for key, leader in leaders.items() if leader is None)
     return ClusterLayout(cluster.id, layout, leaderless, log_dirs)
+
+
+def query_release(admin: Admin) -> Release:
+    """The release whose rules the controller follows, judged by the broker that answers."""
+    for feature in admin.describe_features().features:
+        if feature.name == METADATA_VERSION:
+            return release_of(finalized_level=feature.level, highest_level=feature.highest)
+    return Release.ZOOKEEPER
+
+
+def unregistered_brokers(admin: Admin, release: Release, dead_brokers: Set[int]) -> frozenset[int]:
+    """Those of the dead brokers that have no registration. Older releases do not list fenced brokers."""
+    if not dead_brokers or release not in (Release.KRAFT_4_3, Release.KRAFT_4_4):
+        return frozenset()
+    return frozenset(dead_brokers - {broker.id for broker in admin.describe_cluster(fenced=True).brokers})
 
 
 def build_layout(

@@ -1,0 +1,92 @@
+"""Which reassignments the controller of a Kafka release accepts, and which replicas it waits for before it ends one.
+
+The planners and the commands that run a plan ask the same function, so a plan that was just made can be applied.
+
+Source: with ZooKeeper, `validateReplicas` and `isReassignmentComplete` of KafkaController; with KRaft,
+`validateManualPartitionAssignment` of ReplicationControlManager and `maybeCompleteReassignment` of
+PartitionReassignmentReplicas.
+"""
+
+from collections.abc import Collection, Sequence
+from enum import Enum
+from typing import NamedTuple
+
+from kcli.brokers.plan.features import FIRST_LEVEL_OF_4_3, FIRST_LEVEL_OF_4_4
+
+
+class Release(Enum):
+    """The releases whose controllers differ. Each stands for the later ones, too, up to the next.
+
+    A plan for an UNKNOWN release follows the rules of all of them.
+    """
+
+    UNKNOWN = "unknown"
+    ZOOKEEPER = "ZooKeeper"
+    KRAFT_3 = "KRaft 3"
+    KRAFT_4_3 = "KRaft 4.3"
+    KRAFT_4_4 = "KRaft 4.4"
+
+
+class Controller(NamedTuple):
+    """The release of a controller, and what it knows about the brokers.
+
+    cordoned      the brokers that have cordoned all their log directories
+    unregistered  the brokers that are known to have no registration; a broker that is only down keeps its own
+    """
+
+    release: Release
+    alive: Collection[int]
+    cordoned: Collection[int] = ()
+    unregistered: Collection[int] = ()
+
+
+class Obstacle(NamedTuple):
+    """A broker that keeps a reassignment from ending.
+
+    state        "not alive", "cordoned" or "not registered"
+    is_rejected  whether the controller rejects the request; otherwise it accepts it, and waits for the broker
+    """
+
+    broker: int
+    state: str
+    is_rejected: bool
+
+    def __str__(self) -> str:
+        return f"broker {self.broker} is {self.state}"
+
+
+def release_of(*, finalized_level: int, highest_level: int) -> Release:
+    """The release of a node with these levels of metadata.version. A cluster with ZooKeeper has finalized none."""
+    if not finalized_level:
+        return Release.ZOOKEEPER
+    if highest_level >= FIRST_LEVEL_OF_4_4:
+        return Release.KRAFT_4_4
+    return Release.KRAFT_4_3 if highest_level >= FIRST_LEVEL_OF_4_3 else Release.KRAFT_3
+
+
+def find_obstacle(controller: Controller, replicas: Sequence[int], target: Sequence[int]) -> Obstacle | None:
+    """Why a partition cannot go from `replicas` to `target` now; None if it can. A rejection is reported first.
+
+    replicas  the replicas before the reassignment, without those that are being added
+    """
+    release = controller.release
+    for broker in sorted(target):
+        if broker in controller.unregistered and release is not Release.ZOOKEEPER:
+            return Obstacle(broker, "not registered", is_rejected=True)
+        if broker in controller.cordoned and release is not Release.KRAFT_4_3:
+            return Obstacle(broker, "cordoned", is_rejected=True)
+        if broker not in controller.alive and broker not in replicas and release is Release.ZOOKEEPER:
+            return Obstacle(broker, "not alive", is_rejected=True)
+    for broker in awaited_replicas(release, replicas, target):
+        if broker not in controller.alive:
+            return Obstacle(broker, "not alive", is_rejected=False)
+    return None
+
+
+def awaited_replicas(release: Release, replicas: Sequence[int], target: Sequence[int]) -> list[int]:
+    """The replicas that must be in sync before a reassignment ends. A new order of the same replicas waits for none."""
+    if {*target} == {*replicas}:
+        return []
+    if release in (Release.KRAFT_4_3, Release.KRAFT_4_4) and len(target) >= len(replicas):
+        return sorted({*target} - {*replicas})
+    return sorted(target)
