@@ -25,6 +25,7 @@ from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan import checks, next_batch
 from kcli.reassignments.plan.auto_throttle import AutoThrottle
 from kcli.reassignments.plan.copies import Copy, busiest_writes, throttle_warnings
+from kcli.reassignments.plan.disk_order import MAX_DISK
 from kcli.reassignments.plan.next_batch import ClusterState, Pace, RunState
 from kcli.reassignments.plan.partition_status import log_dir_statuses, replica_sizes
 from kcli.reassignments.plan.throttles import Routes, brokers_on, replication_routes
@@ -47,6 +48,7 @@ class ApplyOptions(NamedTuple):
     interval_ms    between two queries
     force          also if the plan is for another cluster, or the cluster has changed since
     auto_throttle  choose the throttle, and adjust it to what the cluster can take
+    disk_limit     the value of --max-disk; None: that of the plan, or the default
     """
 
     pace: Pace = Pace()
@@ -56,6 +58,12 @@ class ApplyOptions(NamedTuple):
     interval_ms: int = 1000
     force: bool = False
     auto_throttle: bool = False
+    disk_limit: float | None = None
+
+    @property
+    def max_disk(self) -> float:
+        """The share of a log directory that moves may fill."""
+        return self.disk_limit or MAX_DISK
 
     @property
     def is_throttled(self) -> bool:

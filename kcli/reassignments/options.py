@@ -7,15 +7,33 @@ from typing import TypeVar
 import click
 
 from kcli.command_line.options import together
+from kcli.errors import Usage
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.plan.copies import MOVES_PER_BROKER
+from kcli.reassignments.plan.disk_order import MAX_DISK
 from kcli.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
 from kcli.reassignments.throttles import parse_rate_option
+from kcli.text.quantities import parse_share
 
 Result = TypeVar("Result")
 ABORT_CONDITIONS = ("under-replicated", "none")
 AUTO = "auto"
 INTERVAL_MS = 1000
+
+
+def _parse_max_disk(context: click.Context, parameter: click.Parameter, text: str | None) -> float | None:
+    if text is None:
+        return None
+    mistake = Usage(f"--max-disk {text} is not a percentage from 1% to 100%", "Write it as 80%.")
+    try:
+        share = parse_share(text)
+    except ValueError as error:
+        raise mistake from error
+    if not 0.01 <= share <= 1:
+        raise mistake
+    return share
+
+
 PACE_OPTIONS = (
     click.option(
         "--throttle",
@@ -42,6 +60,12 @@ PACE_OPTIONS = (
         "--max-moving-bytes",
         metavar="BYTES",
         help="Bytes that move at the same time: 500MB, 10GiB. A larger partition moves alone.",
+    ),
+    click.option(
+        "--max-disk",
+        metavar="PERCENT",
+        callback=_parse_max_disk,
+        help=f"No move fills a log directory beyond this, not even for a moment. Default: {MAX_DISK:.0%}.",
     ),
     click.option(
         "--abort-on",
@@ -95,6 +119,7 @@ def with_pace_options(function: Callable[..., Result]) -> Callable[..., Result]:
         moves_per_broker: int,
         batch_size: int,
         max_moving_bytes: str | None,
+        max_disk: float | None,
         abort_on: str,
         broker_timeout: int,
         interval: int,
@@ -104,7 +129,8 @@ def with_pace_options(function: Callable[..., Result]) -> Callable[..., Result]:
         pace = Pace(batch_size, max_bytes, abort_on == ABORT_CONDITIONS[0], broker_timeout, moves_per_broker)
         is_auto = throttle.strip().lower() == AUTO
         rate = -1 if is_auto else parse_rate_option("throttle", throttle)
-        return function(apply_options=ApplyOptions(pace, rate, interval_ms=interval, auto_throttle=is_auto), **values)
+        apply_options = ApplyOptions(pace, rate, interval_ms=interval, auto_throttle=is_auto, disk_limit=max_disk)
+        return function(apply_options=apply_options, **values)
 
     decorated: Callable[..., Result] = together(*PACE_OPTIONS)(run)
     return decorated

@@ -4,6 +4,7 @@
     50MB, 1.5 GiB, 500B, 1000000            a size: powers of 1000, or with an i of 1024; a plain number is bytes
     50MB/s                                  a rate: the "/s" may be left out
     5000/s, 20k, 1.5M/s                     a rate of records
+    80%, 12.5 %, 80                         a share, always in percent
 
 Kafka's own options take durations in the notation of ISO 8601, which `durations` reads.
 """
@@ -80,6 +81,14 @@ def parse_rate(text: str) -> int:
     if abs(count) > MAX_LONG:
         raise ValueError(text)
     return count
+
+
+def parse_share(text: str) -> float:
+    """The share that a percentage stands for: 0.8 for 80%. Raises ValueError."""
+    match = re.fullmatch(r"([0-9]{1,4}(?:\.[0-9]{1,6})?) ?%?", text.strip())
+    if not match:
+        raise ValueError(text)
+    return float(match[1]) / 100
 
 
 def plain_record_rate(text: str) -> str:

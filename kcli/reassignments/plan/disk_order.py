@@ -1,0 +1,323 @@
+"""An order of moves in which no log directory passes its limit, not even for a moment.
+
+A move needs room for its new replicas from its start, and frees the room of the old ones only after its end. A
+directory is *tight* if it cannot take all that is to arrive there before something has left. Without tight
+directories every order is safe. Otherwise moves that make room in them go first, and those that only fill them go last.
+
+Moves from one tight directory to another can block each other. Finding an order for them is NP-hard, so a limited
+number of orders is tried, and a rare plan is rejected although it has one.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ANY, LogDirectory, ReplicaKey, TargetReplicas
+from kcli.errors import Failure
+from kcli.reassignments.model import Replicas
+from kcli.reassignments.plan.partition_status import LogDirs
+from kcli.text.units import format_size
+
+# The default of --max-disk. Kafka needs the rest for segments that are being compacted, or wait to be deleted.
+MAX_DISK = 0.95
+# The moves in all further orders that are tried, together. This limits the search to about a tenth of a second.
+SEARCH_MOVES = 10_000
+
+Directory = tuple[int, str]  # a broker, and the path of one of its log directories
+
+
+class DiskSpace(NamedTuple):
+    """The bytes of the volume that a log directory is on. `used` includes files that are not Kafka's."""
+
+    capacity: int
+    used: int
+
+    def room(self, max_disk: float) -> int:
+        """The bytes that may be added; negative if the directory is above the limit."""
+        return int(max_disk * self.capacity) - self.used
+
+
+class DiskUse(NamedTuple):
+    """The bytes that the move of a partition adds to log directories, and those that it frees at its end."""
+
+    target: TargetReplicas
+    arrivals: Mapping[Directory, int]
+    departures: Mapping[Directory, int]
+
+
+class FullDisk(NamedTuple):
+    """A directory that is in the way of a move. `needed` is what it would hold with the new replica."""
+
+    directory: Directory
+    capacity: int
+    needed: int
+
+    def describe(self, max_disk: float) -> str:
+        broker, path = self.directory
+        excess = format_size(self.needed - int(max_disk * self.capacity))
+        return f"{path} on broker {broker} would be {excess} above {100 * max_disk:g}% of {format_size(self.capacity)}"
+
+
+class DiskOrder(NamedTuple):
+    """The moves that can be made one after the other, and for each of the others the directory that is in its way."""
+
+    uses: tuple[DiskUse, ...]
+    blocked: Mapping[TopicPartition, FullDisk]
+
+    @property
+    def targets(self) -> tuple[TargetReplicas, ...]:
+        return tuple(use.target for use in self.uses)
+
+    def check(self, max_disk: float) -> None:
+        """Raise Failure if a move is blocked, with the directory that lacks the most room."""
+        if not self.blocked:
+            return
+        (topic, partition), disk = max(self.blocked.items(), key=lambda row: row[1].needed / row[1].capacity)
+        raise Failure(
+            f"The plan has no safe order: with {topic}-{partition}, {disk.describe(max_disk)}",
+            "Nothing has moved. Make room on that disk, make another plan, or raise --max-disk.",
+        )
+
+
+def order_by_disks(
+    targets: Sequence[TargetReplicas],
+    replicas: Mapping[TopicPartition, Replicas],
+    sizes: Mapping[TopicPartition, int],
+    log_dirs: LogDirs,
+    max_disk: float = MAX_DISK,
+) -> DiskOrder:
+    """Order the moves from `replicas` to `targets`, and name log directories where the broker's choice is unsafe.
+
+    A partition of unknown size, and a directory of unknown capacity, are never in the way.
+    """
+    spaces = disk_spaces(log_dirs)
+    named_targets = choose_directories(targets, replicas, sizes, log_dirs, spaces, max_disk)
+    return safe_order(disk_uses(named_targets, replicas, sizes, log_dirs), spaces, max_disk)
+
+
+def is_disk(directory: LogDirectory) -> bool:
+    """Redpanda lists its tiered partitions once more, in a directory remote://BUCKET."""
+    return "://" not in directory.path
+
+
+def _online_disks(log_dirs: LogDirs, broker: int) -> list[LogDirectory]:
+    return [directory for directory in log_dirs.get(broker) or () if is_disk(directory) and not directory.error_code]
+
+
+def open_paths(log_dirs: LogDirs, broker: int) -> list[str]:
+    """The directories in which a broker may create a replica."""
+    return [directory.path for directory in _online_disks(log_dirs, broker) if not directory.is_cordoned]
+
+
+def disk_spaces(log_dirs: LogDirs) -> dict[Directory, DiskSpace]:
+    """The space of the online directories whose brokers report it."""
+    return {
+        (broker, directory.path): DiskSpace(directory.total_bytes, directory.total_bytes - directory.usable_bytes)
+        for broker in log_dirs
+        for directory in _online_disks(log_dirs, broker)
+        if directory.total_bytes > 0 and directory.usable_bytes >= 0
+    }
+
+
+def replica_places(log_dirs: LogDirs, *, future: bool = False) -> dict[ReplicaKey, tuple[str, int]]:
+    """The directory and the size of each replica; with `future`, of the copies between directories."""
+    return {
+        (stored.topic, stored.partition, broker): (directory.path, stored.size)
+        for broker in log_dirs
+        for directory in _online_disks(log_dirs, broker)
+        for stored in directory.replicas
+        if stored.future == future
+    }
+
+
+def _paths(target: TargetReplicas) -> dict[int, str]:
+    return dict(zip(target.replicas, target.log_dirs or (ANY,) * len(target.replicas), strict=True))
+
+
+def choose_directories(
+    targets: Sequence[TargetReplicas],
+    replicas: Mapping[TopicPartition, Replicas],
+    sizes: Mapping[TopicPartition, int],
+    log_dirs: LogDirs,
+    spaces: Mapping[Directory, DiskSpace],
+    max_disk: float,
+) -> list[TargetReplicas]:
+    """Name the directories of new replicas on brokers where one directory could not take them all.
+
+    A broker chooses the directory with the fewest partitions, however full it is. Here the largest replica goes first,
+    each to the directory that will have the most room.
+    """
+    room = {directory: space.room(max_disk) for directory, space in spaces.items()}
+    freed = Counter[Directory]()
+    unplaced = defaultdict[int, list[TopicPartition]](list)
+    choices = {broker: [path for path in open_paths(log_dirs, broker) if (broker, path) in room] for broker in log_dirs}
+    if all(len(paths) < 2 for paths in choices.values()):
+        return [*targets]
+    for use in disk_uses(targets, replicas, sizes, log_dirs):
+        freed.update(use.departures)
+        for directory in use.arrivals.keys() & room.keys():
+            room[directory] -= use.arrivals[directory]
+        for broker, path in _paths(use.target).items():
+            if path == ANY and broker not in replicas[use.target.key] and len(choices.get(broker, ())) > 1:
+                unplaced[broker].append(use.target.key)
+    chosen = defaultdict[TopicPartition, dict[int, str]](dict)
+    for broker, keys in unplaced.items():
+        directories = [(broker, path) for path in choices[broker]]
+        if sum(sizes.get(key, 0) for key in keys) <= min(room[directory] for directory in directories):
+            continue
+        for key in sorted(keys, key=lambda key: -sizes.get(key, 0)):
+            size = sizes.get(key, 0)
+            # Room that is there now is better than room that another move has to make.
+            roomy = [directory for directory in directories if room[directory] >= size]
+            best = max(roomy or directories, key=lambda directory: room[directory] + freed[directory])
+            room[best] -= size
+            chosen[key][broker] = best[1]
+    return [
+        target._replace(log_dirs=tuple((_paths(target) | chosen[target.key]).values()))
+        if target.key in chosen
+        else target
+        for target in targets
+    ]
+
+
+def disk_uses(
+    targets: Iterable[TargetReplicas],
+    replicas: Mapping[TopicPartition, Replicas],
+    sizes: Mapping[TopicPartition, int],
+    log_dirs: LogDirs,
+) -> list[DiskUse]:
+    """What each move needs and frees. A new replica is left out if its broker may choose among directories."""
+    places = replica_places(log_dirs)
+    only_open = {broker: choices[0] for broker in log_dirs if len(choices := open_paths(log_dirs, broker)) == 1}
+    # A snapshot need not say where the replicas of a broker with one directory are.
+    only_disk = {broker: disks[0].path for broker in log_dirs if len(disks := _online_disks(log_dirs, broker)) == 1}
+    uses = []
+    for target in targets:
+        key, paths = target.key, _paths(target)
+        size = sizes.get(key, 0)
+        arrivals, departures = dict[Directory, int](), dict[Directory, int]()
+        for broker in replicas[key]:
+            path, stored_size = places.get((*key, broker), (only_disk.get(broker, ANY), size))
+            if path != ANY and paths.get(broker) not in (ANY, path):
+                departures[broker, path] = stored_size
+                if broker in paths and size:
+                    arrivals[broker, paths[broker]] = size
+        for broker in paths.keys() - {*replicas[key]}:
+            path = only_open.get(broker, ANY) if paths[broker] == ANY else paths[broker]
+            if path != ANY and size:
+                arrivals[broker, path] = size
+        uses.append(DiskUse(target, arrivals, departures))
+    return uses
+
+
+def safe_order(uses: Sequence[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float) -> DiskOrder:
+    """Order moves so that each fits when those before it have ended. Apart from that, they keep their order."""
+    room = {directory: space.room(max_disk) for directory, space in spaces.items()}
+    order, waiting = _harmless_moves(uses, room)
+    tight = _tight_directories(waiting, room)
+    making_room = [use for use in waiting if not tight.isdisjoint(use.departures)]
+    filling = [use for use in waiting if tight.isdisjoint(use.departures)]
+    order += _best_attempt(making_room, room)
+    order += _fitting_moves(filling, room)
+    ordered_keys = {use.target.key for use in order}
+    blocked = {}
+    for use in waiting:
+        if use.target.key not in ordered_keys:
+            directory = max(use.arrivals.keys() & room.keys(), key=lambda place: use.arrivals[place] - room[place])
+            capacity = spaces[directory].capacity
+            needed = int(max_disk * capacity) - room[directory] + use.arrivals[directory]
+            blocked[use.target.key] = FullDisk(directory, capacity, needed)
+    return DiskOrder(tuple(order), blocked)
+
+
+def startable_moves(
+    order: Iterable[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float
+) -> list[TargetReplicas]:
+    """The moves of a safe order that may begin now, together: they take no room that an earlier one needs."""
+    room = {directory: space.room(max_disk) for directory, space in spaces.items()}
+    startable = []
+    for use in order:
+        if _fits(use, room):
+            startable.append(use.target)
+        _add(room, use.arrivals, -1)
+    return startable
+
+
+def _tight_directories(uses: Iterable[DiskUse], room: Mapping[Directory, int]) -> set[Directory]:
+    incoming = defaultdict[Directory, int](int)
+    for use in uses:
+        for directory, size in use.arrivals.items():
+            incoming[directory] += size
+    return {directory for directory, size in incoming.items() if size > room.get(directory, size)}
+
+
+def _harmless_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> tuple[list[DiskUse], list[DiskUse]]:
+    """Make the moves to directories that are not tight, which may relieve others. Returns them, and the rest."""
+    order, waiting = list[DiskUse](), [*uses]
+    while True:
+        tight = _tight_directories(waiting, room)
+        harmless = [use for use in waiting if tight.isdisjoint(use.arrivals)]
+        if not harmless:
+            return order, waiting
+        waiting = [use for use in waiting if not tight.isdisjoint(use.arrivals)]
+        order += sorted(harmless, key=lambda use: tight.isdisjoint(use.departures))
+        for use in harmless:
+            _make(use, room)
+
+
+def _best_attempt(uses: Sequence[DiskUse], room: dict[Directory, int]) -> list[DiskUse]:
+    """Make as many moves as possible of those between tight directories."""
+    best = list[DiskUse]()
+    for attempt in _attempts(uses, room):
+        best = max(best, _fitting_moves(attempt, dict(room)), key=len)
+        if len(best) == len(uses):
+            break
+    for use in best:
+        _make(use, room)
+    return best
+
+
+def _attempts(uses: Sequence[DiskUse], room: Mapping[Directory, int]) -> Iterator[Sequence[DiskUse]]:
+    yield uses
+    room_at_end = dict(room)
+    for use in uses:
+        _make(use, room_at_end)
+    if any(room_at_end.get(directory, 0) < 0 for use in uses for directory in use.arrivals):
+        return
+    yield sorted(uses, key=lambda use: -max(use.arrivals.values()))
+    for attempt in range(min(SEARCH_MOVES // len(uses), len(uses) ** 3)):
+        # The hash of numbers is the same in every process, so this shuffles without chance.
+        ranks = [hash((attempt, index, attempt * index)) for index in range(len(uses))]
+        yield [uses[index] for index in sorted(range(len(uses)), key=ranks.__getitem__)]
+
+
+def _fitting_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> list[DiskUse]:
+    """Make each move that fits, and go through the rest again until none does."""
+    order = list[DiskUse]()
+    while True:
+        waiting = []
+        for use in uses:
+            if _fits(use, room):
+                _make(use, room)
+                order.append(use)
+            else:
+                waiting.append(use)
+        if len(waiting) == len(uses):
+            return order
+        uses = waiting
+
+
+def _fits(use: DiskUse, room: Mapping[Directory, int]) -> bool:
+    return all(size <= room.get(directory, size) for directory, size in use.arrivals.items())
+
+
+def _make(use: DiskUse, room: dict[Directory, int]) -> None:
+    _add(room, use.arrivals, -1)
+    _add(room, use.departures, 1)
+
+
+def _add(room: dict[Directory, int], sizes: Mapping[Directory, int], sign: int) -> None:
+    for directory, size in sizes.items():
+        if directory in room:
+            room[directory] += sign * size
