@@ -142,7 +142,7 @@ def test_a_missing_file_or_heading_breaks_a_link(tmp_path: Path) -> None:
 
 
 def test_a_moved_file_is_missed() -> None:
-    text = "See kcli/cli.py, kcli/files/journal and kcli/common/undoing.py. Not ~/kcli/data, tests/NAME or kcli/*.py."
+    text = "See kcli/cli.py, kcli/changes/journal and kcli/common/undoing.py. Not ~/kcli/data, tests/NAME or kcli/*.py."
     assert missing_paths([text]) == ["kcli/common/undoing.py"]
 
 

@@ -12,8 +12,9 @@ import click
 
 from kcli import guard
 from kcli.client.admin import Admin
-from kcli.command_line import cluster_names, protection
+from kcli.command_line import cluster_names, prompts, protection
 from kcli.command_line.conventions import NOTHING_CHANGED
+from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.options import output_format, print_notice
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused, Setup
@@ -57,7 +58,7 @@ def _numbers(offsets: "Mapping[TopicPartition, CommittedOffset | ShareStart | Re
 
 def is_interactive() -> bool:
     """Whether a user at a terminal reads text output: then plans are shown, and questions asked."""
-    return sys.stdin.isatty() and output_format() == "text"
+    return prompts.can_prompt() and output_format() == "text"
 
 
 def show_plan(lines: Sequence[str]) -> None:
@@ -75,8 +76,12 @@ def confirm_plan(
     if not is_interactive():
         return
     _refuse_read_only(where)
-    show_plan(lines)
-    if not yes and not ask(question, where=where, subject=subject):
+    if yes:
+        show_plan(lines)
+        return
+    with prompts.on_terminal():
+        show_plan(lines)
+    if not ask(question, where=where, subject=subject):
         raise Setup(NOTHING_CHANGED)
 
 
@@ -91,10 +96,11 @@ def require_confirmation(
     _refuse_read_only(where)
     if yes:
         return
-    if not sys.stdin.isatty():
+    if not prompts.can_prompt():
         raise Failure("\n".join(consequences), f"{NOTHING_CHANGED} To do it, add --yes.")
-    for line in consequences:
-        print_safely(line, err=True)
+    with prompts.on_terminal():
+        for line in consequences:
+            print_safely(line, err=True)
     if not ask(question, where=where, subject=subject):
         raise Setup(NOTHING_CHANGED)
 
@@ -104,15 +110,20 @@ def ask(question: str, *, where: str | None = None, subject: Subject | None = No
 
     where    the name of the cluster, if it is not that of this call
     subject  what must not change while the question waits; if it does, a yes raises Setup
-    err      whether to ask on standard error
+    err      whether to ask on standard error even if standard output is a terminal
     """
     _refuse_read_only(where)
     text = f"{question.removesuffix('?')} at {where or cluster_names.current()}?"
-    return _await_answer(lambda: click.confirm(text, err=err), subject, where)
+
+    def read_answer() -> bool:
+        with prompts.on_terminal():
+            return click.confirm(text, err=err or not sys.stdout.isatty())
+
+    return _await_answer(read_answer, subject, where)
 
 
 def ask_as_kafka(question: str, subject: Subject) -> bool:
-    """Ask in the words of Kafka's tool, on standard output; a line on standard error names the cluster.
+    """Ask in the words of Kafka's tool, on standard output. Under kcli's own name, the cluster is named first.
 
     Raises Failure: there is no terminal; Setup: the subject has changed.
     """
@@ -122,8 +133,14 @@ def ask_as_kafka(question: str, subject: Subject) -> bool:
         raise Failure("This has to be confirmed at a terminal", "Say --force if that is meant.")
 
     def read_answer() -> bool:
-        print_safely(f"At {cluster_names.current()}:", err=True)
-        print_notice(question)
+        if is_script_call():
+            print_notice(question)
+        else:
+            with prompts.on_terminal():
+                print_safely(f"At {cluster_names.current()}:", err=True)
+                print_notice(question)
+                if output_format() == "text" and not sys.stdout.isatty():
+                    print_safely(question, err=True)
         return sys.stdin.readline().strip().lower() == "y"
 
     return _await_answer(read_answer, subject, None)

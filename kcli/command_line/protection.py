@@ -15,6 +15,7 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Address, Connection
+from kcli.command_line import prompts
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.jopt_simple import DRY_RUN, YES
 from kcli.errors import Unreachable
@@ -146,7 +147,8 @@ def refuse_read_only(mark: "Mark | None") -> None:
 def _ask_for_name(context: str) -> bool:
     """Whether the user types the name of the context. Raises ChangeRefused: there is no terminal."""
     protected = f"The cluster of context '{context}' is protected."
-    if not sys.stdin.isatty():
+    if not prompts.can_prompt():
         raise ChangeRefused(f"{protected} To change it without a terminal, add --yes.")
-    click.echo(f"{protected} To change it, type the name of the context: ", nl=False, err=True)
+    with prompts.on_terminal():
+        click.echo(f"{protected} To change it, type the name of the context: ", nl=False, err=True)
     return sys.stdin.readline().strip() == context.strip()

@@ -2,9 +2,10 @@
 
 import click
 
+from kcli.changes import all_changes, change_history
+from kcli.changes.all_changes import ToolChange
 from kcli.client.connection import Connection
-from kcli.command_line import all_changes, change_history, options
-from kcli.command_line.all_changes import ToolChange
+from kcli.command_line import options
 from kcli.command_line.jopt_simple import CONTEXT
 from kcli.errors import Failure
 from kcli.report import Report

@@ -2,12 +2,13 @@
 
 import click
 
+from kcli.changes import all_changes, change_history
+from kcli.changes.all_changes import ToolChange
+from kcli.changes.journal import UNDO
 from kcli.client.connection import Connection
-from kcli.command_line import all_changes, change_history, options, suggestions
-from kcli.command_line.all_changes import ToolChange
+from kcli.command_line import options, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
-from kcli.files.journal import UNDO
 from kcli.report import Report
 
 EXAMPLES = """

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Mapping
 
+from kcli.changes.journal import Document, Journal
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetChange
-from kcli.files.journal import Document, Journal
 from kcli.groups.render import resets as render
 
 Offsets = Mapping[str, Mapping[TopicPartition, CommittedOffset | None]]  # by group; None: nothing was committed

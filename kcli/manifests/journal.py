@@ -12,9 +12,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, NamedTuple
 
+from kcli.changes.journal import Document, Journal
 from kcli.errors import Failure
 from kcli.files import documents
-from kcli.files.journal import Document, Journal
 from kcli.manifests.kinds import KINDS
 from kcli.manifests.model import Change, Manifest, Resource, State
 from kcli.manifests.notation import values

@@ -21,11 +21,11 @@ from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from typing import IO
 
+from kcli.changes.journal import RECEIPTS
 from kcli.client.connection import Connection
 from kcli.command_line.protection import APPROVED
 from kcli.command_line.suggestions import SHOWN_OPTIONS
 from kcli.errors import Failure
-from kcli.files.journal import RECEIPTS
 from kcli.monitor.forms.command import SECRET_FILE, FormCommand
 from kcli.monitor.monitored_cluster import MonitoredCluster
 

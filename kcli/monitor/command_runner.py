@@ -6,8 +6,8 @@ import time
 from collections.abc import Callable
 from typing import IO, NamedTuple
 
+from kcli.changes.journal import entry_path
 from kcli.errors import Failure
-from kcli.files.journal import entry_path
 from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
 from kcli.monitor.command_process import CommandProcess, unnamed_file
 from kcli.monitor.forms.cluster import UNDO_COMMANDS

@@ -5,10 +5,10 @@ The outcome is added to an entry later: JOURNAL.complete(entry, outcome=...).
 
 from collections.abc import Collection, Iterable
 
+from kcli.changes import journal
+from kcli.changes.journal import Document, Journal
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import Cordons, RecordedReassignment, TargetReplicas
-from kcli.files import journal
-from kcli.files.journal import Document, Journal
 from kcli.reassignments import render
 from kcli.reassignments.plan.documents import cordons_document, is_valid_journal_entry, parse_cordons, parse_targets
 

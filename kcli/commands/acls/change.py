@@ -3,14 +3,14 @@
 from collections.abc import Sequence
 
 from kcli.access import authorizer
+from kcli.changes import change_history, journal
+from kcli.changes.journal import UNDO, Change
 from kcli.client.admin import Admin
 from kcli.client.model.acls import Acl, AclRemoval, ResourcePattern
-from kcli.command_line import change_history, confirmation, options
+from kcli.command_line import confirmation, options
 from kcli.command_line.printing import print_safely
 from kcli.commands.acls import plan, render
 from kcli.errors import Refused
-from kcli.files import journal
-from kcli.files.journal import UNDO, Change
 from kcli.report import Report
 
 JOURNAL = journal.journal_of_changes("acls")

@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from contextlib import AbstractContextManager
 from typing import NamedTuple
 
+from kcli.changes.journal import UNDO, Document, Journal
 from kcli.client.admin import Admin
 from kcli.commands.configs.entities import SettingsEdit
-from kcli.files.journal import UNDO, Document, Journal
 
 Values = Mapping[str, str | float | None]
 

@@ -4,10 +4,11 @@ from contextlib import ExitStack
 
 import click
 
+from kcli.changes import change_history
 from kcli.client.admin import Admin
 from kcli.client.connection import contexts, target
 from kcli.client.model import ConfigResource, Setting
-from kcli.command_line import change_history, options
+from kcli.command_line import options
 from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities

@@ -4,12 +4,13 @@ from collections.abc import Mapping
 
 import click
 
+from kcli.changes import change_history
+from kcli.changes.journal import UNDO
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
-from kcli.command_line import change_history, confirmation, dry_runs, options, unknown
+from kcli.command_line import confirmation, dry_runs, options, unknown
 from kcli.errors import Failure, Refused, Usage
-from kcli.files.journal import UNDO
 from kcli.groups import lookup
 from kcli.groups.commit_offsets import alter_offsets, commit_resets
 from kcli.groups.connected import own_connection

@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kcli.changes.journal import Document
 from kcli.client.consumer.truncation import LogPosition
 from kcli.client.model import TopicPartition
 from kcli.commands.copy.plan import Comparison, LeftRecords, Route, Totals
-from kcli.files.journal import Document
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.resumable.target_writer import WriteStart
 

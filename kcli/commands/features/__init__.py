@@ -10,13 +10,13 @@ from typing import Any, NamedTuple
 import click
 
 from kcli.brokers.plan import features as plan
+from kcli.changes import change_history, journal
+from kcli.changes.journal import UNDO, Change
 from kcli.client.admin import Admin
 from kcli.client.model.features import Feature
-from kcli.command_line import argparse4j, change_history, confirmation, options
+from kcli.command_line import argparse4j, confirmation, options
 from kcli.commands.features import render
 from kcli.errors import Failure, Refused, Usage
-from kcli.files import journal
-from kcli.files.journal import UNDO, Change
 from kcli.report import Report
 from kcli.server_files import render as levels_render
 

@@ -4,7 +4,6 @@ Beyond Kafka: --dry-run shows which leaders would change; --batch-size elects th
 reports the partitions for which an election would fail.
 """
 
-import sys
 import time
 from typing import NamedTuple
 
@@ -13,7 +12,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ElectionPreview
-from kcli.command_line import confirmation, options
+from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.options import Given
 from kcli.commands.leader_election import plan, render
 from kcli.errors import Failure, Refused, Usage
@@ -116,7 +115,7 @@ def command(
 ) -> Report:
     """Elect leaders: the preferred ones, or any available ones."""
     keys = _requested_partitions(partitions)
-    must_ask = election_type == plan.UNCLEAN and not (yes or dry_run) and sys.stdin.isatty()
+    must_ask = election_type == plan.UNCLEAN and not (yes or dry_run) and prompts.can_prompt()
     if not (dry_run or must_ask or batch_size):
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
     preview = _preview(admin, election_type, keys)

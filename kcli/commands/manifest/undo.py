@@ -4,12 +4,13 @@ import os
 
 import click
 
+from kcli.changes import change_history
+from kcli.changes.journal import UNDO
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
-from kcli.command_line import change_history, options
+from kcli.command_line import options
 from kcli.commands.manifest.render import contents
 from kcli.errors import few_of
-from kcli.files.journal import UNDO
 from kcli.manifests import applying, journal, preview, render, replicas
 from kcli.manifests.applying import Job, Mode, Target
 from kcli.manifests.cluster_state import read_state

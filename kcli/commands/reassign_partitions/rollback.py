@@ -2,9 +2,10 @@
 
 import click
 
+from kcli.changes import change_history
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReassignmentPlan
-from kcli.command_line import change_history, options
+from kcli.command_line import options
 from kcli.reassignments import batches, render
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.journal import JOURNAL

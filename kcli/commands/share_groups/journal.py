@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Mapping
 
+from kcli.changes.journal import journal_of_changes
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import ShareStart
 from kcli.errors import Refused
-from kcli.files.journal import journal_of_changes
 
 JOURNAL = journal_of_changes("share-groups")
 Row = dict[str, object]

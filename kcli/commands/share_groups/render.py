@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.changes.journal import Change
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, Group, ShareStart
 from kcli.errors import Refused, exception_class, few_of
-from kcli.files.journal import Change
 from kcli.groups.render import consumer_groups
 from kcli.groups.render.consumer_groups import GROUP_ERRORS, MISSING, NARROW, WIDEST, assignment
 from kcli_protocol.errors import ErrorCode

@@ -1,12 +1,13 @@
 """kcli share-groups history, undo: list and undo changes."""
 
+from kcli.changes import change_history
+from kcli.changes.journal import UNDO
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.command_line import change_history, confirmation, dry_runs, options
+from kcli.command_line import confirmation, dry_runs, options
 from kcli.commands.share_groups import describe, render, reset
 from kcli.commands.share_groups.journal import JOURNAL
 from kcli.errors import Failure, Refused
-from kcli.files.journal import UNDO
 from kcli.groups.connected import own_connection
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets

@@ -1,6 +1,5 @@
 """kcli topics: list, describe, create, alter, delete topics (bin/kafka-topics.sh)."""
 
-import sys
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
@@ -18,7 +17,7 @@ from kcli.client.model import (
     TopicDescription,
     TopicPartition,
 )
-from kcli.command_line import options
+from kcli.command_line import options, prompts
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
@@ -428,7 +427,7 @@ def _raise_first_refusal(answers: Mapping[str, Refused | None]) -> None:
 
 def _confirm_matches(admin: Admin, topics: Sequence[Topic], action: str, done: str) -> None:
     """Ask a user at a terminal, who may not know what an expression matches. A script is not asked."""
-    if not topics or not sys.stdin.isatty():
+    if not topics or not prompts.can_prompt():
         return
     from kcli.command_line import confirmation
 

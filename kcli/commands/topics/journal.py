@@ -3,13 +3,14 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TypedDict
 
+from kcli.changes import change_history
+from kcli.changes.journal import UNDO, Change, journal_of_changes
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, CreatedTopic, NewTopic, Topic
 from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.client.transport import request_trace
-from kcli.command_line import change_history, confirmation, options
+from kcli.command_line import confirmation, options
 from kcli.errors import Failure, Refused, few_of
-from kcli.files.journal import UNDO, Change, journal_of_changes
 from kcli.report import Report
 from kcli.text.units import count_of
 

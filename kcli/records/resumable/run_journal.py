@@ -7,9 +7,9 @@ import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
+from kcli.changes.journal import Document
 from kcli.errors import Failure, Setup
 from kcli.files import atomic_writes, documents, user_folders
-from kcli.files.journal import Document
 
 NAME_LENGTH = 24  # hexadecimal digits
 

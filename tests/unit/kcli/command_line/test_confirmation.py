@@ -76,7 +76,8 @@ def test_a_question_names_the_context_and_the_address(line, world, tmp_path, mon
 def test_a_question_in_kafkas_words_follows_the_name_of_the_cluster(world, tmp_path, monkeypatch):
     monkeypatch.setattr("sys.stdin", SlowUser("n\n"))
     out, err, _ = run(["acls", "--remove", "--topic", "t"], world, tmp_path)
-    assert (err, out.startswith("Are you sure")) == ("At prod (kafka-1:9093):\n", True)
+    assert out.startswith("Are you sure")
+    assert err == f"At prod (kafka-1:9093):\n{out}"  # standard output is no terminal, so the question is repeated
 
 
 def test_a_cluster_without_a_context_is_named_by_its_first_addresses():

@@ -6,9 +6,9 @@ from pathlib import Path
 import click
 import pytest
 
+from kcli.changes.change_history import HistoryCommand
 from kcli.cli import COMMANDS, cli
 from kcli.command_line import conventions, short_forms
-from kcli.command_line.change_history import HistoryCommand
 from kcli.command_line.jopt_simple import Given, long_name
 from kcli.command_line.options import is_short_form
 from kcli.errors import Usage

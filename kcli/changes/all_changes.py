@@ -11,11 +11,11 @@ from typing import Any, NamedTuple
 
 import click
 
-from kcli.command_line import change_history, conventions
-from kcli.command_line.change_history import HistoryCommand
+from kcli.changes import change_history, journal
+from kcli.changes.change_history import HistoryCommand
+from kcli.changes.journal import Entry
+from kcli.command_line import conventions
 from kcli.errors import Failure
-from kcli.files import journal
-from kcli.files.journal import Entry
 
 
 class ToolChange(NamedTuple):

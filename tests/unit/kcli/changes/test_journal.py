@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from kcli.changes import journal
 from kcli.errors import Failure, Refused
-from kcli.files import journal
 
 FEATURES = journal.journal_of_changes("features")
 

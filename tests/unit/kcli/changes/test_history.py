@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcli.command_line.change_history import history_state
-from kcli.files.journal import Change
+from kcli.changes.change_history import history_state
+from kcli.changes.journal import Change
 
 
 def journal(text: str) -> list[Change]:

@@ -9,10 +9,10 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 
 import click
 
+from kcli.changes.journal import UNDO, Entry, EntryType, Journal, entry_data
 from kcli.command_line import conventions, options, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
-from kcli.files.journal import UNDO, Entry, EntryType, Journal, entry_data
 from kcli.report import Report
 
 NOTHING_CHANGED = f"{conventions.NOTHING_CHANGED}\n"

@@ -1,0 +1,45 @@
+"""Whether a command may prompt, and where its prompts appear."""
+
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, redirect_stderr, suppress
+
+from kcli.command_line.kafka_scripts import is_script_call
+
+
+def can_prompt() -> bool:
+    """Whether somebody can answer. Kafka's scripts have none of kcli's prompts, so their callers expect none."""
+    return sys.stdin.isatty() and not is_script_call()
+
+
+def is_typed() -> bool:
+    """Whether a person has typed this command, rather than started a script that runs it on the same terminal.
+
+    An interactive shell makes each command the leader of the terminal's foreground process group; a script does not.
+    """
+    try:
+        return can_prompt() and os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()
+    except OSError:  # it is not the controlling terminal of this process
+        return False
+
+
+@contextmanager
+def on_terminal() -> Iterator[None]:
+    """Within this, a redirected standard error leads to the terminal: a prompt that nobody sees would wait for ever."""
+    with ExitStack() as stack:
+        if not sys.stderr.isatty():
+            # Without a terminal to write to, standard error is still the best place.
+            with suppress(OSError):
+                terminal = stack.enter_context(open(_open_terminal(), "w", errors="backslashreplace"))
+                stack.enter_context(redirect_stderr(terminal))
+        yield
+
+
+def _open_terminal() -> int:
+    """A descriptor that writes to the terminal of standard input. Raises OSError."""
+    path = os.ttyname(sys.stdin.fileno())
+    try:
+        return os.open(path, os.O_WRONLY | os.O_NOCTTY)
+    except PermissionError:  # after su, the terminal belongs to another user
+        return os.open("/dev/tty", os.O_WRONLY)
