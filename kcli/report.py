@@ -6,6 +6,7 @@ failures   items that failed: they are printed on standard error and make the ex
 failed     makes the exit code 1, too, where Kafka's text reports the failure itself, on standard output
 exit_code  the exit code in any case, if it is not 0: for results that are neither success nor failure, and signals
 advice     printed on standard error after the result; it changes no exit code
+alarms     words in the text that say what is wrong, such as "no leader": a terminal shows them in red
 """
 
 from typing import NamedTuple
@@ -18,6 +19,7 @@ class Report(NamedTuple):
     failed: bool = False
     exit_code: int = 0
     advice: str | None = None
+    alarms: tuple[str, ...] = ()
 
 
 def printable(text: str) -> str:

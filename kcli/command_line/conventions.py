@@ -48,6 +48,7 @@ MAIN_OPTIONS = {
     "consumer-groups": "--group",
     "share-groups": "--group",
     "streams-groups": "--group",
+    "groups describe": "--group",
     "lag": "--group",
     "streams-application-reset": "--application-id",
     "client-metrics": "--name",

@@ -8,6 +8,7 @@ standard output with exit code 0 and shows examples, where most Kafka tools prin
 """
 
 import os
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -256,7 +257,7 @@ class KafkaCommand(click.Command):
         if isinstance(failure, Usage):
             failure.advice = failure.advice or f"Try '{ctx.command_path} --help'."
             return failure
-        if self.envelope and failure.framed:
+        if self.envelope and failure.framed and not (SHORT_FORM in ctx.meta and sys.stdout.isatty()):
             failure.message = f"{self.envelope}{failure.message}"
             failure.stdout = output == "text"
             failure.framed = False

@@ -113,7 +113,7 @@ def output(body: Callable[..., Report]) -> Body:
 
             print_safely(dry_runs.with_closing(report.text), nl=False)
         elif output == "text":
-            print_safely(report.text, nl=False)
+            print_safely(report.text, nl=False, alarms=report.alarms)
         else:
             text = _serialize(report.data, output)
             click.echo(printable_json(text) if output == "json" and sys.stdout.isatty() else text, nl=False)

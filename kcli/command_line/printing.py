@@ -1,7 +1,9 @@
 """Printing results: unchanged for programs, and without control sequences in names for terminals."""
 
 import os
+import re
 import sys
+from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 
 import click
@@ -9,12 +11,19 @@ import click
 from kcli.report import printable
 
 USUAL_COLUMNS = 80
+RED = "\x1b[31m{}\x1b[0m"
 
 
-def print_safely(text: str, *, nl: bool = True, err: bool = False) -> None:
-    """Print a text that may contain names that others have chosen: of topics, groups, clients."""
+def print_safely(text: str, *, nl: bool = True, err: bool = False, alarms: Sequence[str] = ()) -> None:
+    """Print a text that may contain names that others have chosen: of topics, groups, clients.
+
+    alarms  words that a terminal shows in red, unless the user has turned colours off
+    """
     if (sys.stderr if err else sys.stdout).isatty():
         text = "\n".join(map(_escape_line, text.split("\n")))
+        if alarms and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb":
+            words = "|".join(map(re.escape, alarms))
+            text = re.sub(rf"(?<!\S)(?:{words})(?![\w-])", lambda match: RED.format(match[0]), text)
     # A name may contain what looks like a colour code, which click would remove in a pipe.
     click.echo(text, nl=nl, err=err, color=True)
 

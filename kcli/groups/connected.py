@@ -24,6 +24,8 @@ def group_connection(body: Callable[..., Result]) -> Body:
         try:
             return body(**arguments)
         except Refused as refused:
+            if options.shows_terminal_view():
+                raise
             raise Failure(f"{exception_class(refused.code)}: {refused.message}", refused.advice) from refused
 
     return own_connection(with_exception_class)

@@ -1,10 +1,10 @@
 """--list for share groups and streams groups."""
 
 from kcli.client.admin import Admin
-from kcli.command_line import unknown
+from kcli.command_line import options, unknown
 from kcli.groups import lookup
 from kcli.groups.plan import groups as plan
-from kcli.groups.render import consumer_groups, groups
+from kcli.groups.render import consumer_groups, groups, overview
 from kcli.report import Report
 
 
@@ -16,6 +16,9 @@ def list_by_state(admin: Admin, kind: lookup.GroupKind, state: str | None) -> Re
     states = plan.parse_states(state, kind.states) if state else None
     failed: lookup.Failed = {}
     listed = [group for group in lookup.list_groups(admin, failed, kind) if states is None or group.state in states]
-    text = consumer_groups.names(listed) if state is None else groups.states(listed)
+    if options.shows_terminal_view():
+        text = overview.listing(listed, is_filtered=states is not None)
+    else:
+        text = consumer_groups.names(listed) if state is None else groups.states(listed)
     data = {"action": "list", "groups": groups.states_data(listed), "failed": unknown.errors_data(failed)}
     return Report(text, data, unknown.error_lines(failed))

@@ -4,23 +4,16 @@ from collections.abc import Iterable, Mapping
 
 from kcli.client.model import Setting, SettingManual
 from kcli.monitor.json_output import Row
+from kcli.topics.render.configs import COMMON_CONFIGS, source_name
 
 PER_BROKER_SETTINGS = {  # that every broker needs to have for itself
     *("node.id", "broker.id", "broker.rack", "process.roles", "listeners", "advertised.listeners", "metrics.listener"),
     *("log.dir", "log.dirs", "metadata.log.dir", "schema.registry.listener"),
 }
-SOURCES = {
-    "DYNAMIC_TOPIC_CONFIG": "this topic",
-    "DYNAMIC_BROKER_CONFIG": "this broker",
-    "DYNAMIC_DEFAULT_BROKER_CONFIG": "all brokers",
-    "STATIC_BROKER_CONFIG": "server.properties",
-    "DEFAULT_CONFIG": "default",
-}
 CHANGED_SOURCES = {
     "topic": ("DYNAMIC_TOPIC_CONFIG",),
     "broker": ("DYNAMIC_BROKER_CONFIG", "DYNAMIC_DEFAULT_BROKER_CONFIG"),
 }
-COMMON_SETTINGS = ("cleanup.policy", "retention.ms", "retention.bytes", "min.insync.replicas", "max.message.bytes")
 NO_MANUAL = SettingManual(None, None)
 
 
@@ -29,7 +22,7 @@ def settings(kind: str, rows: Iterable[Setting], manuals: Mapping[str, SettingMa
     changed = CHANGED_SOURCES.get(kind, ())
 
     def rank(setting: Setting) -> tuple[bool, bool, bool, str]:
-        return setting.source not in changed, setting.name not in COMMON_SETTINGS, setting.default, setting.name
+        return setting.source not in changed, setting.name not in COMMON_CONFIGS, setting.default, setting.name
 
     return [_setting(row, manuals.get(row.name, NO_MANUAL), row.source in changed) for row in sorted(rows, key=rank)]
 
@@ -38,7 +31,7 @@ def _setting(setting: Setting, manual: SettingManual, is_changed: bool) -> Row:
     return {
         "name": setting.name,
         "value": setting.value,
-        "source": SOURCES.get(setting.source, "unknown"),
+        "source": source_name(setting),
         "changed": is_changed,
         "secret": setting.sensitive,
         "readOnly": setting.read_only,

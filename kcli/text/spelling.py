@@ -29,6 +29,13 @@ def nearest(name: str, existing: Iterable[str]) -> str | None:
     return candidates[containing[0]] if len(containing) == 1 else None
 
 
+def similar_names(name: str, existing: Iterable[str]) -> list[str]:
+    """The existing names that contain `name`, in any case; if there are none, the nearest one."""
+    names = sorted(existing)
+    containing = [candidate for candidate in names if name and name.casefold() in candidate.casefold()]
+    return containing or [*filter(None, [nearest(name, names)])]
+
+
 def _plain(name: str) -> str:
     return name.lstrip("-").casefold()
 

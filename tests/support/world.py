@@ -21,6 +21,7 @@ txn, producer                               as tests/support/world_transactions.
 speaks                                      as tests/support/world_versions.py has it
 acl                                         as tests/support/world_acls.py has it
 file NAME TEXT                              a file, where commands find it by the path NAME; \\n in it is a newline
+terminal kcli topics list                   a command whose standard output is a terminal of 80 columns, without colours
 kcli topics --list                          a command; standard error is marked `! `, a failing exit code `exit 1`
 """
 
@@ -378,6 +379,8 @@ class Script(
         word, *rest = shlex.split(line)
         if word == "kcli":
             return output_of(rest, self.world, self._home) or "(nothing)"
+        if word == "terminal":
+            return output_of(rest[1:], self.world, self._home, columns=80) or "(nothing)"
         getattr(self, f"_{word}")(*rest)
         return None
 
@@ -486,9 +489,9 @@ class CutOff:
         raise Refused(ErrorCode.REQUEST_TIMED_OUT)
 
 
-def output_of(args: Sequence[str], world: Any, home: Path) -> str:
+def output_of(args: Sequence[str], world: Any, home: Path, *, columns: int | None = None) -> str:
     """Run one kcli command line on `world`; return its output with marks for standard error and the exit code."""
-    out, err, code = run(args, world, home)
+    out, err, code = run(args, world, home, columns=columns)
     lines = [out.rstrip("\n")] if out.strip("\n") else []
     lines += [f"! {line}" for line in err.splitlines()]
     return ENTRY.sub("ENTRY", "\n".join(lines + ([f"exit {code}"] if code else [])))
@@ -501,7 +504,7 @@ def run(args: Sequence[str], world: Any, home: Path, *, columns: int | None = No
     """
     out, err = io.StringIO() if columns is None else TerminalText(), io.StringIO()
     environment = {"XDG_CONFIG_HOME": str(home), "XDG_STATE_HOME": str(home), "KCLI_BOOTSTRAP_SERVER": ""}
-    environment |= {} if columns is None else {"COLUMNS": str(columns)}
+    environment |= {} if columns is None else {"COLUMNS": str(columns), "NO_COLOR": "1"}
     home.mkdir(exist_ok=True)
     now_ms = getattr(world, "now_ms", None)
 

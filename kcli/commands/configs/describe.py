@@ -6,7 +6,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting
 from kcli.client.model.quotas import USER
 from kcli.command_line import options
-from kcli.commands.configs import plan, render
+from kcli.commands.configs import plan, render, views
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
 from kcli.errors import Refused, exception_class
 from kcli.report import Report
@@ -32,16 +32,19 @@ def _describe_settings(admin: Admin, entities: ConfigEntities, *, every: bool, c
         return Report(render.nobody(kind, entities.names[0]), {"configs": []}, failures, failed=True)
     names = entities.names or _all_names(admin, kind, controllers=controllers)
     answers = admin.describe_configs([ConfigResource(KINDS[kind], name) for name in names], synonyms=True)
-    text, data = "", []
+    text, data, configs_by_name = "", [], {}
     for name in names:
         answer = answers[ConfigResource(KINDS[kind], name)]
         text += render.heading(kind, name, every=every)
         if isinstance(answer, Refused):
             options.print_notice(text.rstrip("\n"))
             raise answer
+        configs_by_name[name] = answer
         settings = list(_select(kind, name, answer, every=every))
         text += "".join(map(render.setting, settings))
         data.append(render.settings_data(kind, name, settings))
+    if options.shows_terminal_view():
+        text = views.configs(kind, configs_by_name, every=every, is_named=bool(entities.names))
     return Report(text, {"configs": data})
 
 
@@ -92,6 +95,7 @@ def _describe_quotas(admin: Admin, entities: ConfigEntities) -> Report:
     text = "".join(render.quotas(entity, values) for entity, values in rows)
     data: dict[str, object] = {"quotas": [render.quotas_data(entity, values) for entity, values in rows]}
     failures: tuple[str, ...] = ()
+    credentials = {}
     if tuple(quota_filter) == (USER,) and "" not in entities.names:
         answers = admin.describe_user_scram_credentials(list(entities.names) or None)
         credentials = {user: answer for user, answer in sorted(answers.items()) if not isinstance(answer, Refused)}
@@ -103,4 +107,4 @@ def _describe_quotas(admin: Admin, entities: ConfigEntities) -> Report:
             for user, answer in answers.items()
             if isinstance(answer, Refused)
         )
-    return Report(text, data, failures)
+    return Report(views.quotas(rows, credentials) if options.shows_terminal_view() else text, data, failures)

@@ -3,13 +3,14 @@
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY, Group
 from kcli.client.model.offsets import LATEST
-from kcli.command_line import unknown
+from kcli.command_line import options, unknown
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
-from kcli.groups import lookup
+from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import consumer_groups as render
+from kcli.groups.render import overview as overview_text
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -26,7 +27,9 @@ def list_(admin: Admin, state: str | None, type_: str | None) -> Report:
         for group in lookup.list_groups(admin, failed)
         if (states is None or group.state in states) and (types is None or group.type in types)
     ]
-    if state is None and type_ is None:
+    if options.shows_terminal_view():
+        text = overview_text.listing(groups, is_filtered=bool(states or types))
+    elif state is None and type_ is None:
         text = render.names(groups)
     else:
         text = render.listing(groups, types=type_ is not None, states=state is not None)
@@ -35,6 +38,8 @@ def list_(admin: Admin, state: str | None, type_: str | None) -> Report:
 
 
 def describe(admin: Admin, request: GroupsRequest) -> Report:
+    if overview.is_shown(request):
+        return overview.describe_as_requested(admin, request)
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)
     groups = lookup.describe_groups(admin, names, failed)

@@ -9,7 +9,7 @@ from kcli.command_line import unknown
 from kcli.command_line.printing import print_safely
 from kcli.commands.share_groups import render
 from kcli.errors import Refused
-from kcli.groups import lookup
+from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 
@@ -17,6 +17,8 @@ Starts = Mapping[TopicPartition, ShareStart | None]
 
 
 def describe(admin: Admin, request: GroupsRequest) -> Report:
+    if overview.is_shown(request):
+        return overview.describe_as_requested(admin, request, lookup.SHARE)
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, lookup.SHARE, all_groups=request.all_groups)
     groups = describe_groups(admin, names, failed)

@@ -9,12 +9,14 @@ from kcli.client.model.streams import StreamsGroup, StreamsProgress
 from kcli.command_line import unknown
 from kcli.command_line.printing import print_safely
 from kcli.commands.streams_groups import plan, render, topologies
-from kcli.groups import lookup
+from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 
 
 def describe(admin: Admin, request: GroupsRequest, *, topology: bool) -> Report:
+    if overview.is_shown(request) and not topology:
+        return overview.describe_as_requested(admin, request, lookup.STREAMS)
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, lookup.STREAMS, all_groups=request.all_groups)
     if topology:

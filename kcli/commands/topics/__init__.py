@@ -40,7 +40,7 @@ ACTIONS = {
 EXAMPLES = """
     kcli topics create orders --partitions 3 --config retention.ms=7d
     kcli topics create audit --replication-factor 3 --if-not-exists
-    kcli topics list
+    kcli topics list --sizes
     kcli topics describe orders --sizes
     kcli topics --describe --topic 'orders.*'
     kcli topics --describe --under-replicated-partitions
@@ -72,6 +72,7 @@ class TopicsRequest(NamedTuple):
     if_exists: bool
     if_not_exists: bool
     exclude_internal: bool
+    internal: bool
     sizes: bool
     topics_with_overrides: bool
     under_replicated_partitions: bool
@@ -91,6 +92,11 @@ class TopicsRequest(NamedTuple):
             plan.UNAVAILABLE: self.unavailable_partitions,
         }
         return [condition for condition, is_set in flags.items() if is_set]
+
+    def hides_internal(self) -> bool:
+        """Whether one line stands for the internal topics: in kcli's own view, unless they were asked for."""
+        is_asked_for = self.internal or self.topic is not None or self.topic_id is not None
+        return options.shows_terminal_view() and not is_asked_for
 
 
 def check_options(given: Given) -> None:
@@ -127,7 +133,9 @@ def check_options(given: Given) -> None:
         _only_with(given, problem, ("describe",))
         given.forbid(problem, "topics-with-overrides")
     _only_with(given, "topics-with-overrides", ("describe",))
-    _only_with(given, "sizes", ("describe",))
+    _only_with(given, "sizes", ("list", "describe"))
+    _only_with(given, "internal", ("list", "describe"))
+    given.forbid("internal", "exclude-internal")
     _only_with(given, "if-exists", ("alter", "delete", "describe"))
     _only_with(given, "if-not-exists", ("create",))
     _only_with(given, "exclude-internal", ("list", "describe"))
@@ -175,7 +183,10 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
 @click.option("--if-exists", is_flag=True, help="No error if the topic does not exist (describe, alter, delete).")
 @click.option("--if-not-exists", is_flag=True, help="No error if the topic exists (create).")
 @click.option("--exclude-internal", is_flag=True, help="Leave out internal topics (list, describe).")
-@click.option("--sizes", is_flag=True, help="Describe with first and last offsets, bytes and the last write.")
+@click.option("--internal", is_flag=True, help="Show internal topics in full, where a terminal gets one line for them.")
+@click.option(
+    "--sizes", is_flag=True, help="List with records, describe with offsets; both with bytes and the last write."
+)
 @click.option("--topics-with-overrides", is_flag=True, help="Describe only topics with settings of their own.")
 @click.option("--under-replicated-partitions", is_flag=True, help="Describe only partitions with too few in sync.")
 @click.option("--unavailable-partitions", is_flag=True, help="Describe only partitions without a leader.")
@@ -203,6 +214,13 @@ def command(admin: Admin, action: str, request: TopicsRequest) -> Report:
 def list_(admin: Admin, request: TopicsRequest) -> Report:
     matches = plan.topic_matcher(request.topic, exclude_internal=request.exclude_internal)
     topics = [listed for listed in admin.list_topics() if matches(listed.name)]
+    if request.sizes or options.shows_terminal_view():
+        # Scripts start without kcli's own tables.
+        from kcli.commands.topics import overview
+
+        return overview.topic_list(
+            admin, topics, request.topic, with_sizes=request.sizes, hides_internal=request.hides_internal()
+        )
     return Report(render.names(topics), {"topics": render.listing_data(topics)})
 
 
@@ -232,15 +250,26 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
     printed = "".join(line for name in hash_order(text) for line in text[name])
     failures = () if unknown_reason is None else tuple(render.uncontrolled(unknown_reason, silent_brokers))
     size_data: Mapping[TopicPartition, Mapping[str, object]] = {}
+    sizes = None
     if request.sizes and shown:
         # Few calls ask for sizes.
-        from kcli.commands.topics import sizes
+        from kcli.commands.topics import size_cells
+        from kcli.commands.topics.sizes import query_sizes
 
         leaders = {(topic.topic.name, row.id): row.leader for topic, rows in shown for row in rows}
-        table, size_data, unknown_sizes = sizes.describe_sizes(admin, leaders)
-        printed, failures = f"{printed}\n{table}", (*failures, *unknown_sizes)
+        sizes, unknown_sizes = query_sizes(admin, leaders)
+        size_data = {key: size_cells.partition_data(size) for key, size in sizes.items()}
+        printed += f"\n{size_cells.size_table(sizes, options.now_ms())}"
+        failures += unknown_sizes
     data = [render.data(topic, rows, size_data) for topic, rows in shown]
     document = {"topics": data} if unknown_reason is None else {"topics": data, "reassignmentsKnown": False}
+    if options.shows_terminal_view():
+        from kcli.commands.topics import overview, views
+
+        view = overview.description_text(
+            shown, sizes, problems, only_configs=request.topics_with_overrides, hides_internal=request.hides_internal()
+        )
+        return Report(view, document, failures, alarms=views.ALARMS)
     return Report(printed, document, failures)
 
 
@@ -340,6 +369,10 @@ def _topics_to_change(admin: Admin, request: TopicsRequest) -> tuple[tuple[Topic
 def _unknown_topic(admin: Admin, topic: str) -> Failure:
     """The failure for a topic that does not exist, with a suggestion."""
     names = (listed.name for listed in admin.list_topics())
+    if options.shows_terminal_view():
+        from kcli.commands.topics import views
+
+        return Failure(f"Topic '{topic}' does not exist", views.similar_topics(topic, names))
     suggestion = spelling.did_you_mean(topic, names) if plan.listed_names(topic) else None
     return Failure(f"Topic '{topic}' does not exist as expected", suggestion)
 

@@ -1,18 +1,24 @@
-"""kcli groups: list the groups of a cluster, of every type (bin/kafka-groups.sh)."""
+"""kcli groups: list the groups of a cluster, of every type (bin/kafka-groups.sh).
+
+Beyond Kafka: subcommands that work on a group of any type.
+"""
 
 import click
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import FailedItem
 from kcli.command_line import options, unknown
+from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
 from kcli.errors import Refused, Setup, Usage
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import groups as render
+from kcli.groups.render import overview
 from kcli.report import Report
 
 EXAMPLES = """
-    kcli groups --list
+    kcli groups list
+    kcli groups describe billing
     kcli groups --list --consumer
     kcli groups --list --group-type classic --protocol consumer
     kcli groups --list --output json
@@ -29,7 +35,8 @@ def check_options(given: Given) -> None:
 
 
 @click.command(
-    cls=options.Tool,
+    cls=options.ToolWithSubcommands,
+    subcommands=LazySubcommands({"describe": "kcli.commands.groups.describe"}),
     check=check_options,
     envelope="Error while executing groups command : ",
     examples=EXAMPLES,
@@ -58,4 +65,8 @@ def command(
         groups = plan.only_consumer_groups(groups)
     else:
         groups = plan.filter_by_type(groups, "share" if share else "streams" if streams else group_type, protocol)
-    return Report(render.listing(groups), render.listing_data(groups, failed), unknown.error_lines(failed))
+    if options.shows_terminal_view():
+        text = overview.listing(groups, is_filtered=any((group_type, protocol, consumer, share, streams)))
+    else:
+        text = render.listing(groups)
+    return Report(text, render.listing_data(groups, failed), unknown.error_lines(failed))

@@ -1,0 +1,84 @@
+"""kcli topics list and describe with kcli's own tables: which topics they show, and what they request for that."""
+
+from collections.abc import Iterable, Sequence
+
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, Topic, TopicListing
+from kcli.command_line import options
+from kcli.commands.topics import size_cells, views
+from kcli.commands.topics.sizes import query_sizes
+from kcli.errors import Refused
+from kcli.report import Report
+from kcli.text.tables import is_on_terminal
+from kcli.topics.plan.internal_topics import POLICY
+from kcli.topics.render.topics import listing_data
+
+
+def topic_list(
+    admin: Admin, listed: Sequence[TopicListing], expression: str | None, *, with_sizes: bool, hides_internal: bool
+) -> Report:
+    """A row for each topic. With `hides_internal`, one line stands for the internal topics."""
+    described = {topic.name: topic for topic in (admin.describe_topics([row.name for row in listed]) if listed else ())}
+    topics = [described[row.name] for row in listed if row.name in described]
+    hidden = [topic for topic in topics if hides_internal and views.is_internal_topic(topic)]
+    shown = [topic for topic in topics if topic not in hidden]
+    leaders = {(topic.name, partition.id): partition.leader for topic in shown for partition in topic.partitions}
+    sizes, failures = query_sizes(admin, leaders) if with_sizes else (None, ())
+    if not shown and is_on_terminal():
+        lines = views.no_topic(expression, (row.name for row in admin.list_topics()))
+    else:
+        compacted = _compacted_topics(admin, shown) if with_sizes and is_on_terminal() else ()
+        lines = views.topic_table(shown, sizes, compacted, options.now_ms())
+    lines += views.internal_summary([topic.partitions for topic in hidden])
+    data = [_listing_data(topic, sizes or {}) for topic in shown] if with_sizes else listing_data(listed)
+    return Report(_text(lines), {"topics": data}, failures, alarms=views.ALARMS)
+
+
+def description_text(
+    selected: Sequence[views.Selected],
+    sizes: views.Sizes | None,
+    conditions: Sequence[str],
+    *,
+    only_configs: bool,
+    hides_internal: bool,
+) -> str:
+    """A section for each topic; or one table, if `conditions` have selected the partitions."""
+    selected = sorted(selected, key=lambda row: row[0].topic.name)
+    hidden = [row for row in selected if hides_internal and views.is_internal_topic(row[0].topic)]
+    shown = [row for row in selected if row not in hidden]
+    now_ms = options.now_ms()
+    if not selected and conditions:
+        sections = [views.no_partition(conditions)]
+    elif not shown and not conditions:
+        sections = [["No topic has configs of its own."] if only_configs else views.no_topic(None, ())]
+    elif conditions:
+        sections = [views.partition_table(shown, sizes, now_ms, with_topic=True)] if shown else []
+    else:
+        sections = [views.description(row, sizes, now_ms, with_partitions=not only_configs) for row in shown]
+    sections.append(views.internal_summary([partitions for _, partitions in hidden]))
+    return "\n".join(_text(lines) for lines in sections if lines)
+
+
+def _compacted_topics(admin: Admin, topics: Iterable[Topic]) -> set[str]:
+    """Topics whose configs this user may not read are left out."""
+    answers = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], [POLICY])
+    return {
+        resource.name
+        for resource, configs in answers.items()
+        if not isinstance(configs, Refused)
+        and any(config.name == POLICY and "compact" in (config.value or "") for config in configs)
+    }
+
+
+def _listing_data(topic: Topic, sizes: views.Sizes) -> dict[str, object]:
+    (listing,) = listing_data([TopicListing(topic.name, topic.id, topic.internal)])
+    total = size_cells.total_size([sizes[topic.name, partition.id] for partition in topic.partitions])
+    counts = {
+        "partitionCount": len(topic.partitions),
+        "replicationFactor": min((len(partition.replicas) for partition in topic.partitions), default=0),
+    }
+    return listing | counts | size_cells.topic_data(total)
+
+
+def _text(lines: Iterable[str]) -> str:
+    return "".join(f"{line}\n" for line in lines)

@@ -1,0 +1,159 @@
+"""kcli's own views of topics: the tables of `kcli topics list` and `kcli topics describe` on a terminal."""
+
+import re
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from kcli.client.model import ZERO_ID, Partition, Topic, TopicDescription, TopicPartition
+from kcli.commands.topics.size_cells import PartitionSize, partition_cells, topic_cells, total_size
+from kcli.errors import few_of
+from kcli.text.spelling import similar_names
+from kcli.text.tables import labelled_lines, table_lines
+from kcli.text.units import count_of
+from kcli.topics.plan import selection
+from kcli.topics.plan.internal_topics import is_internal
+from kcli.topics.render.configs import config_table
+
+NO_LEADER, OUT_OF_SYNC, UNDER_MIN_ISR = "no leader", "out of sync", "under min ISR"
+ALARMS = (NO_LEADER, OUT_OF_SYNC, UNDER_MIN_ISR)
+# How each condition of --describe continues "No partition ...".
+CONDITIONS = {
+    selection.UNDER_REPLICATED: "is under-replicated",
+    selection.UNDER_MIN_ISR: "is under min.insync.replicas",
+    selection.AT_MIN_ISR: "is at min.insync.replicas",
+    selection.UNAVAILABLE: "is unavailable",
+}
+Sizes = Mapping[TopicPartition, PartitionSize]
+# A topic, and those of its partitions that the options select.
+Selected = tuple[TopicDescription, Sequence[Partition]]
+
+
+def is_internal_topic(topic: Topic) -> bool:
+    return is_internal(topic.name, flagged=topic.internal)
+
+
+def topic_table(topics: Sequence[Topic], sizes: Sizes | None, compacted: Collection[str], now_ms: int) -> list[str]:
+    """A row for each topic. The column STATUS appears only if something is wrong."""
+    headings = ["TOPIC", "PARTITIONS", "REPLICAS", *(() if sizes is None else ("RECORDS", "SIZE", "LAST-WRITE"))]
+    rows = []
+    for topic in topics:
+        row = [topic.name, str(len(topic.partitions)), _replica_counts(topic)]
+        if sizes is not None:
+            total = total_size([sizes[topic.name, partition.id] for partition in topic.partitions])
+            row += topic_cells(total, now_ms, is_compacted=topic.name in compacted)
+        rows.append(row)
+    return _with_status(headings, rows, [_problem_counts(topic.partitions) for topic in topics], right=range(1, 5))
+
+
+def description(selected: Selected, sizes: Sizes | None, now_ms: int, *, with_partitions: bool) -> list[str]:
+    """A summary of the topic, the configs that differ from their defaults, and a row for each partition."""
+    described, partitions = selected
+    topic = described.topic
+    summary = f"{count_of(len(topic.partitions), 'partition')}, replication factor {described.replication_factor}"
+    lines = labelled_lines("", f"Topic {topic.name}: {summary}")
+    lines += [] if topic.id == ZERO_ID else [f"Id: {topic.id}"]
+    if problems := _problem_counts(_without_new_replicas(described, partition) for partition in partitions):
+        lines += labelled_lines("Partitions: ", problems)
+    if configs := config_table(described.settings):
+        lines += ["", *configs]
+    return [*lines, "", *partition_table([selected], sizes, now_ms, with_topic=False)] if with_partitions else lines
+
+
+def partition_table(selected: Iterable[Selected], sizes: Sizes | None, now_ms: int, *, with_topic: bool) -> list[str]:
+    headings = [*(["TOPIC"] if with_topic else []), "PARTITION", "LEADER", "REPLICAS", "ISR"]
+    headings += () if sizes is None else ("FIRST", "LAST", "SIZE", "LAST-WRITE")
+    rows, statuses = [], []
+    for described, partitions in selected:
+        name = described.topic.name
+        for partition in partitions:
+            leader = "-" if partition.leader is None else str(partition.leader)
+            row = [str(partition.id), leader, _ids(partition.replicas), _ids(partition.isr)]
+            row += () if sizes is None else partition_cells(sizes[name, partition.id], now_ms)
+            rows.append([name, *row] if with_topic else row)
+            statuses.append(_partition_status(described, partition))
+    numbers = ("PARTITION", "LEADER", "FIRST", "LAST", "SIZE")
+    right = [column for column, heading in enumerate(headings) if heading in numbers]
+    return _with_status(headings, rows, statuses, right=right)
+
+
+def internal_summary(partitions_by_topic: Sequence[Sequence[Partition]]) -> list[str]:
+    """One sentence in place of the rows of internal topics; none if there are no such topics."""
+    if not partitions_by_topic:
+        return []
+    partitions = [partition for topic_partitions in partitions_by_topic for partition in topic_partitions]
+    counts = ", ".join(filter(None, (count_of(len(partitions), "partition"), _problem_counts(partitions))))
+    return labelled_lines("", f"Use --internal for {count_of(len(partitions_by_topic), 'internal topic')} ({counts}).")
+
+
+def no_topic(expression: str | None, existing: Iterable[str]) -> list[str]:
+    """Why a list is empty, with the topics that the expression may have meant."""
+    if expression is None:
+        return ["There are no topics."]
+    advice = similar_topics(expression, existing)
+    return labelled_lines("", f"No topic matches '{expression}'.") + (labelled_lines("", advice) if advice else [])
+
+
+def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
+    """Advice for an expression that matches no whole name."""
+    # What remains of `orders*` or `orders.*` is a part of a name.
+    similar = similar_names(re.sub(r"\.?[*+]|[$^]", "", expression), existing)
+    if not similar:
+        return None
+    return f"Similar topics: {few_of(similar)}" if similar[1:] else f"Did you mean {similar[0]}?"
+
+
+def no_partition(conditions: Iterable[str]) -> list[str]:
+    return labelled_lines("", f"No partition {' or '.join(CONDITIONS[condition] for condition in conditions)}.")
+
+
+def _with_status(
+    headings: Sequence[str], rows: Sequence[Sequence[str]], statuses: Sequence[str], right: Collection[int]
+) -> list[str]:
+    if not any(statuses):
+        return table_lines(headings, rows, right=right)
+    rows_with_status = [[*row, status] for row, status in zip(rows, statuses, strict=True)]
+    numbers = [column for column in right if column < len(headings)]
+    optional = [headings.index("LAST-WRITE")] if "LAST-WRITE" in headings else []
+    return table_lines([*headings, "STATUS"], rows_with_status, right=numbers, optional=optional)
+
+
+def _replica_counts(topic: Topic) -> str:
+    """The number of replicas, or its range if the partitions differ."""
+    counts = [len(partition.replicas) for partition in topic.partitions] or [0]
+    return str(counts[0]) if min(counts) == max(counts) else f"{min(counts)}-{max(counts)}"
+
+
+def _problem_counts(partitions: Iterable[Partition]) -> str:
+    """For example "1 with no leader, 2 out of sync"; empty if all partitions are healthy."""
+    counts = Counter(NO_LEADER if row.leader is None else OUT_OF_SYNC for row in partitions if _is_unhealthy(row))
+    labels = {NO_LEADER: f"with {NO_LEADER}", OUT_OF_SYNC: OUT_OF_SYNC}
+    return ", ".join(f"{counts[problem]} {label}" for problem, label in labels.items() if counts[problem])
+
+
+def _is_unhealthy(partition: Partition) -> bool:
+    return partition.leader is None or not {*partition.replicas} <= {*partition.isr}
+
+
+def _without_new_replicas(described: TopicDescription, partition: Partition) -> Partition:
+    """Replicas that a reassignment is adding are expected to be out of sync."""
+    move = described.moves.get(partition.id)
+    adding = move.adding if move else ()
+    return partition._replace(replicas=tuple(broker for broker in partition.replicas if broker not in adding))
+
+
+def _partition_status(described: TopicDescription, partition: Partition) -> str:
+    if partition.leader is None:
+        return NO_LEADER
+    move = described.moves.get(partition.id)
+    lagging = [broker for broker in _without_new_replicas(described, partition).replicas if broker not in partition.isr]
+    statuses = [
+        UNDER_MIN_ISR if len(partition.isr) < min(described.min_isr, described.factor(partition)) else None,
+        f"{OUT_OF_SYNC}: {_ids(lagging)}" if lagging else None,
+        f"adding {_ids(move.adding)}" if move and move.adding else None,
+        f"removing {_ids(move.removing)}" if move and move.removing else None,
+    ]
+    return ", ".join(filter(None, statuses))
+
+
+def _ids(brokers: Iterable[int]) -> str:
+    return ",".join(map(str, brokers)) or "-"

@@ -1,0 +1,153 @@
+"""kcli's own view of groups, which is the same for all their types: a summary, and a table of partitions or members."""
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CONSUMER_PROTOCOL, SHARE_TYPE, Group, GroupListing, GroupMember
+from kcli.text.tables import labelled_lines, table_lines, table_text
+from kcli.text.units import count_of
+
+NO_GROUPS = "There are no groups.\n"
+NO_LEADER, UNASSIGNED, BEYOND_END = "no leader", "unassigned", "beyond the end"
+ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END)
+MISSING = "-"
+
+
+class PartitionRow(NamedTuple):
+    """A group's position in a partition. None is unknown, or there is no offset yet.
+
+    offset   the committed offset; of a share group, the start offset
+    members  those to which the partition is assigned: a share group may have several
+    """
+
+    key: TopicPartition
+    offset: int | None
+    end: int | None
+    lag: int | None
+    members: Sequence[GroupMember]
+    has_leader: bool
+
+
+class GroupOverview(NamedTuple):
+    """`partitions` is None if they were not requested."""
+
+    group: Group
+    partitions: Sequence[PartitionRow] | None
+
+
+def listing(groups: Sequence[GroupListing], *, is_filtered: bool) -> str:
+    """A row for each group. The protocol is shown where the type does not imply it, as for Kafka Connect."""
+    if not groups:
+        return "No group matches these options.\n" if is_filtered else NO_GROUPS
+    rows = [(group.id, _type_and_protocol(group), group.state) for group in groups]
+    return table_text(("GROUP", "TYPE", "STATE"), rows)
+
+
+def descriptions(overviews: Iterable[GroupOverview], *, with_members: bool) -> str:
+    sections = []
+    for group, partitions in overviews:
+        sections.append(_summary(group, partitions))
+        if with_members and group.members:
+            sections.append(_member_table(group.members))
+        elif partitions is not None:
+            sections.append(_partition_table(group, partitions) if partitions else ["It has no offsets yet."])
+    return "\n".join("\n".join(lines) + "\n" for lines in sections)
+
+
+def overview_data(overview: GroupOverview) -> dict[str, object]:
+    """For --output json, under schemas/output/groups.schema.json."""
+    group, partitions = overview
+    data: dict[str, object] = {
+        "group": group.id,
+        "type": group.type,
+        "state": group.state,
+        "coordinator": group.coordinator.id,
+        "assignor": group.assignor or None,
+        "members": [
+            {
+                "memberId": member.id,
+                "clientId": member.client_id,
+                "host": member.host,
+                "assignment": [{"topic": topic, "partition": index} for topic, index in sorted(member.assignment)],
+            }
+            for member in group.members
+        ],
+    }
+    if partitions is not None:
+        data["offsets"] = [
+            {
+                "topic": row.key[0],
+                "partition": row.key[1],
+                "offset": row.offset,
+                "logEndOffset": row.end,
+                "lag": row.lag,
+            }
+            for row in partitions
+        ]
+    return data
+
+
+def _type_and_protocol(group: GroupListing) -> str:
+    is_implied = group.protocol in ("", CONSUMER_PROTOCOL, group.type.lower())
+    return group.type if is_implied else f"{group.type} ({group.protocol})"
+
+
+def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[str]:
+    facts = [group.state, count_of(len(group.members), "member") if group.members else "no members"]
+    if lags := [row.lag for row in partitions or () if row.lag is not None and row.lag >= 0]:
+        facts.append(f"lag {sum(lags)}" if len(lags) == len(partitions or ()) else f"lag at least {sum(lags)}")
+    details = [f"Type {group.type}", f"coordinator {group.coordinator.id}"]
+    details += [f"assignor {group.assignor}"] if group.assignor else []
+    return [*labelled_lines("", f"Group {group.id}: {', '.join(facts)}"), *labelled_lines("", ", ".join(details))]
+
+
+def _partition_table(group: Group, partitions: Sequence[PartitionRow]) -> list[str]:
+    headings = ["TOPIC", "PARTITION", "START" if group.type == SHARE_TYPE else "COMMITTED", "END", "LAG"]
+    rows = [[row.key[0], str(row.key[1]), *map(_number, (row.offset, row.end, row.lag))] for row in partitions]
+    optional_columns = {
+        "CLIENT": [", ".join(map(_client, row.members)) for row in partitions],
+        "STATUS": [_status(group, row) for row in partitions],
+    }
+    for heading, cells in optional_columns.items():
+        if any(cells):
+            headings.append(heading)
+            rows = [[*row, cell] for row, cell in zip(rows, cells, strict=True)]
+    return table_lines(headings, rows, right=range(1, 5))
+
+
+def _status(group: Group, row: PartitionRow) -> str:
+    if not row.has_leader:
+        return NO_LEADER
+    if row.lag is not None and row.lag < 0:
+        return BEYOND_END
+    return UNASSIGNED if group.members and not row.members else ""
+
+
+def _member_table(members: Iterable[GroupMember]) -> list[str]:
+    rows = [
+        (_client(member), _host(member), _assignment(member.assignment), member.id)
+        for member in sorted(members, key=lambda member: (member.client_id, member.id))
+    ]
+    return table_lines(("CLIENT", "HOST", "PARTITIONS", "MEMBER-ID"), rows, optional=[3])
+
+
+def _client(member: GroupMember) -> str:
+    return member.instance_id or member.client_id or member.id
+
+
+def _host(member: GroupMember) -> str:
+    """Brokers report an address as Java prints it: /10.0.0.7."""
+    return member.host.removeprefix("/")
+
+
+def _assignment(partitions: Iterable[TopicPartition]) -> str:
+    """For example "orders:0,1 pays:2", as --topic takes them."""
+    indexes: dict[str, list[str]] = {}
+    for topic, index in sorted(partitions):
+        indexes.setdefault(topic, []).append(str(index))
+    return " ".join(f"{topic}:{','.join(numbers)}" for topic, numbers in indexes.items()) or MISSING
+
+
+def _number(number: int | None) -> str:
+    return MISSING if number is None else str(number)
