@@ -26,6 +26,10 @@ from kcli_protocol.errors import ErrorCode
 
 # The version of ListOffsets from which brokers know each of these.
 SINCE = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}
+# A broker looks up times in tiered logs with a pool of threads that consumers need, too. What does not fit into its
+# queue of 100 fails with UNKNOWN_SERVER_ERROR. So a request has at most so many, and those that fail are repeated.
+MAX_TIME_LOOKUPS = 50
+TIME_LOOKUP_ATTEMPTS = 3
 ALL = -1  # instead of an offset: up to the high watermark
 SAMPLE_BYTES = 64 * 1024  # read from each place: enough for most batches
 SAMPLES = 100  # the number of places in one request
@@ -67,7 +71,25 @@ def list_offsets(
         }
         return positions
 
-    return kafka.at_leaders(times, send)
+    def is_by_time(partition: TopicPartition) -> bool:
+        return times[partition] >= 0 or times[partition] == MAX_TIMESTAMP
+
+    def send_in_portions(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, LogPosition | Refused]:
+        positions = dict[TopicPartition, LogPosition | Refused]()
+        for portion in chunks(partitions, MAX_TIME_LOOKUPS, is_by_time):
+            pending = portion
+            for _ in range(TIME_LOOKUP_ATTEMPTS):
+                positions |= send(broker, pending)
+                pending = [key for key in pending if is_by_time(key) and _is_server_error(positions.get(key))]
+                if not pending:
+                    break
+        return positions
+
+    return kafka.at_leaders(times, send_in_portions)
+
+
+def _is_server_error(position: LogPosition | Refused | None) -> bool:
+    return isinstance(position, Refused) and position.code == ErrorCode.UNKNOWN_SERVER_ERROR
 
 
 def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:

@@ -48,6 +48,25 @@ def codes_of(answers: object) -> object:
     return {partition: found.code if isinstance(found, Refused) else found for partition, found in answers.items()}
 
 
+def test_times_are_looked_up_in_portions_that_fit_the_queue_for_tiered_logs() -> None:
+    free_places = 30
+
+    def look_up(request):
+        indexes = [partition.partition_index for partition in request.topics[0].partitions]
+        accepted = [row(index, offset=5) for index in indexes[:free_places]]
+        return answer(*accepted, *(row(index, -1) for index in indexes[free_places:]))
+
+    keys = [("t", index) for index in range(110)]
+    with (
+        ScriptedBroker({"ListOffsets": look_up}) as leader,
+        ScriptedBroker({"Metadata": lambda _: led(leader, *[1] * len(keys))}) as first,
+        admin(first) as kafka,
+    ):
+        assert kafka.list_offsets(dict.fromkeys(keys, 1000)) == dict.fromkeys(keys, LogPosition(5, -1, 7))
+    requests = [request for name, _, request in leader.asked if name == "ListOffsets"]
+    assert [len(request.topics[0].partitions) for request in requests] == [50, 20, 50, 20, 10]
+
+
 def test_each_partition_is_answered_for() -> None:
     with (
         ScriptedBroker({"ListOffsets": answer(row(0, offset=5), row(1, 1), row(2))}) as leader,
