@@ -5,6 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from kcli.client.admin import response_values
 from kcli.client.admin.retries import chunks
 from kcli.client.admin.routing import MAX_PARTITIONS, Routing, partitions_by_topic
+from kcli.client.admin.topics import describe_topics
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.errors import Refused
@@ -33,9 +34,25 @@ def elect_leaders(
             broker, [TopicPartitions(name, rows) for name, rows in partitions_by_topic(partitions_to_elect).items()]
         )
 
-    if partitions is None:
+    if partitions is not None:
+        return kafka.at_controller(partitions, send)
+    try:
         return kafka.request_at_controller(lambda broker: send_election(broker, None))
-    return kafka.at_controller(partitions, send)
+    except Refused as refused:
+        # The controller rejects a request that would change more than 10,000 leaders. Named ones go in portions.
+        if refused.code != ErrorCode.POLICY_VIOLATION:
+            raise
+    results = kafka.at_controller(_partitions_to_elect(kafka, kind), send)
+    return {key: error for key, error in results.items() if not error or error.code != ErrorCode.ELECTION_NOT_NEEDED}
+
+
+def _partitions_to_elect(kafka: Routing, kind: str) -> list[TopicPartition]:
+    return [
+        (topic.name, partition.id)
+        for topic in describe_topics(kafka)
+        for partition in topic.partitions
+        if partition.leader is None or (kind == "PREFERRED" and partition.leader != partition.replicas[0])
+    ]
 
 
 def list_partition_reassignments(kafka: Routing) -> tuple[Reassignment, ...]:

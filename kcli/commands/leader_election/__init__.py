@@ -118,7 +118,9 @@ def command(
     must_ask = election_type == plan.UNCLEAN and not (yes or dry_run) and prompts.can_prompt()
     if not (dry_run or must_ask or batch_size):
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
-    preview = _preview(admin, election_type, keys)
+    topics = admin.describe_topics(None if keys is None else sorted({topic for topic, _ in keys}))
+    alive = {broker.id for broker in admin.describe_cluster().brokers if not broker.fenced}
+    preview = plan.preview(election_type, topics, keys, alive)
     if must_ask and preview.turns:
         subject = confirmation.Subject(admin, {turn.topic for turn in preview.turns})
         confirmation.require_confirmation(
@@ -128,21 +130,16 @@ def command(
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
     for line in render.skipped(preview):
         click.echo(line, err=True)
+    answers = dict[TopicPartition, Refused | None](plan.unknown_partitions(topics, keys or ()))
     if dry_run:
-        return Report(render.preview(election_type, preview), render.data(election_type, {}, preview, dry_run=True))
+        text = render.elected(election_type, answers) + render.preview(election_type, preview)
+        return Report(text, render.data(election_type, answers, preview, dry_run=True), _failures(admin, answers))
     assert batch_size is not None
-    answers = dict[TopicPartition, Refused | None]()
     for number, batch in enumerate(plan.batches(preview.turns, batch_size)):
         if number:
             time.sleep(batch_pause_ms / 1000)
         answers |= _elect(admin, election_type, batch)
     return _report(admin, election_type, answers, preview)
-
-
-def _preview(admin: Admin, election_type: str, keys: tuple[TopicPartition, ...] | None) -> ElectionPreview:
-    names = None if keys is None else sorted({topic for topic, _ in keys})
-    alive = {broker.id for broker in admin.describe_cluster().brokers if not broker.fenced}
-    return plan.preview(election_type, admin.describe_topics(names), keys, alive)
 
 
 def _requested_partitions(partitions: PartitionOptions) -> tuple[TopicPartition, ...] | None:
@@ -175,8 +172,13 @@ def _elect(admin: Admin, election_type: str, keys: tuple[TopicPartition, ...] | 
 
 
 def _report(admin: Admin, election_type: str, answers: render.Answers, preview: ElectionPreview | None) -> Report:
+    data = render.data(election_type, answers, preview, dry_run=False)
+    return Report(render.elected(election_type, answers), data, _failures(admin, answers))
+
+
+def _failures(admin: Admin, answers: render.Answers) -> tuple[str, ...]:
     failed = render.failures(answers)
-    failures = (f"{len(failed)} replica(s) could not be elected",) if failed else ()
+    failures: tuple[str, ...] = (f"{len(failed)} replica(s) could not be elected",) if failed else ()
     unknown = sorted(
         topic for (topic, _), refused in failed.items() if refused.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     )
@@ -184,5 +186,4 @@ def _report(admin: Admin, election_type: str, answers: render.Answers, preview: 
         existing = [topic.name for topic in admin.list_topics()]
         suggestion = None if unknown[0] in existing else did_you_mean(unknown[0], existing)
         failures = (*failures, suggestion) if suggestion else failures
-    data = render.data(election_type, answers, preview, dry_run=False)
-    return Report(render.elected(election_type, answers), data, failures)
+    return failures

@@ -6,7 +6,8 @@ from typing import Any
 
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.moves import ElectionPreview, LeaderChange, SkippedElection
-from kcli.errors import Failure
+from kcli.errors import Failure, Refused
+from kcli_protocol.errors import ErrorCode
 
 PREFERRED, UNCLEAN = "PREFERRED", "UNCLEAN"
 
@@ -52,6 +53,17 @@ def preview(
                 else:
                     skipped.append(SkippedElection(topic.name, partition.id, "none of its replicas is alive"))
     return ElectionPreview(tuple(turns), tuple(skipped))
+
+
+def unknown_partitions(topics: Iterable[Topic], keys: Iterable[TopicPartition]) -> dict[TopicPartition, Refused]:
+    """The controller's errors for those of the requested partitions that do not exist."""
+    partitions = {topic.name: {partition.id for partition in topic.partitions} for topic in topics}
+    messages = {
+        (name, index): f"No such partition as {name}-{index}" if name in partitions else f"No such topic as {name}"
+        for name, index in keys
+        if index not in partitions.get(name, ())
+    }
+    return {key: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message) for key, message in messages.items()}
 
 
 def batches(changes: Sequence[LeaderChange], size: int) -> Iterator[tuple[TopicPartition, ...]]:

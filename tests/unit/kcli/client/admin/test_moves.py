@@ -42,6 +42,29 @@ def test_an_election_that_is_refused_as_a_whole_is_raised() -> None:
         kafka.elect_leaders("PREFERRED", None)
 
 
+def test_an_election_of_too_many_leaders_is_repeated_with_the_names_of_the_partitions() -> None:
+    def elect(request, *_):
+        if request.topic_partitions is None:
+            return electing.ElectLeadersResponse(error_code=44)
+        rows = (electing.PartitionResult(1), electing.PartitionResult(2, 84, None))
+        return electing.ElectLeadersResponse(replica_election_results=(electing.ReplicaElectionResult("t", rows),))
+
+    def describe(*_):
+        partitions = [
+            metadata.MetadataResponsePartition(partition_index=index, leader_id=leader, replica_nodes=(1, 2))
+            for index, leader in enumerate((1, 2, 2))
+        ]
+        return metadata.MetadataResponse(
+            brokers=(metadata.MetadataResponseBroker(1, *broker.address),),
+            controller_id=1,
+            topics=(metadata.MetadataResponseTopic(name="t", partitions=partitions),),
+        )
+
+    with ScriptedBroker({"ElectLeaders": elect, "Metadata": describe}) as broker, admin(broker) as kafka:
+        assert kafka.elect_leaders("PREFERRED", None) == {("t", 1): None}
+    assert [(row.topic, list(row.partitions)) for row in broker.asked[-1][2].topic_partitions] == [("t", [1, 2])]
+
+
 def test_moves_are_begun_and_cancelled() -> None:
     rows = (
         altering.ReassignablePartitionResponse(0, 0, None),
