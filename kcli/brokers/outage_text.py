@@ -70,6 +70,8 @@ def _cause(row: AffectedPartition) -> str:
         return f"not in sync on {node_names(row.awaited, 'broker')}"
     if not row.in_sync and not row.awaited:
         return "no replica elsewhere"
+    if row.effect != REFUSES_WRITES:
+        return f"no replica in sync; {node_names(row.awaited, 'broker')} down or behind"
     return f"{count_of(len(row.in_sync) + len(row.awaited), 'replica')} left, {row.min_isr} needed"
 
 

@@ -9,17 +9,19 @@ from collections.abc import Callable, Collection, Sequence, Set
 from typing import NamedTuple
 
 from kcli.brokers import outage_text
-from kcli.brokers.plan.outages import Outage, predict_outage, rules_from_settings
+from kcli.brokers.plan.outages import UNRELIABLE_VOTER_MS, Outage, predict_outage, rules_from_settings, silent_voters
 from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.command_line.progress import print_message
 from kcli.doctor import plan
 from kcli.doctor.model import Snapshot
-from kcli.doctor.snapshot import take_snapshot
-from kcli.errors import Failure, Unreachable, few_of
+from kcli.doctor.queries import NO_CONTROLLER_ERRORS
+from kcli.doctor.snapshot import TIMEOUTS, take_snapshot
+from kcli.errors import Failure, Refused, Unreachable, few_of
 from kcli.text import spelling
 
 POLL_S = 1.0
+QUORUM_POLL_S = 0.1
 
 
 class Forecast(NamedTuple):
@@ -46,7 +48,8 @@ def wait_for_stop(
     printed_summary = None
     while True:
         snapshot = take_snapshot(options.admin_factory(), connection, (plan.BROKERS, plan.TOPICS, plan.QUORUM))
-        forecast = Forecast(_predict(snapshot, ids, racks), snapshot)
+        snapshot, dead_voters = _watch_quorum(connection, snapshot, ids)
+        forecast = Forecast(_predict(snapshot, ids, racks, dead_voters), snapshot)
         if forecast.outage.is_harmless or not should_wait(forecast) or time.monotonic() >= deadline:
             return forecast
         if (summary := outage_text.summary(forecast.outage)) != printed_summary:
@@ -83,7 +86,34 @@ def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int
         print_message(f"Warning: without {names}, {effects}.")
 
 
-def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str]) -> Outage:
+def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collection[int]) -> tuple[Snapshot, set[int]]:
+    """The snapshot with the latest state of the quorum, and the separate controllers that have stopped fetching.
+
+    A controller that is also a broker has been contacted for the snapshot, so nobody has to wait for its fetches.
+    """
+    if snapshot.quorum is None:
+        return snapshot, set()
+    quorums = [snapshot.quorum]
+    unwatched = {*stopped, *(broker.id for broker in snapshot.brokers)}
+    if not silent_voters(quorums) - unwatched:
+        return snapshot, set()
+    deadline = time.monotonic() + UNRELIABLE_VOTER_MS / 1000
+    connection = connection._replace(
+        bootstrap=snapshot.reachable_addresses, settings={**TIMEOUTS, **connection.settings}
+    )
+    with options.admin_factory()(connection) as admin:
+        while (silent := silent_voters(quorums) - unwatched) and time.monotonic() < deadline:
+            time.sleep(QUORUM_POLL_S)
+            try:
+                quorums.append(admin.describe_quorum())
+            except Refused as refused:
+                if refused.code not in NO_CONTROLLER_ERRORS:
+                    raise
+                return snapshot._replace(quorum=None, has_no_controller=True), set()
+    return snapshot._replace(quorum=quorums[-1]), silent
+
+
+def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str], dead_voters: Set[int]) -> Outage:
     if snapshot.cluster is None:
         problem = next(filter(None, snapshot.addresses.values()))
         raise Unreachable(problem.message, problem.advice)
@@ -98,7 +128,7 @@ def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str]) -> 
     # Brokers before Kafka 4.0 do not list those that are down.
     brokers = {broker.id for broker in snapshot.brokers}.union(*(row.replicas for _, row in snapshot.partitions))
     stopped = _named_nodes(snapshot, brokers, ids) | _brokers_in_racks(snapshot, racks)
-    outage = predict_outage(stopped, brokers - snapshot.reachable, topics, rules, snapshot.quorum)
+    outage = predict_outage(stopped, (brokers - snapshot.reachable) | dead_voters, topics, rules, snapshot.quorum)
     return outage._replace(has_controller=False) if snapshot.has_no_controller else outage
 
 

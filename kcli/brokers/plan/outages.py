@@ -3,7 +3,7 @@
 Source: KIP-966 (eligible leader replicas), KAFKA-15583 (min.insync.replicas counts no more than all replicas).
 """
 
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from typing import NamedTuple
 
 from kcli.client.model import Partition, Quorum, QuorumReplica, Topic
@@ -13,7 +13,10 @@ OFFLINE, LOSES_RECORDS, REFUSES_WRITES = "offline", "loses records", "refuses ac
 EFFECTS = (LOSES_RECORDS, OFFLINE, REFUSES_WRITES)
 TOPIC_SETTINGS = MIN_ISR, UNCLEAN_ELECTION = "min.insync.replicas", "unclean.leader.election.enable"
 # Controllers fetch twice a second. After a longer silence than these, one is taken for lost, or cannot be relied on.
-LOST_VOTER_MS, UNRELIABLE_VOTER_MS = 30_000, 3_000
+LOST_VOTER_MS = 30_000
+UNRELIABLE_VOTER_MS = 3_000
+# The leader may record a waiting fetch once more after its sender has died. Only a second one shows that it is alive.
+FETCHES_OF_A_LIVE_VOTER = 2
 
 
 class TopicRules(NamedTuple):
@@ -99,7 +102,7 @@ def predict_outage(
 ) -> Outage:
     """The effects of stopping these brokers and controllers together.
 
-    down  the brokers that are not alive or do not answer. One that has just died is still listed as in sync
+    down  the nodes that are not alive or do not answer. One that has just died is still listed as in sync
     A partition counts as well if it is in trouble already, and one of the stopped brokers is about to mend that.
     """
     running = stopped - down
@@ -142,6 +145,22 @@ def _remaining_quorum(quorum: Quorum, stopped: Set[int], down: Set[int]) -> Rema
         tuple(voter for voter in others if voter not in missing),
         tuple(voter for voter in others if voter in missing),
     )
+
+
+def silent_voters(quorums: Sequence[Quorum]) -> set[int]:
+    """The voters that these successive descriptions of a quorum do not show to be alive.
+
+    The time of the last fetch is no proof by itself: it is just as recent for a controller that has just died.
+    """
+    fetch_times = {voter.id: set[int]() for voter in quorums[-1].voters}
+    for quorum in quorums:
+        for voter in quorum.voters:
+            if voter.id in fetch_times and voter.last_fetch_timestamp_ms > 0:
+                fetch_times[voter.id].add(voter.last_fetch_timestamp_ms)
+    if not any(fetch_times.values()):  # before Kafka 3.3
+        return set()
+    silent = {voter for voter, times in fetch_times.items() if len(times) <= FETCHES_OF_A_LIVE_VOTER}
+    return silent - {quorums[-1].leader}
 
 
 def late_voters(quorum: Quorum, max_silence_ms: int) -> list[int]:

@@ -1,0 +1,54 @@
+"""What stopping nodes does to the quorum, compared with a count by hand."""
+
+from itertools import product
+
+import pytest
+
+from kcli.brokers import outage_text
+from kcli.brokers.plan.outages import TopicRules, predict_outage, silent_voters
+from kcli.client.model import Partition, Quorum, QuorumReplica, Topic
+
+NOW_MS = 1_700_000_000_000
+LEADER = 0
+
+
+def quorum_with(fetch_times, leader=LEADER):
+    voters = tuple(QuorumReplica(voter, "", 10, time_ms, time_ms) for voter, time_ms in enumerate(fetch_times))
+    return Quorum(leader, 1, 10, voters, (), ())
+
+
+def wins_a_vote(votes):
+    return votes.count(True) > votes.count(False)
+
+
+@pytest.mark.parametrize("size", range(1, 7))
+def test_a_quorum_survives_if_more_voters_work_than_do_not(size):
+    for states in product(("working", "stopped", "dead", "behind"), repeat=size):
+        if states[LEADER] in ("dead", "behind"):
+            continue
+        quorum = quorum_with([NOW_MS - 5_000 * (state == "behind") for state in states])
+        stopped = {voter for voter, state in enumerate(states) if state == "stopped"}
+        dead = {voter for voter, state in enumerate(states) if state == "dead"}
+        outage = predict_outage(stopped, dead, (), {}, quorum)
+        assert outage.is_harmless == wins_a_vote([state == "working" for state in states]), states
+        assert outage.can_recover == wins_a_vote([state != "stopped" for state in states]), states
+
+
+def test_a_voter_is_alive_only_when_it_has_fetched_twice_more():
+    quorums = [quorum_with(times) for times in ([5, 5, 5, 5], [6, 6, 6, 5], [7, 7, 6, 5])]
+    assert [silent_voters(quorums[:count]) for count in (1, 2, 3)] == [{1, 2, 3}, {1, 2, 3}, {2, 3}]
+
+
+def test_a_leader_that_dies_meanwhile_is_silent():
+    quorums = [quorum_with([5, 5, 5]), quorum_with([-1, 6, 6], leader=1), quorum_with([-1, 7, 7], leader=1)]
+    assert silent_voters(quorums) == {0}
+
+
+def test_no_voter_is_silent_in_a_release_that_reports_no_times():
+    assert silent_voters([quorum_with([-1, -1, -1])]) == set()
+
+
+def test_a_partition_is_offline_for_want_of_a_replica_in_sync_whatever_its_minimum_is():
+    topic = Topic("orders", "", (Partition(0, 1, (1, 2, 3), (1,)),))
+    outage = predict_outage({1}, set(), [topic], {"orders": TopicRules(min_isr=3)}, None)
+    assert "offline  no replica in sync; brokers 2, 3 down or behind" in outage_text.text(outage, "broker 1", ())
