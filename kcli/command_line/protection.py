@@ -15,6 +15,7 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Address, Connection
+from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.command_line import prompts
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.jopt_simple import DRY_RUN, YES
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
 
 # The monitor runs kcli with the name of the protected context that its user has typed.
 APPROVED = "KCLI_APPROVED_CONTEXT"
+# The monitor runs kcli with the id of the cluster that its page shows.
+PINNED = "KCLI_PINNED_CLUSTER_ID"
 
 
 class CommandGuard:
@@ -38,12 +41,15 @@ class CommandGuard:
         self._call = call
         self._connection: Connection | None = None
         self._lock = threading.RLock()
+        self._pins: dict[tuple[Address, ...], ClusterPin] = {}
         self._marks: dict[object, Mark | None] = {}
         self._answers: dict[str | None, bool] = {}
 
-    def use(self, connection: Connection) -> None:
-        """Make this the cluster of the running command."""
-        self._connection = connection
+    def use(self, connection: Connection) -> Connection:
+        """Make this the cluster of the running command. Returns it with the pin that all its commands share."""
+        pin = self._pins.setdefault(connection.bootstrap, ClusterPin(os.environ.get(PINNED) or None))
+        self._connection = connection._replace(pin=pin)
+        return self._connection
 
     def approve_change(self, connection: Connection | None, registry_urls: Sequence[str]) -> None:
         self.approve(self.mark_of(connection, registry_urls))
@@ -100,10 +106,9 @@ def guarding(call: click.Context) -> Iterator[None]:
         guard.current = former
 
 
-def use_connection(connection: Connection) -> None:
+def use_connection(connection: Connection) -> Connection:
     """Tell the guard which cluster the questions and journal entries of the running command are about."""
-    if isinstance(guard.current, CommandGuard):
-        guard.current.use(connection)
+    return guard.current.use(connection) if isinstance(guard.current, CommandGuard) else connection
 
 
 def current_mark() -> "Mark | None":

@@ -15,7 +15,7 @@ from kcli.client.connection import Address, Connection
 from kcli.client.model import Broker, Cluster
 from kcli.client.transport import parallel, sockets
 from kcli.doctor.model import NO_ANSWER, NO_LOGIN, NO_NAME, TOO_SLOW, ConnectionProblem, Snapshot
-from kcli.errors import Failure, HungUp, Setup
+from kcli.errors import ClusterChanged, Failure, HungUp, Setup
 
 ANSWER_TIMEOUT_MS = 3_000
 CERTIFICATE_TIMEOUT_S = 2.0
@@ -56,7 +56,9 @@ def contact_brokers(
     clusters = {address: answer for address, answer in answers.items() if isinstance(answer, Cluster)}
     if not clusters:
         return snapshot
-    cluster = next(iter(clusters.values()))
+    first_address, cluster = next(iter(clusters.items()))
+    if connection.pin:
+        connection.pin.check(_text(first_address), cluster.id)
     results = _broker_answers(connect, connection, cluster.brokers)
     if answered := [result for result in results.values() if isinstance(result, BrokerAnswer)]:
         cluster = max(answered, key=lambda answer: answer.metadata_offset).cluster
@@ -81,7 +83,9 @@ def _clusters(
     """The cluster as each address describes it."""
 
     def describe_cluster(address: Address) -> Cluster:
-        with connect(connection._replace(bootstrap=(address,))) as admin, admin.within(ANSWER_TIMEOUT_MS):
+        # Addresses of different clusters are a finding, so each has a pin of its own.
+        own_connection = connection._replace(bootstrap=(address,), pin=None)
+        with connect(own_connection) as admin, admin.within(ANSWER_TIMEOUT_MS):
             return admin.describe_cluster(fenced=True)
 
     return parallel.run_all({address: partial(_try, partial(describe_cluster, address)) for address in addresses})
@@ -139,6 +143,6 @@ def _kind(failure: Failure) -> str:
         causes.append(cause)
     if any(isinstance(cause, socket.gaierror) for cause in causes):
         return NO_NAME
-    if any(isinstance(cause, Setup | HungUp) for cause in causes):
+    if any(isinstance(cause, Setup | HungUp) for cause in causes) and not isinstance(failure, ClusterChanged):
         return NO_LOGIN
     return TOO_SLOW if any(isinstance(cause, TimeoutError) for cause in causes) else NO_ANSWER

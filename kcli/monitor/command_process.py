@@ -23,7 +23,7 @@ from typing import IO
 
 from kcli.changes.journal import RECEIPTS
 from kcli.client.connection import Connection
-from kcli.command_line.protection import APPROVED
+from kcli.command_line.protection import APPROVED, PINNED
 from kcli.command_line.suggestions import SHOWN_OPTIONS
 from kcli.errors import Failure
 from kcli.monitor.forms.command import SECRET_FILE, FormCommand
@@ -83,6 +83,8 @@ class CommandProcess:
             words = [word.replace(SECRET_FILE, f"@/dev/fd/{secret}") for word in command.words]
             arguments, settings = kcli_arguments(words if command.secret else command.words, cluster.connection, files)
             variables = {RECEIPTS: f"/dev/fd/{receipts}", SHOWN_OPTIONS: shlex.join(cluster.cluster_options)}
+            if (pin := cluster.connection.pin) and pin.cluster_id:
+                variables[PINNED] = pin.cluster_id
             if command.approved_context:
                 variables[APPROVED] = command.approved_context
             self._process = subprocess.Popen(

@@ -57,12 +57,14 @@ class DoctorLoop:
 
     result    of the last run, replaced as a whole; None: the first run has not ended
     snapshot  the last one in which a broker answered
+    error     why the last run has no result; None: it has one
     resets    what the polls have found, replaced as a whole
     """
 
     def __init__(self, take_snapshot: Callable[[EarlierSnapshots], Snapshot]) -> None:
         self.result: DoctorResult | None = None
         self.snapshot: Snapshot | None = None
+        self.error: Failure | None = None
         self.resets = Resets()
         self._take_snapshot, self._memory = take_snapshot, SnapshotMemory()
         self._run_requested, self._stopped = threading.Event(), threading.Event()
@@ -75,16 +77,26 @@ class DoctorLoop:
                 self._run_requested.wait(INTERVAL_S - MIN_INTERVAL_S)
 
     def run_once(self) -> None:
+        memory = self._memory
         try:
-            snapshot = self._take_snapshot(
-                self._memory.earlier_snapshots(time.monotonic_ns() // 1_000_000, self.resets)
-            )
+            snapshot = self._take_snapshot(memory.earlier_snapshots(time.monotonic_ns() // 1_000_000, self.resets))
         except Failure as failure:  # the brokers went down between two requests: the next run says why
             self.result = self.result and self.result._replace(unknown=(f"{failure}",))
+            self.error = failure
             return
+        if memory is not self._memory:  # the snapshot may be one of the former cluster
+            return
+        self.error = None
         self.result = run_checks(snapshot)
         self.snapshot = snapshot if snapshot.cluster else self.snapshot
-        self._memory.add(snapshot)
+        memory.add(snapshot)
+
+    def start_over(self) -> None:
+        """Forget the former cluster, and run the checks soon."""
+        self._memory = SnapshotMemory()
+        self.result = self.snapshot = self.error = None
+        self.resets = Resets()
+        self.run_soon()
 
     def run_soon(self) -> None:
         """Run the checks without waiting for the interval, because something has changed."""

@@ -38,6 +38,16 @@ class MonitoredCluster(NamedTuple):
         """Connect to the brokers at `addresses`, or else to those that the user named."""
         return self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))
 
+    def pin_again(self) -> bool:
+        """Pin the cluster that answers at the user's addresses now; returns whether it is another. Raises Failure."""
+        with self.client(self.connection._replace(pin=None)) as admin:
+            cluster_id = admin.cluster_id()
+        pin = self.connection.pin
+        if pin is None or cluster_id in (None, pin.cluster_id):
+            return False
+        pin.cluster_id = cluster_id
+        return True
+
     def with_working_address(self, snapshot: Snapshot | None) -> "MonitoredCluster":
         """The same cluster, with addresses of brokers that answer if those of the user do not work now."""
         if snapshot is None or doctor.has_working_address(snapshot):

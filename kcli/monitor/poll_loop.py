@@ -4,17 +4,18 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from queue import SimpleQueue
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
-from kcli.client.connection import Address
-from kcli.errors import Failure
+from kcli.errors import ClusterChanged, Failure
 from kcli.monitor import rates, samples
 from kcli.monitor.alerting import Alerting
-from kcli.monitor.changes import ClusterChange, find_changes
+from kcli.monitor.changes import BAD, ClusterChange, find_changes
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.history import History, history_path
+from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poller import Poller
 from kcli.monitor.resets import Resets, with_offsets_of
 from kcli.monitor.state import ClusterState, Poll
@@ -63,12 +64,12 @@ class PollLoop:
         alerting: Alerting | None = None,
         *,
         doctor_loop: DoctorLoop,
-        connect: Callable[[Sequence[Address]], Admin] | None = None,
+        cluster: MonitoredCluster | None = None,
     ) -> None:
         """Poll with `admin`.
 
         state_folder  where the history is kept
-        connect       opens another connection, if the broker behind `admin` is down or cut off from the others
+        cluster       to connect to again if the broker behind `admin` is down, cut off, or of another cluster
         """
         self.status = PollStatus()
         self.doctor_loop = doctor_loop
@@ -76,7 +77,10 @@ class PollLoop:
         self.interval_s = interval_s
         self.history: History | None = None
         self.bug: Exception | None = None  # an unexpected error that has ended one of the threads
-        self._poller, self._connect = Poller(admin), connect
+        self._poller = Poller(admin)
+        self._cluster = cluster
+        self._own_admin = ExitStack()  # the one that has replaced `admin`
+        self._cluster_changed: str | None = None  # the message for the history of the new cluster
         self._state_folder = state_folder
         self._avoided_brokers = frozenset[int]()
         self._polls: deque[Poll] = deque()
@@ -144,6 +148,7 @@ class PollLoop:
             for has_polled in waiting:
                 has_polled.set()
             self._poll_requested.wait(max(0.0, self.interval_s - (time.monotonic() - started_s)))
+        self._own_admin.close()
 
     def stop(self) -> None:
         self._stopped.set()
@@ -155,6 +160,9 @@ class PollLoop:
     def run_once(self) -> None:
         """Poll once. An error is shown on the pages, and the next poll may succeed."""
         self._poll()
+        for error in (self.status.error, self.doctor_loop.error):
+            if isinstance(error, ClusterChanged) and self._start_over(error):
+                break
         self._last_poll_ended_s = time.monotonic()
         if self.alerting:
             self.alerting.update(self.status.state, self.status.error)
@@ -162,11 +170,32 @@ class PollLoop:
     def _choose_broker(self) -> None:
         """Connect to brokers that know the current state, if the present one does not answer or may be cut off."""
         snapshot = self.doctor_loop.snapshot
-        if not self._connect or snapshot is None:
+        if self._cluster is None or snapshot is None:
             return
         if self.status.error or not self._avoided_brokers.issuperset(snapshot.cut_off):
-            self._poller = Poller(self._connect(snapshot.reachable_addresses))
+            self._poll_with(self._cluster.connect(snapshot.reachable_addresses))
         self._avoided_brokers = frozenset(snapshot.cut_off)
+
+    def _poll_with(self, admin: Admin) -> None:
+        self._own_admin.close()
+        self._poller = Poller(self._own_admin.enter_context(admin))
+
+    def _start_over(self, change: ClusterChanged) -> bool:
+        """If the user's addresses lead to another cluster now, forget all about the former one, and return True."""
+        try:
+            if self._cluster is None or not self._cluster.pin_again():
+                return False
+        except Failure:  # the next poll tries again
+            return False
+        self._poll_with(self._cluster.connect())
+        self.doctor_loop.start_over()
+        self._polls.clear()
+        self._announced_resets.clear()
+        self._previous = self.history = None
+        self.resets = Resets()
+        self._cluster_changed = f"{change.message} The monitor starts over."
+        self.status = PollStatus(error=Failure(self._cluster_changed), failing_since=time.time_ns() // 1_000_000)
+        return True
 
     def _poll(self) -> None:
         self._choose_broker()
@@ -183,6 +212,9 @@ class PollLoop:
             return
         history_error = None
         changes = find_changes(self._previous, poll) if self._previous else []
+        if self._cluster_changed:
+            changes.append(ClusterChange(poll.at_ms, BAD, self._cluster_changed))
+            self._cluster_changed = None
         if changes or self.status.error:
             self.doctor_loop.run_soon()
         try:

@@ -78,7 +78,7 @@ def serve(
                 interval_s,
                 Alerting(alert_settings, cluster.name) if alert_settings else None,
                 doctor_loop=DoctorLoop(cluster.take_snapshot),
-                connect=cluster.connect,
+                cluster=cluster,
             )
             resources.callback(poll_loop.stop)
             endpoints[cluster.name] = Endpoints(poll_loop, cluster, AuditLog(user_folders.state_folder()))

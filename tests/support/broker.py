@@ -1,6 +1,7 @@
 """Runs this project's broker, on free ports, and kcli as processes."""
 
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,6 +17,7 @@ ROOT = Path(__file__).parent.parent.parent
 
 
 class Broker(Node):
+    cluster_id = CLUSTER_ID
     # The fork server of each program. Only pytest sets them: benchmarks measure the start and memory of new processes.
     fork_servers: ClassVar[Mapping[str, ForkServer]] = {}
 
@@ -23,7 +25,15 @@ class Broker(Node):
         return [sys.executable, "-m", "kcli_server", str(self.config)]
 
     def format_command(self) -> list[str]:
-        return [sys.executable, "-m", "kcli", "storage", "format", "-t", CLUSTER_ID, "-c", str(self.config)]
+        return [sys.executable, "-m", "kcli", "storage", "format", "-t", self.cluster_id, "-c", str(self.config)]
+
+    def replace_by_cluster(self, cluster_id: str) -> None:
+        """Let a new, empty cluster take over this node's addresses."""
+        self.kill()
+        shutil.rmtree(self.data)
+        self.cluster_id = cluster_id
+        self.format()
+        self.start()
 
     def environment(self) -> dict[str, str]:
         return {**os.environ, "PYTHONPATH": str(ROOT)}

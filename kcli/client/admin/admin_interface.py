@@ -103,7 +103,10 @@ class Admin(Protocol):
         """Change settings."""
 
     def cluster_id(self) -> str | None:
-        """The cluster's id, from brokers or controllers; None if the brokers are too old to have one."""
+        """The pinned id of the cluster, which is requested only if it is not known yet; None if it reports none.
+
+        Any call raises ClusterChanged if another cluster answers.
+        """
 
     def describe_cluster(self, *, controllers: bool = False, fenced: bool = False) -> Cluster:
         """The live brokers, by id.

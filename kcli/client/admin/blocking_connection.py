@@ -61,6 +61,7 @@ class BlockingConnection:
         self._last_used_s = self._throttled_until_s = self._clock()
         self._client_id = sockets.client_id(settings)
         self._correlation = 0
+        self.is_identified = False  # the broker has shown that it belongs to the pinned cluster
         # Only until the broker has answered another request than ApiVersions.
         self._login_advice = sockets.login_advice(settings)
         self._socket, lifetime_ms = sockets.open_session(address, settings, connect_s)
@@ -75,7 +76,9 @@ class BlockingConnection:
         """Close a new connection if it does not lead to this broker. Raises WrongBroker, Unreachable."""
         deadline = Deadline(timeout_s, self._clock)
         try:
-            cluster_check.check_broker(self._socket, expected, self.versions, self._client_id, deadline)
+            self.is_identified = cluster_check.check_broker(
+                self._socket, expected, self.versions, self._client_id, deadline
+            )
         except BaseException:
             self.close()
             raise

@@ -5,13 +5,16 @@ any broker can answer go to the one that answered first, until its connection en
 only one broker can answer go to that broker, at the address in the metadata. If another broker answers there, the
 metadata is requested again from the addresses of the user.
 
+Every connection reports its cluster's id before it carries any other request. Another id than the pinned one raises
+ClusterChanged.
+
 A connection that was closed, or has been unused for long, is replaced before the next request. A request that was never
 sent completely is sent again. A query without a response is repeated; a change is not repeated here, since it may have
 been made: see `kcli/client/admin/retries.py`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from types import TracebackType
 from typing import Any, NamedTuple, Self
@@ -29,6 +32,7 @@ from kcli.client.admin.blocking_connection import (
     RequestNotSent,
 )
 from kcli.client.connection import Address, Connection
+from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.model import Cluster, Topic
 from kcli.client.transport import cluster_check, parallel, request_kinds
@@ -42,6 +46,8 @@ MAX_TRIES = 5  # of a query, at this number of brokers
 RETURN_S = 10.0  # how long a cluster that was connected is retried: a broker takes this long to restart
 HANG_UP_S = 3.0  # the same if the first connection was closed: a load balancer may have no broker for a moment
 PAUSE_S = 0.25  # between two attempts
+BROKERS, CONTROLLERS = 1, 2  # endpoint types of DescribeCluster
+REPORTING_CLUSTER_ID = ("Metadata", "DescribeCluster")
 
 
 class ClusterAndTopics(NamedTuple):
@@ -66,7 +72,7 @@ class BrokerConnections:
         self._failed_at: dict[Address, float] = {}  # when a connection there last failed
         self._silence_reported = False
         self._checks_brokers = cluster_check.is_enabled(connection.settings)
-        self._cluster_id: str | None = None  # of the metadata
+        self.pin = connection.pin or ClusterPin()
         self._needs_bootstrap = False  # the metadata has led to a wrong broker
         self.request_ms = _milliseconds(connection.settings, "request.timeout.ms", DEFAULT_REQUEST_TIMEOUT_MS)
         # As in Kafka's admin client: by default a call may take twice as long as a request.
@@ -99,7 +105,6 @@ class BrokerConnections:
         """The Metadata response for these topics (None: all); errors of single topics are in it."""
         response: MetadataResponse = self.request(MetadataRequest(topics, allow_auto_topic_creation=False))
         response_values.raise_error(response)
-        self._cluster_id = response.cluster_id
         self._remember_addresses({row.node_id: (row.host, row.port) for row in response.brokers})
         return response
 
@@ -109,7 +114,6 @@ class BrokerConnections:
         return ClusterAndTopics(response_values.cluster(response), response_values.topics(response.topics))
 
     def remember_cluster(self, cluster: Cluster) -> None:
-        self._cluster_id = cluster.id
         self._remember_addresses(
             {broker.id: (broker.host, broker.port) for broker in cluster.brokers if not broker.fenced}
         )
@@ -146,7 +150,7 @@ class BrokerConnections:
         while True:
             connection = self._connection_to(broker, deadline)
             try:
-                return connection.request(requests, self._request_timeout_s(deadline))
+                return self._exchange(connection, requests, deadline)
             except Unreachable as error:
                 self._close_connection(broker)
                 attempts += 1
@@ -164,7 +168,7 @@ class BrokerConnections:
         for is_last in (False, True):
             connection = self._connection_to(broker, deadline)
             try:
-                return connection.request([request], self._request_timeout_s(deadline))[0]
+                return self._exchange(connection, [request], deadline)[0]
             except Unreachable as error:
                 self._close_connection(broker)
                 if broker == ANY and isinstance(error, NoResponse):
@@ -172,6 +176,33 @@ class BrokerConnections:
                 if is_last or not isinstance(error, RequestNotSent):
                     raise
         raise AssertionError("the second attempt returns or raises")
+
+    def _exchange(self, connection: BlockingConnection, requests: Sequence[Any], deadline: float) -> list[Any]:
+        """Send requests of one API to a node of the pinned cluster, and return their responses."""
+        if codec_of(requests[0]).name not in REPORTING_CLUSTER_ID:
+            self._identify(connection, deadline)
+            return connection.request(requests, self._request_timeout_s(deadline))
+        responses = connection.request(requests, self._request_timeout_s(deadline))
+        connection.is_identified = False
+        self.pin.check(connection.named, responses[0].cluster_id)
+        connection.is_identified = True
+        return responses
+
+    def _identify(self, connection: BlockingConnection, deadline: float) -> None:
+        """Ask a node for its cluster's id, once for each connection. Raises ClusterChanged, Unreachable."""
+        if connection.is_identified:
+            return
+        request: Any = MetadataRequest([], allow_auto_topic_creation=False)
+        if connection.version("Metadata") is None:
+            if connection.version("DescribeCluster") is None:  # a controller before Kafka 3.7
+                return
+            from kcli_protocol.messages.describe_cluster import DescribeClusterRequest
+
+            request = DescribeClusterRequest(endpoint_type=CONTROLLERS)
+        try:
+            self._exchange(connection, [request], deadline)
+        except ConnectionBroken as error:
+            raise RequestNotSent(error.message, error.advice) from error
 
     def _approve(self, requests: Sequence[Any]) -> None:
         """Ask the guard, before a deadline begins: it may wait for the user. Raises ChangeRefused."""
@@ -249,9 +280,15 @@ class BrokerConnections:
         connection = BlockingConnection(
             address, self._connection.settings, timeout, self._request_timeout_s(deadline), self.ports
         )
-        if self._checks_brokers and self._cluster_id and broker is not None:
-            expected = cluster_check.ExpectedBroker(self._cluster_id, broker, address)
-            connection.check_broker(expected, self._request_timeout_s(deadline))
+        if self._checks_brokers and self.pin.cluster_id and broker is not None:
+            expected = cluster_check.ExpectedBroker(self.pin.cluster_id, broker, address)
+            try:
+                connection.check_broker(expected, self._request_timeout_s(deadline))
+            except cluster_check.WrongBroker:
+                # The response does not say whether it is another broker of this cluster, or another cluster.
+                with closing(self._open(address, deadline, None)) as other_connection:
+                    self._identify(other_connection, deadline)
+                raise
         self._reached_addresses.add(address)
         return connection
 

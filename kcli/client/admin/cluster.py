@@ -4,9 +4,9 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from kcli.client.admin import response_values
-from kcli.client.admin.broker_connections import ANY
+from kcli.client.admin.broker_connections import ANY, BROKERS, CONTROLLERS
 from kcli.client.admin.features import advise_on_upgrade
-from kcli.client.admin.routing import BROKERS, CONTROLLERS, Routing
+from kcli.client.admin.routing import Routing
 from kcli.client.model import Cluster, Quorum, QuorumNode, QuorumReplica
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
@@ -33,8 +33,10 @@ def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool 
 
 
 def cluster_id(kafka: Routing) -> str | None:
-    # Controllers do not support Metadata.
-    return describe_cluster(kafka, controllers=not kafka.supports("Metadata")).id
+    if kafka.pin.cluster_id is None:
+        # Controllers do not support Metadata.
+        describe_cluster(kafka, controllers=not kafka.supports("Metadata"))
+    return kafka.pin.cluster_id
 
 
 def unregister_broker(kafka: Routing, broker: int) -> None:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from kcli import guard
 from kcli.client.admin import response_values
-from kcli.client.admin.broker_connections import ANY, advise_on_controller
+from kcli.client.admin.broker_connections import ANY, CONTROLLERS, advise_on_controller
 from kcli.client.admin.retries import (
     ELECTION_S,
     FAILOVER_S,
@@ -32,7 +32,6 @@ if TYPE_CHECKING:  # not imported by commands that need no coordinator
     from kcli_protocol.messages.find_coordinator import Coordinator, FindCoordinatorResponse
 
 GROUP, TRANSACTION = 0, 1
-BROKERS, CONTROLLERS = 1, 2  # endpoint types of DescribeCluster
 SEVERAL_KEYS = 4  # the version of FindCoordinator that takes several keys
 
 LEADER_ERRORS: RetryTimes = {

@@ -1,21 +1,27 @@
 """Which cluster a command connects to, with which settings and login.
 
 `target` chooses the cluster; `contexts` has the clusters that a user has named, and `marks` their protection;
-`properties` reads settings; `sasl` logs in.
+`cluster_pin` notices another cluster at its address; `properties` reads settings; `sasl` logs in.
 """
 
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kcli.client.connection.cluster_pin import ClusterPin
+
 Address = tuple[str, int]
 
 
 class Connection(NamedTuple):
-    """The bootstrap servers of a client, its settings (Kafka's names, text values), and the context that gave them."""
+    """The bootstrap servers of a client, its settings (Kafka's names, text values), and the context that gave them.
+
+    pin  is shared by all clients of this connection and of its copies; None: each client has its own
+    """
 
     bootstrap: tuple[Address, ...]
     settings: Mapping[str, str]
     context: str | None = None
+    pin: ClusterPin | None = None
 
     @property
     def named(self) -> str:

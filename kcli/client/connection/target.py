@@ -10,6 +10,7 @@ import os
 from collections.abc import Iterable, Mapping
 
 from kcli.client.connection import Connection, contexts, properties, registry_settings
+from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.errors import Setup
 
 BOOTSTRAP = "bootstrap.servers"
@@ -58,7 +59,7 @@ def connection(
             context_settings = {name: value for name, value in context_settings.items() if not name.startswith(LOGIN)}
         address = source.bootstrap or context_settings.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
         settings, context = registry_settings.override(context_settings, settings), source.context
-    return Connection(properties.parse_addresses(address), settings, context)
+    return Connection(properties.parse_addresses(address), settings, context, ClusterPin())
 
 
 def options(

@@ -23,18 +23,20 @@ from typing import Any, NamedTuple
 
 from kcli import __version__
 from kcli.client.connection import Address
+from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.pipeline import api_versions
-from kcli.client.pipeline.api_versions import API_VERSIONS, THROTTLED_FROM, VERSIONS, api_name
+from kcli.client.pipeline.api_versions import API_VERSIONS, METADATA, THROTTLED_FROM, VERSIONS, api_name
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
-from kcli.errors import Failure, Refused, Unreachable
+from kcli.errors import Failure, HungUp, Refused, Unreachable
 from kcli_protocol import api as protocol
 from kcli_protocol import frames
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from kcli_protocol.messages.metadata import MetadataRequest, MetadataResponse
 
 MAX_FRAME_BYTES = 1 << 30
 STAGING_BYTES = 1 << 16
@@ -474,11 +476,14 @@ def open_connection(
     timeout_s: float,
     now_ms: Callable[[], float] = monotonic_ms,
     expected: cluster_check.ExpectedBroker | None = None,
+    pin: ClusterPin | None = None,
 ) -> BrokerConnection:
     """Connect, authenticate, and request the API versions. Blocks.
 
     expected  the broker that must answer; None: any
+    pin       the cluster that must answer, if its id is known
     raises    Unreachable: no broker responds (in time), or another one (WrongBroker)
+              ClusterChanged: the broker belongs to another cluster
               Failure: an invalid setting, a rejected certificate or password, or no Kafka broker
     """
     client_id = sockets.client_id(settings)
@@ -490,8 +495,11 @@ def open_connection(
         versions = _request_versions(opened, deadline, broker, client_id, VERSIONS[API_VERSIONS][1])
         versions = versions or _request_versions(opened, deadline, broker, client_id, 0)
         assert versions, "version 0 is always known"
-        if expected:
-            cluster_check.check_broker(opened, expected, versions.versions, client_id, deadline)
+        is_identified = expected and cluster_check.check_broker(
+            opened, expected, versions.versions, client_id, deadline
+        )
+        if pin and pin.cluster_id and not is_identified:
+            pin.check(broker, _request_cluster_id(opened, deadline, broker, client_id, versions))
         return BrokerConnection(opened, address, client_id, versions, now_ms, lifetime_ms)
     except TimeoutError as error:
         opened.close()
@@ -504,6 +512,25 @@ def open_connection(
     except Failure:
         opened.close()
         raise
+
+
+def _request_cluster_id(
+    opened: socket.socket, deadline: Deadline, broker: str, client_id: str, versions: BrokerVersions
+) -> str | None:
+    """None if the broker does not report it. Raises Failure."""
+    version = api_versions.common_version(METADATA, *versions.versions.get(METADATA, (0, -1)))
+    if version is None:
+        return None
+    request = MetadataRequest([], allow_auto_topic_creation=False)
+    try:
+        response: MetadataResponse = sockets.request(opened, deadline, METADATA, version, client_id, request)
+    except TimeoutError as error:
+        raise Unreachable(f"The broker at {broker} did not answer Metadata in time") from error
+    except OSError as error:
+        raise HungUp(f"The broker at {broker} closed the connection during Metadata") from error
+    except Rejected as error:
+        raise Malformed(f"The broker at {broker} sent an invalid response to Metadata: {error.message}") from error
+    return response.cluster_id
 
 
 def _request_versions(

@@ -19,6 +19,7 @@ from types import TracebackType
 from typing import Self
 
 from kcli.client.connection import Address, Connection
+from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.pipeline.api_versions import METADATA
 from kcli.client.pipeline.broker_connection import BrokerConnection, ConnectionLost, open_connection
 from kcli.client.pipeline.client_settings import NetworkSettings
@@ -74,6 +75,7 @@ class Network:
     ) -> None:
         self._connection, self._clock, self._check_metadata = connection, clock, check_metadata
         self.settings = settings or NetworkSettings.of(connection.settings)
+        self._pin = connection.pin or ClusterPin()
         self._checks_brokers = cluster_check.is_enabled(connection.settings)
         self._rng, self.notice = rng or random.Random(), notice
         self.meter = Meter(self.now_ms) if metered else None
@@ -192,7 +194,8 @@ class Network:
     def poll(self, timeout_ms: float) -> set[int]:
         """Send, wait at most `timeout_ms` for an event, receive. Returns the watched files that are ready.
 
-        Raises Failure for errors that a retry cannot solve: a rejected password, a response that is not Kafka's.
+        Raises Failure for errors that a retry cannot solve: a rejected password, a response that is not Kafka's,
+        another cluster.
         """
         if timeout_ms > 0:  # do what is due before waiting
             changes = self.changes
@@ -301,6 +304,7 @@ class Network:
             if response is None:
                 self._metadata_is_stale = True
                 return
+            self._pin.check(connection.named, response.cluster_id)
             if response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:
                 self._rebootstrap(
                     f"The cluster at {connection.named} has moved; looking for it at {self._connection.named}"
@@ -374,10 +378,10 @@ class Network:
 
     def _open_connection(self, address: Address, patience_ms: int, node: int = SEED) -> BrokerConnection:
         """Blocks. Raises Unreachable, Failure."""
-        cluster_id, expected = self.topology.cluster_id, None
+        cluster_id, expected = self._pin.cluster_id, None
         if self._checks_brokers and cluster_id and node != SEED:
             expected = cluster_check.ExpectedBroker(cluster_id, _node_id(node), address)
-        return open_connection(address, self._connection.settings, patience_ms / 1000, self.now_ms, expected)
+        return open_connection(address, self._connection.settings, patience_ms / 1000, self.now_ms, expected, self._pin)
 
     def _open_in_thread(self, node: int, address: Address) -> None:
         """Open a connection; runs in a thread of its own."""

@@ -46,14 +46,12 @@ class TopicView(NamedTuple):
 
 class Topology:
     def __init__(self) -> None:
-        self.cluster_id: str | None = None
         self.nodes: Mapping[int, Address] = {}
         self.racks: Mapping[int, str | None] = {}  # by node
         self.topics: dict[str, TopicView] = {}
 
     def update(self, metadata: MetadataResponse, *, whole: bool) -> None:
         """Add the contents of a Metadata response. A `whole` one has all topics, so others do not exist."""
-        self.cluster_id = metadata.cluster_id
         self.racks = {broker.node_id: broker.rack for broker in metadata.brokers}
         self.nodes = {broker.node_id: (broker.host, broker.port) for broker in metadata.brokers}
         views = {topic.name: self._view(topic.name, topic) for topic in metadata.topics if topic.name is not None}

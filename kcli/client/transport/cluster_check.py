@@ -48,10 +48,13 @@ def check_broker(
     versions: Mapping[int, tuple[int, int]],
     client_id: str,
     deadline: Deadline,
-) -> None:
-    """Check a new connection, given the versions of the broker's APIs. Raises WrongBroker, Unreachable, Refused."""
+) -> bool:
+    """Check a new connection, given the versions of the broker's APIs. Returns False if the broker is too old for that.
+
+    Raises WrongBroker, Unreachable, Refused.
+    """
     if versions.get(API_VERSIONS, (0, 0))[1] < CHECKED_SINCE:
-        return
+        return False
     from kcli_protocol.messages.api_versions import ApiVersionsRequest  # most commands need only a bootstrap server
 
     request = ApiVersionsRequest("kcli", __version__, expected.cluster_id, expected.node)
@@ -67,3 +70,4 @@ def check_broker(
         )
     if response.error_code:
         raise Refused(response.error_code)
+    return True

@@ -264,9 +264,11 @@ def request(connected: socket.socket, deadline: Deadline, key: int, version: int
 def _exchange(
     connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, body: Buffer
 ) -> bytes:
-    """Send the body of a request and return that of its response, whose header must have no tagged fields."""
+    """Send the body of a request and return that of its response."""
     send(connected, frames.request_frame(frames.RequestHeader(key, version, 0, client_id), body), deadline)
     size = frames.frame_size(receive(connected, frames.SIZE_BYTES, deadline))
     if not frames.SIZE_BYTES <= size <= MAX_SASL_ANSWER_BYTES:
         raise ConnectionError(f"an answer of {size} bytes")
-    return bytes(receive(connected, size, deadline)[frames.SIZE_BYTES :])
+    response = memoryview(receive(connected, size, deadline))
+    _, body_start = frames.decode_response_header(response, api.header_versions(key, version)[1])
+    return bytes(response[body_start:])

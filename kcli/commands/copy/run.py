@@ -16,7 +16,7 @@ from kcli.commands.copy.copier import Copier, CopiesDiffer, CopyTask, Sides
 from kcli.commands.copy.journal import CopyState
 from kcli.commands.copy.plan import Route
 from kcli.commands.copy.render import CopyPlan, CopyResult
-from kcli.errors import Failure, Setup, Unreachable
+from kcli.errors import ClusterChanged, Failure, Setup, Unreachable
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.identity import Replaced
 from kcli.records.ranges.offset_range import Bounds, OffsetRange, total
@@ -312,12 +312,13 @@ class CopyRun:
             ):
                 return topics.check_copies(target, state), None
         except Failure as failure:
-            return None, failure if isinstance(failure, Replaced | UnknownTopic | LogTruncated) else None
+            is_loss = isinstance(failure, ClusterChanged | Replaced | UnknownTopic | LogTruncated)
+            return None, failure if is_loss else None
 
 
 def _advice_after(failure: Failure | None, *, is_restart: bool) -> str | None:
     """How an incomplete copy goes on; None if the failure says that itself."""
-    if isinstance(failure, Replaced | UnknownTopic):
+    if isinstance(failure, ClusterChanged | Replaced | UnknownTopic):
         return render.NEW_COPY
     if isinstance(failure, CopiesDiffer):
         return render.AFTER_DIFFERENCES

@@ -17,7 +17,7 @@ from kcli.commands.dead_letters.journal import PendingWrite, ReplayJournal
 from kcli.commands.dead_letters.plan import Position
 from kcli.commands.dead_letters.render import ReplayResult
 from kcli.errors import Refused, error_message
-from kcli.records.ranges.identity import ClusterIdentity
+from kcli.records.ranges.identity import TopicIdentities
 from kcli.records.ranges.source import RangeSource
 from kcli.records.resumable.target_writer import Arrived, TargetWriter, WriteStart, producer_settings
 from kcli_protocol.errors import ErrorCode
@@ -43,7 +43,7 @@ class Delivery:
     """
 
     def __init__(
-        self, connection: Connection, identity: ClusterIdentity, journal: ReplayJournal, notice: Callable[[str], None]
+        self, connection: Connection, identity: TopicIdentities, journal: ReplayJournal, notice: Callable[[str], None]
     ) -> None:
         self._open_cluster = partial(RangeSource, connection, committed=False, notice=notice, identity=identity)
         self._settings, self._journal = producer_settings(connection.settings), journal

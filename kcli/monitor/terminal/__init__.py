@@ -30,7 +30,7 @@ def show(cluster: MonitoredCluster, interval_s: float) -> None:
             user_folders.state_folder(),
             interval_s,
             doctor_loop=DoctorLoop(cluster.take_snapshot),
-            connect=cluster.connect,
+            cluster=cluster,
         )
         screen = Screen(poll_loop, cluster, _window)
         windows = [

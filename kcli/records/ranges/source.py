@@ -18,7 +18,7 @@ from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import TopicView
 from kcli.command_line import suggestions
 from kcli.errors import Failure, Refused, Unreachable, few_of
-from kcli.records.ranges.identity import ClusterIdentity
+from kcli.records.ranges.identity import TopicIdentities
 from kcli.records.ranges.last_records import LastRecords
 from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
 from kcli.records.ranges.offset_range import EVERYTHING, Bounds, Estimate, OffsetRange, ReadProgress, extrapolate
@@ -36,7 +36,7 @@ class UnknownTopic(Failure):
 class RangeSource:
     """Use it as a context manager, in one thread. Every method raises Failure, at the latest after a time-out.
 
-    They raise Replaced as soon as the cluster or one of its topics has another id than at first.
+    They raise Replaced as soon as one of the topics has another id than at first.
 
     committed  whether to leave out the records of aborted and open transactions
     notice     gets lines for the user: lost connections, partitions without a leader, deleted records
@@ -49,10 +49,10 @@ class RangeSource:
         *,
         committed: bool,
         notice: Callable[[str], None] = lambda text: None,
-        identity: ClusterIdentity | None = None,
+        identity: TopicIdentities | None = None,
     ) -> None:
         self._settings = FetchSettings.of(connection.settings)._replace(committed=committed)
-        self.identity = identity or ClusterIdentity(connection.named)
+        self.identity = identity or TopicIdentities()
         self.network = Network(connection, notice=notice, check_metadata=self.identity.check)
         self._topics: set[str] = set()
 

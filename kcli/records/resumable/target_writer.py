@@ -71,7 +71,7 @@ def producer_settings(settings: Mapping[str, str]) -> ProducerSettings:
 class TargetWriter:
     """`cluster` must not be read_committed: the open transactions of others would hide the ends of logs.
 
-    Each step raises Replaced if the cluster or a topic is another one than at first, and LogTruncated if a partition
+    Each step raises Replaced if a topic is another one than at first, and LogTruncated if a partition
     has lost what was written to it.
 
     written  for each partition, a position behind the last write; a run may begin with those of an earlier one

@@ -28,7 +28,7 @@ from kcli.commands.cluster.clone.comparison import Comparison
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, CopiedPartition, Origin, Outcome, Request
 from kcli.commands.cluster.clone.schema_copier import SchemaCopier, schema_copier
 from kcli.commands.cluster.clone.source_cluster import GroupOffsets
-from kcli.errors import NO_BROKER, Failure, Setup, Unreachable, few_of
+from kcli.errors import NO_BROKER, ClusterChanged, Failure, Setup, Unreachable, few_of
 from kcli.records.ranges import options as range_options
 from kcli.records.ranges.identity import Replaced
 from kcli.records.ranges.offset_range import OffsetRange, describe_size, total
@@ -227,7 +227,7 @@ class _Run:
             # Brokers that take topics by name do not tell that one was replaced. One that is deleted now does no harm.
             with suppress(UnknownTopic):
                 self._source.ranges.check_identity()
-        except (Replaced, LogTruncated) as change:
+        except (ClusterChanged, Replaced, LogTruncated) as change:
             change.advice = render.CLONE_AGAIN.format(dir=self._dir_option)
             raise
         except (Failure, KeyboardInterrupt):

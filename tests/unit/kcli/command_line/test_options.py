@@ -2,6 +2,7 @@
 
 from pathlib import Path
 from typing import Any
+from unittest.mock import ANY
 
 import click
 import pytest
@@ -196,7 +197,7 @@ def test_typed_settings_take_precedence_over_the_file(tmp_path: Path, monkeypatc
     config = tmp_path / "client.properties"
     config.write_text("bootstrap.servers=file:1\nclient.id=a\nsecurity.protocol=SSL\n")
     settings = {"bootstrap.servers": "file:1", "client.id": "b", "security.protocol": "SSL"}
-    assert options.connect_to(None, str(config), ["client.id=b"]) == Connection((("file", 1),), settings)
+    assert options.connect_to(None, str(config), ["client.id=b"]) == Connection((("file", 1),), settings, pin=ANY)
     assert options.connect_to("typed:2", str(config), ["client.id=b"]).bootstrap == (("typed", 2),)
 
 
@@ -207,5 +208,5 @@ def test_without_options_the_current_context_applies(tmp_path: Path, monkeypatch
     (tmp_path / "kcli-kafka").mkdir()
     contexts = f'[contexts.prod]\nbootstrap-server = "prod:1"\ncommand-config = "{tmp_path}/prod.properties"\n'
     (tmp_path / "kcli-kafka" / "config.toml").write_text(f'current = "prod"\n{contexts}')
-    assert options.connect_to(None, None) == Connection((("prod", 1),), {"client.id": "prod"}, "prod")
-    assert options.connect_to("other:2", None) == Connection((("other", 2),), {})
+    assert options.connect_to(None, None) == Connection((("prod", 1),), {"client.id": "prod"}, "prod", pin=ANY)
+    assert options.connect_to("other:2", None) == Connection((("other", 2),), {}, pin=ANY)

@@ -9,7 +9,7 @@ import pytest
 
 from kcli.client.consumer.truncation import LogTruncated
 from kcli.client.pipeline.encoding import encode_values
-from kcli.errors import Failure, Setup
+from kcli.errors import ClusterChanged, Failure, Setup
 from kcli.records.ranges.identity import Replaced
 from kcli.records.resumable.run_journal import RunJournal
 from kcli.records.resumable.target_writer import TargetWriter, WriteStart, producer_settings
@@ -78,7 +78,7 @@ def test_another_cluster_at_the_same_address_is_noticed() -> None:
     with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
         writer.starts([T0])
         cluster.cluster_id = "other"
-        with pytest.raises(Replaced, match="its id is other, and was c"):
+        with pytest.raises(ClusterChanged, match="its id is other, and was c"):
             writer.starts([T0])
 
 

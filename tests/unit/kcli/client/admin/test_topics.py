@@ -76,7 +76,7 @@ def test_who_is_not_the_controller_names_it_and_it_is_asked(name: str) -> None:
     ):
         assert ask(kafka) in ("a", {"a": None}, {("a", 0): None}, ())
         ask(kafka)
-    assert [asked for asked, *_ in other.asked] == ["ApiVersions", name, "Metadata"]
+    assert [asked for asked, *_ in other.asked] == ["ApiVersions", "Metadata", name, "Metadata"]
     assert [asked for asked, *_ in controller.asked] == ["ApiVersions", name, name]
 
 
@@ -89,7 +89,7 @@ def test_a_controller_that_leads_no_more_is_looked_for_among_controllers() -> No
         response = clusters.DescribeClusterResponse(endpoint_type=2, controller_id=7, brokers=rows)
         with ScriptedBroker({name: refusal, "DescribeCluster": response}) as other, admin(other) as kafka:
             assert kafka.list_partition_reassignments() == ()
-    assert other.asked[2][2].endpoint_type == 2
+    assert other.asked[-1][2].endpoint_type == 2
 
 
 @pytest.mark.parametrize("named", [-1, 2], ids=["nobody", "one that is gone"])

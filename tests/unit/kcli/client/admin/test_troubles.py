@@ -116,7 +116,7 @@ def test_a_change_goes_out_on_a_new_connection_where_the_old_one_was_closed_mean
         kafka.list_topics()
         broker.hang_up()
         assert kafka.delete_topics(["a"]) == {"a": None}
-    assert [name for name, *_ in broker.asked] == ["ApiVersions", "Metadata", "ApiVersions", "DeleteTopics"]
+    assert [name for name, *_ in broker.asked] == [*2 * ["ApiVersions", "Metadata"], "DeleteTopics"]
 
 
 @pytest.mark.parametrize(("asked", "idle_s"), [({}, IDLE_S), ({"connections.max.idle.ms": "5000"}, 5)])

@@ -1,0 +1,20 @@
+"""The id of the cluster that a command works with. Addresses are forwarded and reused, so they do not identify it."""
+
+from kcli.errors import ClusterChanged
+
+
+class ClusterPin:
+    """Remembers the first cluster id that a broker reports. All clients of a command share it, in any thread."""
+
+    def __init__(self, cluster_id: str | None = None) -> None:
+        self.cluster_id = cluster_id
+
+    def check(self, address: str, reported_id: str | None) -> None:
+        """Raise ClusterChanged if the node at `address` belongs to another cluster.
+
+        Some implementations of Kafka report no id, and neither do error responses: those pass.
+        """
+        if reported_id and self.cluster_id is None:
+            self.cluster_id = reported_id
+        if reported_id and self.cluster_id and reported_id != self.cluster_id:
+            raise ClusterChanged(address, self.cluster_id, reported_id)
