@@ -9,10 +9,11 @@ from kcli.text.tables import ACTIVE, table_text
 HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
 
 
-def table(cluster: Cluster, controller: int | None, cordons: Cordons) -> str:
+def table(cluster: Cluster, controller: int | None, cordons: Cordons, *, has_quorum: bool = True) -> str:
     """The table of the cluster's brokers, with a mark at the active controller.
 
     `controller` need not be a broker. It is None if no controller is active, or if that is unknown.
+    A cluster without `has_quorum` shows no controllers to its clients.
     """
     rows = [
         (
@@ -25,7 +26,8 @@ def table(cluster: Cluster, controller: int | None, cordons: Cordons) -> str:
     ]
     mark = f"{ACTIVE} " if any(broker.id == controller for broker in cluster.brokers) else ""
     active = "no active controller is known" if controller is None else f"{mark}active controller: {controller}"
-    return f"{table_text(HEADINGS, rows)}\n{active}; cluster {cluster.id or '-'}\n"
+    footer = f"{active}; " if has_quorum else ""
+    return f"{table_text(HEADINGS, rows)}\n{footer}cluster {cluster.id or '-'}\n"
 
 
 def _cordon_note(paths: Sequence[str]) -> str:

@@ -4,6 +4,7 @@ from contextlib import suppress
 
 from kcli.brokers import broker_table
 from kcli.brokers.cordons import cordoned_log_dirs
+from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model.moves import Cordons
 from kcli.errors import Refused, Unreachable
@@ -15,11 +16,16 @@ CORDONS_TIMEOUT_MS = 1000
 
 def list_brokers(admin: Admin) -> Report:
     """All registered brokers, including offline ones, and the active controller."""
-    cluster, controller = admin.describe_cluster(fenced=True), None
-    with suppress(Refused, Unreachable):  # the list is useful without the controller
+    cluster = admin.describe_cluster(fenced=True)
+    controller = None
+    has_quorum = True
+    try:
         leader = admin.describe_quorum().leader
         controller = leader if leader >= 0 else None
+    except (Refused, Unreachable) as failure:  # the list is useful without the controller
+        has_quorum = not is_not_offered(admin, failure)
     cordons: Cordons = {}
     with suppress(Refused, Unreachable), admin.within(CORDONS_TIMEOUT_MS):
         cordons = cordoned_log_dirs(admin, [broker.id for broker in cluster.brokers if not broker.fenced])
-    return Report(broker_table.table(cluster, controller, cordons), broker_table.data(cluster, controller, cordons))
+    text = broker_table.table(cluster, controller, cordons, has_quorum=has_quorum)
+    return Report(text, broker_table.data(cluster, controller, cordons))

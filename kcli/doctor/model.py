@@ -195,6 +195,7 @@ class Snapshot(NamedTuple):
     dead_letters           the groups that name a topic for their dead letters
     share_version          the level of the feature share.version, if there are such groups
     faults                 the active fault rules, if this is a local cluster
+    not_offered            the parts of the snapshot that this cluster does not offer, as managed services do not
     unknown                the parts of the snapshot that could not be read, with the reasons
     """
 
@@ -228,6 +229,7 @@ class Snapshot(NamedTuple):
     share_version: int | None = None
     machine: LocalMachine | None = None
     faults: tuple[ActiveFault, ...] = ()
+    not_offered: tuple[str, ...] = ()
     unknown: Mapping[str, Sequence[str]] = {}
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS
 

@@ -15,7 +15,7 @@ from kcli.client.transport import parallel
 from kcli.doctor import processes
 from kcli.doctor.group_progress import group_progress
 from kcli.doctor.model import ClockReading, DeadLetterSetup, Snapshot
-from kcli.doctor.plan import dead_letters, full_retention
+from kcli.doctor.plan import REASSIGNMENTS, dead_letters, full_retention
 from kcli.doctor.plan.partitions import REPLICATION_OF_INTERNAL_TOPICS
 from kcli.doctor.plan.settings import BROKER_SETTINGS, TOPIC_SETTINGS
 from kcli.doctor.plan.unused_topics import UNUSED_MS
@@ -58,7 +58,7 @@ def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     try:
         moves = admin.list_partition_reassignments()
     except Failure as failure:  # this needs more rights than describing topics, and a controller
-        failed["reassignments"] = _as_refused(failure)
+        failed[REASSIGNMENTS] = _as_refused(failure)
     return lambda snapshot: snapshot._replace(
         topics=combine_descriptions(topics, lambda name: settings.get(name, ()), moves or ()),
         reassignments_known=moves is not None,
@@ -123,8 +123,6 @@ def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
             time.sleep(QUORUM_RETRY_S)  # a leader that has just been elected does not know the state of all voters yet
             before_ms, quorum = _now_ms(), admin.describe_quorum()
     except Failure as failure:
-        if isinstance(failure, Refused) and failure.code == ErrorCode.UNSUPPORTED_VERSION:
-            return no_update  # a cluster with ZooKeeper
         if isinstance(failure, Refused) and failure.code not in NO_CONTROLLER_ERRORS:
             raise
         return lambda snapshot: snapshot._replace(has_no_controller=True)  # brokers wait for a controller, then give up

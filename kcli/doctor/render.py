@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.client.connection import Connection
 from kcli.doctor.model import CRITICAL, SEVERITIES, ByteSize, Duration, Fact, Finding, Name, Snapshot, Timestamp
+from kcli.doctor.plan import checks_needing
 from kcli.errors import few_of
 from kcli.report import printable
 from kcli.text.format_timestamps import format_utc
@@ -78,7 +79,15 @@ def text(
     columns: int | None = None,
 ) -> str:
     lines = [line for finding in findings for line in finding_lines(finding, cluster_options, columns)]
+    if snapshot.not_offered:
+        lines += wrap_sentence(not_offered(snapshot, checks), columns)
     return "".join(f"{line}\n" for line in (*lines, *wrap_sentence(summary(findings, snapshot, checks), columns)))
+
+
+def not_offered(snapshot: Snapshot, checks: Collection[str]) -> str:
+    """The checks that do not apply to this cluster, and why."""
+    names = ", ".join(checks_needing(snapshot.not_offered, checks))
+    return f"Not checked, or only in part: {names}. This cluster does not offer: {', '.join(snapshot.not_offered)}."
 
 
 def finding_lines(finding: Finding, cluster_options: Sequence[str], columns: int | None = None) -> list[str]:
@@ -142,6 +151,7 @@ def data(
     cluster_options: Sequence[str],
 ) -> dict[str, object]:
     """For --output json, under schemas/output/doctor.schema.json."""
+    lacking = [{"part": part, "checks": list(checks_needing((part,), checks))} for part in snapshot.not_offered]
     return {
         "findings": [finding_data(finding, cluster_options) for finding in findings],
         "checks": list(checks),
@@ -149,7 +159,7 @@ def data(
             {"part": part, "checks": list(affected_checks[part]), "reasons": list(reasons)}
             for part, reasons in snapshot.unknown.items()
         ],
-    }
+    } | ({"notOffered": lacking} if lacking else {})
 
 
 def finding_data(finding: Finding, cluster_options: Sequence[str]) -> dict[str, object]:

@@ -1,13 +1,16 @@
 """Take a snapshot of a cluster: the parts that checks need, requested in parallel over a connection for each part.
 
-A part that cannot be read is reported as unknown, and does not delay the others.
+A part that cannot be read is reported as unknown, and does not delay the others. One that the cluster does not offer
+is listed apart.
 """
 
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import nullcontext
 from functools import partial
 from typing import NamedTuple
 
+from kcli.brokers import offered
 from kcli.client.admin import Admin
 from kcli.client.connection import Address, Connection
 from kcli.client.model.groups import FailedItem
@@ -44,6 +47,8 @@ QUERIES = {
 BROKER_PARTS = frozenset(
     {plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.SETTINGS, plan.CLOCKS, plan.RATES, plan.TOPIC_USE}
 )
+# Apache Kafka got the first two of these APIs together, in 1.0.
+CREATE_PARTITIONS, DESCRIBE_LOG_DIRS, ALTER_PARTITION_REASSIGNMENTS = 37, 35, 45
 
 
 class _Answer(NamedTuple):
@@ -51,6 +56,7 @@ class _Answer(NamedTuple):
 
     update: queries.Update
     problems: tuple[str, ...]
+    not_offered: tuple[str, ...] = ()
 
 
 def take_snapshot(
@@ -86,6 +92,7 @@ def take_snapshot(
     connection = connection._replace(bootstrap=snapshot.reachable_addresses)
     if plan.CERTIFICATES in parts:
         snapshot = snapshot._replace(certificates=reachability.certificates(snapshot, connection))
+    not_offered: list[str] = []
     for round_queries in (TOPICS_QUERY, QUERIES):
         tasks = {
             part: partial(_run_query, part, query, snapshot, connect, connection)
@@ -95,7 +102,22 @@ def take_snapshot(
         for part, answer in parallel.run_all(tasks).items():
             snapshot = answer.update(snapshot)
             problems[part] = answer.problems
-    return snapshot._replace(unknown={part: problems[part] for part in plan.OPTIONAL_PARTS if problems.get(part)})
+            not_offered += answer.not_offered
+    return snapshot._replace(
+        not_offered=tuple(part for part in (*_hidden_replicas(snapshot), *not_offered) if part in parts),
+        unknown={part: problems[part] for part in plan.OPTIONAL_PARTS if problems.get(part)},
+    )
+
+
+def _hidden_replicas(snapshot: Snapshot) -> tuple[str, ...]:
+    """The parts about replicas that a service keeps to itself."""
+    if any(not partition.replicas for _, partition in snapshot.partitions):
+        return plan.REPLICAS, plan.PLACEMENT
+    places_replicas_itself = any(
+        CREATE_PARTITIONS in apis and DESCRIBE_LOG_DIRS not in apis and ALTER_PARTITION_REASSIGNMENTS not in apis
+        for apis in snapshot.versions.values()
+    )
+    return (plan.PLACEMENT,) if places_replicas_itself else ()
 
 
 def _run_query(
@@ -108,14 +130,23 @@ def _run_query(
     if part in BROKER_PARTS and not snapshot.reachable:
         return _Answer(queries.no_update, ("No broker can be reached at the address that it advertises",))
     failed: queries.Failed = {}
-    try:
-        with connect(connection) as admin:
-            if not snapshot.contact_problems:
-                return _Answer(query(admin, snapshot, failed), _reasons(failed))
-            with admin.within(TIMEOUT_WITH_DEAD_BROKERS_MS):
-                return _Answer(query(admin, snapshot, failed), _reasons(failed))
-    except Failure as failure:
-        return _Answer(queries.no_update, (*_reasons(failed), failure.message.rstrip(".")))
+    with (
+        connect(connection) as admin,
+        admin.within(TIMEOUT_WITH_DEAD_BROKERS_MS) if snapshot.contact_problems else nullcontext(),
+    ):
+        try:
+            update = query(admin, snapshot, failed)
+        except Failure as failure:
+            if offered.is_not_offered(admin, failure):
+                return _Answer(queries.no_update, _reasons(failed), (part,))
+            return _Answer(queries.no_update, (*_reasons(failed), failure.message.rstrip(".")))
+        failures = offered.real_failures(admin, failed)
+    lacking = (
+        plan.REASSIGNMENTS if (part, item) == (plan.TOPICS, plan.REASSIGNMENTS) else part
+        for item in failed
+        if item not in failures
+    )
+    return _Answer(update, _reasons(failures), tuple(dict.fromkeys(lacking)))
 
 
 def _reasons(failed: Mapping[FailedItem, Refused]) -> tuple[str, ...]:

@@ -123,6 +123,8 @@ def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str], dea
     if snapshot.unknown and not snapshot.has_no_controller:
         part, reasons = next(iter(snapshot.unknown.items()))
         raise Failure(f"The {part} could not be read, so the answer is unknown: {reasons[0]}")
+    if any(not partition.replicas for _, partition in snapshot.partitions):
+        raise Failure("This cluster does not report the replicas of its partitions, so the answer is unknown.")
     topics = [description.topic for description in snapshot.topics or ()]
     rules = {topic.name: rules_from_settings(snapshot.topic_settings.get(topic.name, {})) for topic in topics}
     # Brokers before Kafka 4.0 do not list those that are down.

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 
+from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model.acls import CLUSTER, ResourcePattern
 from kcli.errors import Refused
@@ -34,6 +35,9 @@ def read_state_and_omissions(admin: Admin, named: Collection[Resource], scope: S
         except Refused as refused:
             # A cluster that does not support a kind has no resources of it.
             if not names and refused.code in UNSUPPORTED:
+                continue
+            if not names and is_not_offered(admin, refused):
+                omitted.append(f"the {section}, which this cluster does not report")
                 continue
             advice = NO_AUTHORIZER if refused.code == ErrorCode.SECURITY_DISABLED else refused.advice
             raise Refused(refused.code, f"Cannot read the {section}: {refused.message}", advice) from refused

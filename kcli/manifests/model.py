@@ -17,6 +17,8 @@ UNSPECIFIED = ""
 ALL_BROKERS = "default"
 # Stands between the fewest and the most replicas of a topic whose partitions differ: 2..3
 RANGE = ".."
+# The replicas of a topic in a cluster that does not report them: a range without limits.
+UNKNOWN_REPLICAS = RANGE
 
 
 class Resource(NamedTuple):

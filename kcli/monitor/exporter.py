@@ -38,7 +38,12 @@ class _PollCollector(Collector):
         yield _offsets("kafka_topic_partition_current_offset", "The end offset of a partition.", poll.ends.items())
         yield _offsets("kafka_topic_partition_oldest_offset", "The start offset of a partition.", poll.starts.items())
         for name, help_text, value in PARTITION_GAUGES:
-            rows = (([topic.name, str(row.id)], value(row)) for topic in poll.topics for row in topic.partitions)
+            rows = (
+                ([topic.name, str(row.id)], value(row))
+                for topic in poll.topics
+                for row in topic.partitions
+                if row.replicas or name == "leader"  # some services do not report replicas
+            )
             yield _gauge(f"kafka_topic_partition_{name}", help_text, ["topic", "partition"], rows)
         yield from _groups(poll)
 

@@ -247,7 +247,7 @@ def topic_row(topic: Topic, state: ClusterState) -> Row:
         "topic": topic.name,
         "internal": is_internal(topic.name, flagged=topic.internal),
         "partitions": len(topic.partitions),
-        "replicationFactor": len(topic.partitions[0].replicas) if topic.partitions else 0,
+        "replicationFactor": (len(topic.partitions[0].replicas) or None) if topic.partitions else None,
         "partitionsWithoutLeader": sum(partition.leader is None for partition in topic.partitions),
         "partitionsOutOfSync": sum(map(health_summary.is_out_of_sync, topic.partitions)),
         "records": row.records,

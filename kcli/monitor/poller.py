@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import TypeVar
 
+from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Quorum, Reassignment, Setting, Topic, TopicPartition
 from kcli.client.model.groups import FailedItem, Group
@@ -191,13 +192,14 @@ def _disks(
     adding = {((move.topic, move.partition), broker) for move in moves for broker in move.adding}
     leaders = {(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
     disks, sizes, copied = {}, {}, {}
+    errors: Failed = {}
     for broker in brokers:
         try:
             with admin.within(SHORT_TIMEOUT_MS):
                 directories = admin.describe_log_dirs(broker)
         except (Unreachable, Refused) as error:
             no_answer = Refused(ErrorCode.NETWORK_EXCEPTION, error.message)
-            failed[broker] = error if isinstance(error, Refused) else no_answer
+            errors[broker] = error if isinstance(error, Refused) else no_answer
             continue
         disks[broker] = tuple(map(_disk, directories))
         for replica in (replica for directory in directories for replica in directory.replicas):
@@ -206,6 +208,7 @@ def _disks(
                 sizes[partition] = replica.size
             if (partition, broker) in adding and not replica.future:
                 copied[partition, broker] = replica.size
+    failed |= real_failures(admin, errors)
     return disks, sizes, copied
 
 

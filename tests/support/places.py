@@ -1,6 +1,7 @@
 """The place where a golden record runs: an empty work folder, and a new broker."""
 
 import re
+import socket
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,12 +14,15 @@ from tests.support.records import Place
 @contextmanager
 def place_for(text: str, kind: type[Node]) -> Iterator[Place]:
     """The place for the record `text`. It has a broker only if the record uses its address."""
-    with tempfile.TemporaryDirectory(prefix="kcli-record-") as top:
+    with tempfile.TemporaryDirectory(prefix="kcli-record-") as top, socket.socket() as reserved:
+        # A port that is bound, and does not listen, rejects connections, and no other test can take it.
+        reserved.bind((HOST, 0))
+        nowhere = f"{HOST}:{reserved.getsockname()[1]}"
         work = Path(top) / "work"
         work.mkdir()
         if "$B" not in text and "$C" not in text:
-            yield Place(work)
+            yield Place(work, nowhere=nowhere)
             return
         properties = dict(re.findall(r"^=== node ([^=\n]+)=(.*)$", text, re.MULTILINE))
         with kind(Path(top) / "node", properties) as node:
-            yield Place(work, node.bootstrap, f"{HOST}:{node.controller_port}")
+            yield Place(work, node.bootstrap, f"{HOST}:{node.controller_port}", nowhere)

@@ -14,8 +14,9 @@ A record is one text. Its steps, in the order in which they are played in one em
     --- kcli err
     --- kcli exit N
 
-`$B` is the broker's address, `$C` the controller's. What differs from run to run is replaced: <uuid>, <date>, <ms>,
-<work> and <top>, the folder above it, <salt and keys>; and what no record is for: <option list>, <help text>.
+`$B` is the broker's address, `$C` the controller's, and at `$N` nothing listens. What differs from run to run is
+replaced: <uuid>, <date>, <ms>, <work> and <top>, the folder above it, <salt and keys>; and what no record is for:
+<option list>, <help text>.
 `python -m tests.conformance --record NAME` plays a record with Kafka's tools and writes the Kafka parts anew;
 `pytest tests/golden --rewrite` plays it with kcli and writes the kcli parts.
 
@@ -148,24 +149,28 @@ def _lines(step: Step) -> Iterator[str]:
 
 @dataclass(frozen=True)
 class Place:
-    """The place where a record runs: a work folder, and the addresses for `$B` and `$C`."""
+    """The place where a record runs: a work folder, and the addresses for `$N`, `$B` and `$C`."""
 
     work: Path
     bootstrap: str = ""
     controller: str = ""
+    nowhere: str = ""
 
     def environment(self) -> dict[str, str]:
-        """The environment of a shell command: `$B`, `$C`, and `$PY`, which can import the tests."""
-        names = {"B": self.bootstrap, "C": self.controller, "PY": sys.executable, "PYTHONPATH": str(ROOT)}
-        return os.environ | names
+        """The environment of a shell command: `$N`, `$B`, `$C`, and `$PY`, which can import the tests."""
+        addresses = {"N": self.nowhere, "B": self.bootstrap, "C": self.controller}
+        return os.environ | addresses | {"PY": sys.executable, "PYTHONPATH": str(ROOT)}
 
     def arguments(self, words: str) -> list[str]:
-        return shlex.split(words.replace("$B", self.bootstrap).replace("$C", self.controller))
+        return shlex.split(
+            words.replace("$N", self.nowhere).replace("$B", self.bootstrap).replace("$C", self.controller)
+        )
 
     def normal(self, text: str) -> str:
         """`text` without what differs from run to run."""
         text = text.replace("\r\n", "\n")
         for name, value in (
+            ("$N", self.nowhere),
             ("$B", self.bootstrap),
             ("$C", self.controller),
             ("<work>", str(self.work)),

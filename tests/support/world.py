@@ -234,6 +234,10 @@ class World(
         seen = {**self.brokers, **(self.gone if fenced else {})}
         return Cluster("world", min(self.brokers), tuple(broker for _, broker in sorted(seen.items())))
 
+    def lacks_cluster_acls(self) -> bool:
+        """A world denies a request only as Apache Kafka does: for want of an ACL."""
+        return True
+
     def unregister_broker(self, broker: int) -> None:
         self._called("unregister_broker")
         if broker not in self.brokers:

@@ -144,7 +144,7 @@ class Moving:
         rows[key[1]] = rows[key[1]]._replace(replicas=replicas, isr=isr, leader=leader)
         self.topics[key[0]] = topic._replace(partitions=tuple(rows))
 
-    def describe_log_dirs(self, broker: int) -> tuple[LogDirectory, ...]:
+    def describe_log_dirs(self, broker: int, *, remote: bool = False) -> tuple[LogDirectory, ...]:
         self._called("describe_log_dirs")
         if broker not in self.brokers:
             raise Unreachable(f"Broker {broker} is not in the cluster, or not alive")

@@ -115,6 +115,9 @@ class Admin(Protocol):
         controllers  the controllers instead, if the connection leads to controllers
         """
 
+    def lacks_cluster_acls(self) -> bool:
+        """Whether the cluster reports that this user may not describe it or its configs. Not all clusters report it."""
+
     def unregister_broker(self, broker: int) -> None:
         """Remove a broker's registration. Raises Refused: there is no such broker."""
 
@@ -137,8 +140,11 @@ class Admin(Protocol):
     ) -> Mapping[TopicPartition, Refused | None]:
         """Move partitions, each to its list of replicas. None in its place cancels the reassignment in progress."""
 
-    def describe_log_dirs(self, broker: int) -> tuple[LogDirectory, ...]:
-        """The log directories of one broker with their contents, from that broker. Raises Unreachable."""
+    def describe_log_dirs(self, broker: int, *, remote: bool = False) -> tuple[LogDirectory, ...]:
+        """The log directories of one broker with their contents, from that broker. Raises Unreachable.
+
+        remote  also those that are URLs: Redpanda lists tiered partitions again, in the directory remote://BUCKET
+        """
 
     def alter_replica_log_dirs(
         self, broker: int, moves: Mapping[TopicPartition, str]

@@ -11,8 +11,10 @@ from kcli.client.model import Cluster, Quorum, QuorumNode, QuorumReplica
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import METADATA_TOPIC, uuid_of, uuid_text
+from kcli_protocol.messages.metadata import MetadataRequest
 
 FENCED_SINCE = 2  # the version of DescribeCluster that can include fenced brokers
+DESCRIBE_OPERATIONS = 1 << 8 | 1 << 10  # the bits of Describe and DescribeConfigs among authorized operations
 
 
 def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool = False) -> Cluster:
@@ -30,6 +32,18 @@ def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool 
     if not controllers:
         kafka.remember_cluster(cluster)
     return cluster
+
+
+def lacks_cluster_acls(kafka: Routing) -> bool:
+    """Source: KIP-430, KIP-700."""
+    from kcli_protocol.messages.describe_cluster import DescribeClusterRequest
+
+    if kafka.supports("DescribeCluster"):
+        response = kafka.request(DescribeClusterRequest(include_cluster_authorized_operations=True))
+    else:
+        response = kafka.request(MetadataRequest([], include_cluster_authorized_operations=True))
+    operations: int = response.cluster_authorized_operations
+    return operations >= 0 and operations & DESCRIBE_OPERATIONS != DESCRIBE_OPERATIONS
 
 
 def cluster_id(kafka: Routing) -> str | None:

@@ -8,7 +8,7 @@ from kcli.client.admin.broker_connections import ANY
 from kcli.client.admin.retries import ELECTION_S, Answer, RequestKeys, chunks
 from kcli.client.admin.routing import CONTROLLER_ERRORS, MAX_CHANGES, Routing
 from kcli.client.model import ConfigResource, Setting, SettingChange, Synonym
-from kcli.errors import Refused
+from kcli.errors import Refused, error_message
 from kcli_protocol.errors import ErrorCode
 
 KINDS = {"topic": 2, "broker": 4, "broker-logger": 8, "client-metrics": 16, "group": 32}
@@ -25,6 +25,7 @@ SOURCES = {
     7: "DYNAMIC_CLIENT_METRICS_CONFIG",
     8: "DYNAMIC_GROUP_CONFIG",
 }
+NO_BROKER_CONFIGS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_REQUEST)
 
 
 def describe_configs(
@@ -49,7 +50,7 @@ def describe_configs(
         ]
         response: DescribeConfigsResponse = kafka.request_from(broker, DescribeConfigsRequest(rows, synonyms))
         settings = {
-            (row.resource_type, row.resource_name): response_values.error_of(row)
+            (row.resource_type, row.resource_name): _describe_error(row)
             or tuple(
                 _setting(resource)
                 for resource in row.configs
@@ -60,6 +61,15 @@ def describe_configs(
         return {resource: settings[KINDS[resource.kind], resource.name] for resource in resources_to_describe}
 
     return _at_owners(kafka, resources, send, OF_BROKERS)
+
+
+def _describe_error(row: Any) -> Refused | None:
+    """The error of a resource. For brokers, Event Hubs and MSK Serverless give errors that mean something else."""
+    error = response_values.error_of(row)
+    is_vague = error and error.code in NO_BROKER_CONFIGS and error.message == error_message(error.code)
+    if is_vague and row.resource_type == KINDS["broker"]:
+        return Refused(ErrorCode.INVALID_REQUEST, "This cluster does not report the configs of its brokers.")
+    return error
 
 
 def incremental_alter_configs(

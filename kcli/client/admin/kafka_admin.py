@@ -28,6 +28,7 @@ CALLS = {
     "cluster": (
         "cluster_id",
         "describe_cluster",
+        "lacks_cluster_acls",
         "unregister_broker",
         "unregister_controller",
         "describe_quorum",

@@ -115,7 +115,7 @@ def alter_partition_reassignments(
     return kafka.at_controller(targets, send, find_results=find_results)
 
 
-def describe_log_dirs(kafka: Routing, broker: int) -> tuple[LogDirectory, ...]:
+def describe_log_dirs(kafka: Routing, broker: int, *, remote: bool = False) -> tuple[LogDirectory, ...]:
     from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsRequest, DescribeLogDirsResponse
 
     response: DescribeLogDirsResponse = kafka.request_from(broker, DescribeLogDirsRequest(None))
@@ -145,6 +145,7 @@ def describe_log_dirs(kafka: Routing, broker: int) -> tuple[LogDirectory, ...]:
             row.is_cordoned,
         )
         for row in response.results
+        if remote or "://" not in row.log_dir
     )
 
 

@@ -32,6 +32,7 @@ class Cluster(NamedTuple):
 class Partition(NamedTuple):
     """The leader of a partition, if it has one, and its replicas.
 
+    `replicas` and `isr` are empty if the cluster does not report them, as Azure Event Hubs does not.
     `elr` and `last_known_elr` are None if the broker is too old to report them.
     """
 
@@ -137,7 +138,7 @@ class TopicDescription(NamedTuple):
 
     @property
     def replication_factor(self) -> int:
-        """The replication factor of the first partition."""
+        """The replication factor of the first partition; 0 if the cluster does not report it."""
         partitions = self.topic.partitions
         return self.factor(partitions[0]) if partitions else 0
 

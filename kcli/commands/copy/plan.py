@@ -98,7 +98,7 @@ def refuse_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> 
 
 
 def new_topic(name: str, source: Topic, settings: Sequence[Setting], brokers: int) -> NewTopic:
-    """A topic like `source` for a cluster with so many brokers."""
+    """A topic like `source` for a cluster with so many brokers. Without known replicas it gets the default."""
     replicas = min(len(source.partitions[0].replicas), brokers)
     configs = {
         setting.name: setting.value
@@ -107,9 +107,9 @@ def new_topic(name: str, source: Topic, settings: Sequence[Setting], brokers: in
         and setting.value is not None
         and not setting.name.startswith(NOT_COPIED)
     }
-    if int(configs.get(MIN_ISR, 0)) > replicas:
+    if int(configs.get(MIN_ISR, 0)) > replicas > 0:
         configs[MIN_ISR] = str(replicas)
-    return NewTopic(name, len(source.partitions), replicas, configs=configs)
+    return NewTopic(name, len(source.partitions), replicas or None, configs=configs)
 
 
 def needed_overrides(source: Sequence[Setting], target: Mapping[str, str | None]) -> dict[str, str]:

@@ -197,7 +197,7 @@ def plan_lines(plan: CopyPlan, *, dry_run: bool) -> list[str]:
     verb = "Would create" if dry_run else "Creating"
     lines = [
         f"{verb} topic {topic.name} with {count_of(topic.partitions or 0, 'partition')} and "
-        f"{count_of(topic.replication_factor or 0, 'replica')}."
+        f"{count_of(topic.replication_factor, 'replica') if topic.replication_factor else 'the default replicas'}."
         for topic in plan.new_topics
     ]
     if plan.subjects:

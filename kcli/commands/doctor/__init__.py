@@ -1,7 +1,8 @@
 """kcli doctor: find problems in a cluster, with their severity and the commands that fix them.
 
 Kafka has no such tool. One snapshot of the cluster has all that the checks in `kcli/doctor/plan` need. The exit code is
-2 if there are problems, and 1 if none were found but parts of the snapshot are missing.
+2 if there are problems, and 1 if none were found but parts of the snapshot are missing. What a cluster does not offer
+is not missing.
 """
 
 import time

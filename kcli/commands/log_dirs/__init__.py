@@ -56,7 +56,7 @@ def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: s
     brokers = plan.brokers(broker_list or "", [broker.id for broker in admin.describe_cluster().brokers])
     if describe:
         options.print_notice(render.QUERYING)
-    directories, unreachable = _describe_log_dirs(admin, brokers)
+    directories, unreachable = _describe_log_dirs(admin, brokers, remote=describe)
     if unreachable and (describe or not directories):
         raise next(iter(unreachable.values()))
     directories = plan.with_topics(directories, plan.split(topic_list or ""))
@@ -66,13 +66,13 @@ def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: s
 
 
 def _describe_log_dirs(
-    admin: Admin, brokers: Collection[int]
+    admin: Admin, brokers: Collection[int], *, remote: bool
 ) -> tuple[Mapping[int, tuple[LogDirectory, ...]], Mapping[int, Failure]]:
     """The directories of each broker, and the failures of those that do not answer."""
     directories, unreachable = dict[int, tuple[LogDirectory, ...]](), dict[int, Failure]()
     for broker in brokers:
         try:
-            directories[broker] = admin.describe_log_dirs(broker)
+            directories[broker] = admin.describe_log_dirs(broker, remote=remote)
         except Unreachable as error:
             unreachable[broker] = error
     return directories, unreachable

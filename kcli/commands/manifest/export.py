@@ -25,6 +25,7 @@ from kcli.manifests.model import (
     RANGE,
     REPLICAS,
     TOPICS,
+    UNKNOWN_REPLICAS,
     USERS,
     Resource,
     Scope,
@@ -109,7 +110,9 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
     state = {key: fields for key, fields in state.items() if key in named or kinds.is_managed(scope, key)}
     notes = [f"Left out: {line}." for line in omitted]
     topics = {name: fields for (section, name), fields in state.items() if section == TOPICS}
-    if uneven := [name for name, fields in topics.items() if RANGE in fields[REPLICAS]]:
+    if any(fields[REPLICAS] == UNKNOWN_REPLICAS for fields in topics.values()):
+        notes.append("Left out: the replicas of topics, which this cluster does not report.")
+    elif uneven := [name for name, fields in topics.items() if RANGE in fields[REPLICAS]]:
         notes.append(f"Left out: the replicas of {few_of(uneven)}, whose number differs between partitions.")
     if TOPICS in scope and not topics:
         notes.append("No topics were found. Brokers hide those that a user may not describe.")

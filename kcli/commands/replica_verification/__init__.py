@@ -153,6 +153,8 @@ def _replicas(admin: Admin, expression: str) -> dict[TopicPartition, tuple[int, 
     }
     if not replicas:
         raise Failure(NO_TOPICS)
+    if not all(replicas.values()):
+        raise Failure("This cluster does not report the replicas of its partitions, so they cannot be compared.")
     return {key: replicas[key] for key in partition_order(replicas)}
 
 

@@ -30,7 +30,7 @@ class ClusterTable(NamedTuple):
 
 def _topics(admin: Admin, failed: Failed) -> Rows:
     for topic in admin.describe_topics():
-        replicas = min((len(partition.replicas) for partition in topic.partitions), default=None)
+        replicas = min((len(partition.replicas) for partition in topic.partitions), default=0) or None
         yield topic.name, topic.id, len(topic.partitions), replicas, topic.internal
 
 

@@ -75,7 +75,7 @@ def _listing_data(topic: Topic, sizes: views.Sizes) -> dict[str, object]:
     total = size_cells.total_size([sizes[topic.name, partition.id] for partition in topic.partitions])
     counts = {
         "partitionCount": len(topic.partitions),
-        "replicationFactor": min((len(partition.replicas) for partition in topic.partitions), default=0),
+        "replicationFactor": min((len(partition.replicas) for partition in topic.partitions), default=0) or None,
     }
     return listing | counts | size_cells.topic_data(total)
 

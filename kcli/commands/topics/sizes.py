@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
+from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
@@ -15,7 +16,7 @@ from kcli_protocol.errors import ErrorCode
 def query_sizes(
     admin: Admin, leaders: Mapping[TopicPartition, int | None]
 ) -> tuple[dict[TopicPartition, PartitionSize], tuple[str, ...]]:
-    """The sizes of these partitions, and lines that say why some of their numbers are unknown."""
+    """The sizes of these partitions, and lines that say what has failed. What is not offered is merely unknown."""
     led = [key for key, leader in leaders.items() if leader is not None]
     failed: dict[FailedItem, Refused] = {
         key: Refused(ErrorCode.LEADER_NOT_AVAILABLE) for key, leader in leaders.items() if leader is None
@@ -31,7 +32,7 @@ def query_sizes(
         )
         for key in leaders
     }
-    return sizes, unknown.error_lines(failed)
+    return sizes, unknown.error_lines(real_failures(admin, failed))
 
 
 def _positions(

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kcli.client.model import ZERO_ID, Partition, Topic, TopicDescription, TopicPartition
-from kcli.commands.topics.size_cells import PartitionSize, partition_cells, topic_cells, total_size
+from kcli.commands.topics.size_cells import UNKNOWN, PartitionSize, partition_cells, topic_cells, total_size
 from kcli.errors import few_of
 from kcli.text.spelling import similar_names
 from kcli.text.tables import labelled_lines, table_lines
@@ -120,6 +120,8 @@ def _with_status(
 def _replica_counts(topic: Topic) -> str:
     """The number of replicas, or its range if the partitions differ."""
     counts = [len(partition.replicas) for partition in topic.partitions] or [0]
+    if not min(counts):
+        return UNKNOWN
     return str(counts[0]) if min(counts) == max(counts) else f"{min(counts)}-{max(counts)}"
 
 

@@ -31,6 +31,8 @@ TOPICS, SETTINGS, DIRECTORIES = "topics", "broker settings", "log directories"
 GROUPS, TRANSACTIONS, QUOTAS, MACHINE = "groups", "transactions", "quotas", "machine"
 DEAD_LETTERS, RATES, TOPIC_USE = "dead-letter topics", "write rates", "use of topics"
 FAULTS = "faults"
+# These come with the topics, if the cluster offers them. A service that places replicas itself offers no PLACEMENT.
+REASSIGNMENTS, REPLICAS, PLACEMENT = "reassignments", "replicas", "placement of replicas"
 # Parts that may be reported as unknown. A broker that does not answer is not an unknown part but a finding.
 OPTIONAL_PARTS = (
     TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,
@@ -63,8 +65,10 @@ CHECKS = {
     "clocks": Check("Clocks that differ.", (QUORUM, CLOCKS), controllers.clocks),
     "quorum": Check("Controllers that are down or lag behind.", (QUORUM,), controllers.quorum),
     "offline": Check("Partitions without a leader, and why.", (TOPICS,), partitions.offline),
-    "min-isr": Check("Partitions that refuse writes with acks=all.", (TOPICS,), partitions.under_min_isr),
-    "under-replicated": Check("Replicas that are not in sync, and why.", (TOPICS,), partitions.under_replicated),
+    "min-isr": Check("Partitions that refuse writes with acks=all.", (TOPICS, REPLICAS), partitions.under_min_isr),
+    "under-replicated": Check(
+        "Replicas that are not in sync, and why.", (TOPICS, REPLICAS), partitions.under_replicated
+    ),
     "transactions": Check(
         "Open transactions that hold up readers of committed records.", (TRANSACTIONS,), unfinished_work.transactions
     ),
@@ -79,28 +83,32 @@ CHECKS = {
     "dead-letters": Check(
         "Share groups whose dead letters are lost.", (DEAD_LETTERS, SETTINGS), dead_letters.dead_letters
     ),
-    "reassignments": Check("Reassignments that cannot finish.", (TOPICS,), unfinished_work.reassignments),
+    "reassignments": Check("Reassignments that cannot finish.", (TOPICS, REASSIGNMENTS), unfinished_work.reassignments),
     "throttles": Check(
-        "Throttles that a finished reassignment has left.", (TOPICS, SETTINGS), unfinished_work.throttles
+        "Throttles that a finished reassignment has left.", (TOPICS, REASSIGNMENTS, SETTINGS), unfinished_work.throttles
     ),
     "quotas": Check("Client quotas that are very small.", (QUOTAS,), quotas.quotas),
-    "replication": Check("Topics that do not survive a failure, or refuse writes.", (TOPICS,), partitions.replication),
+    "replication": Check(
+        "Topics that do not survive a failure, or refuse writes.", (TOPICS, PLACEMENT), partitions.replication
+    ),
     "internal-topics": Check(
         "Internal topics for groups and transactions that do not survive a failure.",
-        (TOPICS, SETTINGS),
+        (TOPICS, PLACEMENT, SETTINGS),
         partitions.internal,
     ),
-    "leaders": Check("Partitions that are not led by their preferred replica.", (TOPICS, SETTINGS), balance.leaders),
+    "leaders": Check(
+        "Partitions that are not led by their preferred replica.", (TOPICS, PLACEMENT, SETTINGS), balance.leaders
+    ),
     "capacity": Check(
         "Disks that are too small for the retention of topics.", (TOPICS, DIRECTORIES, RATES), full_retention.capacity
     ),
     "skew": Check(
         "Brokers with more than their share of bytes, traffic, replicas or leaders.",
-        (TOPICS, DIRECTORIES, RATES),
+        (TOPICS, PLACEMENT, DIRECTORIES, RATES),
         skew.skew,
     ),
     "cordons": Check("Brokers and disks that get no new replicas.", (DIRECTORIES,), balance.cordons),
-    "racks": Check("Partitions with all replicas in one rack.", (TOPICS,), balance.racks),
+    "racks": Check("Partitions with all replicas in one rack.", (TOPICS, PLACEMENT), balance.racks),
     "settings": Check("Dangerous settings.", (TOPICS, SETTINGS, DIRECTORIES), settings.settings),
     "unused": Check(
         "Topics that nobody has written or read for 30 days. Runs only if it is named.",
@@ -124,6 +132,9 @@ def run_checks(snapshot: Snapshot, checks: Collection[str], named: Collection[st
     Only `named` checks give tentative findings.
     """
     checks = checks if snapshot.cluster else (*checks, *CONNECTION_CHECKS)
+    # Other checks find what they can in the remaining parts; these would take unknown replicas for missing ones.
+    unfounded = checks_needing({REPLICAS, PLACEMENT}.intersection(snapshot.not_offered), checks)
+    checks = [name for name in checks if name not in unfounded]
     findings = [finding for name in CHECKS if name in checks for finding in CHECKS[name].find(snapshot)]
     findings = [finding for finding in findings if not finding.is_tentative or finding.check in named]
     return tuple(sorted(findings, key=lambda finding: SEVERITIES.index(finding.severity)))
@@ -131,7 +142,9 @@ def run_checks(snapshot: Snapshot, checks: Collection[str], named: Collection[st
 
 def checks_affected(snapshot: Snapshot, checks: Collection[str]) -> dict[str, tuple[str, ...]]:
     """For each part of the snapshot that could not be read, the checks that need it."""
-    return {
-        part: tuple(name for name in CHECKS if name in checks and part in CHECKS[name].needs)
-        for part in snapshot.unknown
-    }
+    return {part: checks_needing((part,), checks) for part in snapshot.unknown}
+
+
+def checks_needing(parts: Collection[str], checks: Collection[str]) -> tuple[str, ...]:
+    """Those of the checks that need any of these parts."""
+    return tuple(name for name in CHECKS if name in checks and any(part in parts for part in CHECKS[name].needs))

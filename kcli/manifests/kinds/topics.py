@@ -18,6 +18,7 @@ from kcli.manifests.model import (
     RANGE,
     REPLICAS,
     TOPICS,
+    UNKNOWN_REPLICAS,
     UNSPECIFIED,
     Catalog,
     Change,
@@ -128,6 +129,8 @@ class Topics(SettingsKind):
     def edit(self, desired: Values, current: Values | None, *, set_passwords: bool) -> Edit:
         if current is None:
             return {ID: UNSPECIFIED, **desired}
+        if current.get(REPLICAS) == UNKNOWN_REPLICAS:
+            desired = {field: value for field, value in desired.items() if field != REPLICAS}
         return super().edit(desired, current, set_passwords=set_passwords)
 
     def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
@@ -195,6 +198,8 @@ def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str
         len(move.replicas) - len(move.adding) if (move := moves.get((topic.name, row.id))) else len(row.replicas)
         for row in topic.partitions
     }
+    if 0 in counts:
+        return UNKNOWN_REPLICAS
     return str(min(counts)) if len(counts) == 1 else f"{min(counts)}{RANGE}{max(counts)}"
 
 

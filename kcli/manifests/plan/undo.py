@@ -89,7 +89,8 @@ def _undo_existence(fields: Fields, current: Values) -> tuple[Edit, list[str]]:
     if current:
         return {}, [] if current[ID] == old_id else ["its records and offsets are lost; a topic of this name exists"]
     former = {field: old for field, (old, _) in fields.items() if old is not None} | {ID: UNSPECIFIED}
-    former[REPLICAS] = former[REPLICAS].rpartition(RANGE)[2]
+    if most_replicas := former.pop(REPLICAS).rpartition(RANGE)[2]:
+        former[REPLICAS] = most_replicas
     return former, ["its records and the offsets of its groups are lost; it is created empty"]
 
 

@@ -108,6 +108,8 @@ def unhealthy_partitions(
 
     def is_unhealthy(partition: Partition) -> bool:
         leaderless = partition.leader is None or partition.leader not in alive
+        if not partition.replicas:  # the cluster does not report them
+            return leaderless and not requested.isdisjoint((UNDER_MIN_ISR, UNAVAILABLE))
         in_sync = sum(broker not in silent for broker in partition.isr)
         return (
             (UNDER_REPLICATED in requested and topic.factor(partition) > in_sync)

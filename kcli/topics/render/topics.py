@@ -64,7 +64,7 @@ def data(
         "id": description.topic.id,
         "internal": description.topic.internal,
         "partitionCount": len(description.topic.partitions),
-        "replicationFactor": description.replication_factor,
+        "replicationFactor": description.replication_factor or None,
         "configs": {setting.name: setting.value for setting in description.settings},
         "partitions": [
             {**_partition_data(description, partition), **sizes.get((description.topic.name, partition.id), {})}

@@ -1,0 +1,35 @@
+"""Tells what a cluster does not offer from what has failed.
+
+Services that speak Kafka's protocol lack some APIs, and forbid others to every user. Neither is a fault of the cluster,
+and nothing that the user does would change it. A command that can do without the answer continues, and exits with 0.
+"""
+
+from collections.abc import Mapping
+from typing import TypeVar
+
+from kcli.client.admin import Admin
+from kcli.errors import Failure, Refused
+from kcli_protocol.errors import ErrorCode
+
+Item = TypeVar("Item")
+# Apache Kafka answers no query of kcli with the last two.
+NOT_OFFERED = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.INVALID_REQUEST, ErrorCode.POLICY_VIOLATION)
+
+
+def is_not_offered(admin: Admin, failure: Failure) -> bool:
+    """Whether a query has failed because the cluster does not offer it. A missing ACL is a failure like any other."""
+    if not isinstance(failure, Refused):
+        return False
+    if failure.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+        try:
+            return not admin.lacks_cluster_acls()
+        except Failure:
+            return False  # the first failure is reported, since its cause remains unknown
+    return failure.code in NOT_OFFERED
+
+
+def real_failures(admin: Admin, failed: Mapping[Item, Refused]) -> dict[Item, Refused]:
+    """The errors of queries, without those that mean that the cluster does not offer them."""
+    examples = {error.code: error for error in failed.values()}
+    not_offered = {code for code, error in examples.items() if is_not_offered(admin, error)}
+    return {item: error for item, error in failed.items() if error.code not in not_offered}

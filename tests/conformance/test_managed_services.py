@@ -1,0 +1,141 @@
+"""The commands that read work on imitations of managed services as docs/guides/managed-services.md says."""
+
+import json
+import re
+import shlex
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from tests.support import in_process
+from tests.support.broker import kcli as kcli_process
+from tests.support.cluster import Cluster
+from tests.support.managed_services import BUCKET, SERVICES, Imitation
+from tests.support.nodes import OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS
+
+PAGE = Path(__file__).parents[2] / "docs" / "guides" / "managed-services.md"
+REPLICATION = {"offsets.topic.replication.factor": "3", "default.replication.factor": "3"}
+# These use signals, or the descriptors of their standard streams.
+NEED_A_PROCESS = ("produce", "consume", "copy", "sql")
+
+
+class Services:
+    """One cluster, and all imitations in front of it. The name "kafka" stands for the cluster itself."""
+
+    def __init__(self, cluster: Cluster, imitations: dict[str, Imitation], work: Path) -> None:
+        self.imitations = imitations
+        self.addresses = {name: imitation.bootstrap for name, imitation in imitations.items()}
+        self.addresses["kafka"] = cluster.bootstrap
+        self.work = work
+
+    def call(self, service: str, command: str) -> "subprocess.CompletedProcess[bytes]":
+        args = [*shlex.split(command), "--bootstrap-server", self.addresses[service]]
+        if args[0] in NEED_A_PROCESS:
+            return kcli_process(*args, stdin=b"a record\n", cwd=self.work)
+        return in_process.kcli(args, b"", self.work)
+
+    def output(self, service: str, command: str) -> str:
+        result = self.call(service, command)
+        assert result.returncode == 0, (result.stdout + result.stderr).decode()
+        return result.stdout.decode()
+
+    def data(self, service: str, command: str):
+        return json.loads(self.output(service, f"{command} --output json"))
+
+
+@pytest.fixture(scope="module")
+def services(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
+    work = tmp_path_factory.mktemp("services")
+    with (
+        Cluster(work, properties=SMALL_INTERNAL_TOPICS | OPEN_WITH_ACLS | REPLICATION) as cluster,
+        ExitStack() as stack,
+    ):
+        imitations = {name: stack.enter_context(Imitation(SERVICES[name], cluster.brokers)) for name in SERVICES}
+        services = Services(cluster, imitations, work)
+        services.output("kafka", "topics create orders --partitions 3")
+        services.output("kafka", "produce orders")
+        services.output("kafka", "consume orders --group billing --from-beginning --max-messages 1")
+        yield services
+
+
+def table_of_the_manual() -> dict[str, dict[str, bool]]:
+    """For each service, whether each command works."""
+    headings, _, *rows = (line.strip("|").split("|") for line in PAGE.read_text().splitlines() if line.startswith("|"))
+    return {
+        heading.strip().lower().replace(" ", "-"): {
+            command: row[column].strip() != "no" for row in rows for command in re.findall("`(.*?)`", row[0])
+        }
+        for column, heading in enumerate(headings[1:], start=1)
+    }
+
+
+@pytest.mark.parametrize("service", SERVICES)
+def test_commands_work_as_the_manual_says(services: Services, service: str) -> None:
+    expected = table_of_the_manual()[service]
+    results = {command: services.call(service, command) for command in expected}
+    exit_codes = {command: result.returncode for command, result in results.items()}
+    assert exit_codes == {command: 0 if works else 1 for command, works in expected.items()}
+    assert not [command for command, result in results.items() if re.search(b"unexpectedly|malformed", result.stderr)]
+    assert services.imitations[service].violations == []
+
+
+def test_the_doctor_lists_the_checks_that_do_not_apply_in_one_line(services: Services) -> None:
+    result = services.call("confluent-cloud", "doctor quorum quotas offline")
+    assert (result.returncode, result.stderr) == (0, b"")
+    assert result.stdout.decode().splitlines() == [
+        "Not checked, or only in part: quorum, quotas. This cluster does not offer: quotas, quorum.",
+        "No problems: 3 checks of 3 brokers, 3 partitions.",
+    ]
+
+
+def test_replicas_that_are_not_reported_cause_no_finding(services: Services) -> None:
+    assert services.data("event-hubs", "doctor min-isr replication") == {
+        "findings": [],
+        "checks": ["min-isr", "replication"],
+        "unknown": [],
+        "notOffered": [
+            {"part": "replicas", "checks": ["min-isr"]},
+            {"part": "placement of replicas", "checks": ["replication"]},
+        ],
+    }
+    assert services.output("event-hubs", "topics --describe --under-min-isr-partitions") == ""
+    assert services.data("event-hubs", "topics describe orders")["topics"][0]["replicationFactor"] is None
+
+
+@pytest.mark.parametrize("service", SERVICES)
+def test_the_monitor_reports_no_failed_request(services: Services, service: str) -> None:
+    assert "failed" not in services.output(service, "monitor --once")
+
+
+def test_a_manifest_has_no_replicas_that_are_not_reported(services: Services) -> None:
+    exported = services.output("event-hubs", "manifest export --topic orders")
+    assert "orders: {partitions: 3}" in exported
+    (services.work / "kafka.yaml").write_text(exported.replace("partitions: 3", "partitions: 3, replicas: 3"))
+    services.output("event-hubs", "manifest diff kafka.yaml")
+
+
+def test_a_bucket_is_not_a_disk(services: Services) -> None:
+    def sizes(service: str) -> list[int]:
+        return [
+            row["bytes"] for row in services.data(service, "topics describe orders --sizes")["topics"][0]["partitions"]
+        ]
+
+    assert sizes("redpanda") == sizes("kafka")
+    assert BUCKET not in services.output("redpanda", "log-dirs")
+    assert BUCKET in services.output("redpanda", "log-dirs --describe")
+
+
+def test_the_list_of_brokers_misses_no_controller(services: Services) -> None:
+    assert "controller" not in services.output("warpstream", "brokers")
+
+
+def test_a_copy_of_a_topic_without_replicas_gets_the_default(services: Services) -> None:
+    source, target = services.addresses["event-hubs"], services.addresses["kafka"]
+    copy = f"copy --topic orders -b {source} --to-bootstrap-server {target} --to-topic copied --create"
+    result = kcli_process(*copy.split(), cwd=services.work)
+    assert result.returncode == 0, result.stderr
+    assert services.data("kafka", "topics describe copied")["topics"][0]["replicationFactor"] == 3
+    services.output("kafka", "topics delete copied --yes")
