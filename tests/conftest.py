@@ -1,44 +1,29 @@
 """What every test may use: `--rewrite` for golden texts, and a broker of our own."""
 
-import fcntl
 import gc
 import inspect
 import os
 import signal
-import zlib
 from collections.abc import Iterator
 from contextlib import closing
 
 import pytest
 from hypothesis import HealthCheck, settings
-from hypothesis.internal.conjecture import providers
-from hypothesis.internal.constants_ast import Constants
 
+import tests.support.frozen_values  # noqa: F401
 from tests.sim.loop import simulate
-from tests.support import few_reports, kafka
+from tests.support import kafka
 from tests.support.broker import Broker
 from tests.support.calls import Calls
 from tests.support.forks import ForkServer
 from tests.support.nodes import Node
-from tests.support.thorough import IS_THOROUGH, tries
-
-GC_THRESHOLDS = 20_000, 10, 10
-ONLY_COMPUTING = (
-    "tests/unit/protocol/",
-    "tests/unit/server/groups/",
-    "tests/unit/server/log/",
-    "tests/unit/server/metadata/",
-    "tests/unit/server/raft/",
-)
+from tests.support.thorough import tries
 
 # On a busy machine the first example alone may take seconds.
 settings.register_profile(
     "kcli", max_examples=tries(20, thorough=100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
 settings.load_profile("kcli")
-if not IS_THOROUGH:
-    # Hypothesis parses all our modules in each worker, to mix their constants into its examples. It has no setting.
-    providers._get_local_constants = Constants
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -48,8 +33,6 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
-    if hasattr(config, "workerinput") and config.option.verbose <= 0:  # -v prints the start of each test
-        config.pluginmanager.register(few_reports)
     # Let signals do what they do at a terminal: a shell ignores them for what it starts in the background.
     for name, usual in ((signal.SIGINT, signal.default_int_handler), (signal.SIGHUP, signal.SIG_DFL)):
         if signal.getsignal(name) is signal.SIG_IGN:
@@ -64,42 +47,14 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Order the files so that the workers, which take one after the other, leave no core idle.
-
-    Long ones come first: they have their own time-out. Those that only compute fill the end. The others are mixed, or
-    else all workers would wait for servers at the same time.
-    """
-    if not hasattr(config, "workerinput"):
-        return
-    long_files = {item.path for item in items if item.get_closest_marker("timeout")}
-
-    def rank(item: pytest.Item) -> tuple[bool, bool, int]:
-        file = item.nodeid.partition("::")[0]
-        return item.path not in long_files, file.startswith(ONLY_COMPUTING), zlib.crc32(file.encode())
-
-    items.sort(key=rank)
+    """Let the workers begin with the long files, which have a timeout of their own, so that none ends long after."""
+    if hasattr(config, "workerinput"):
+        long_files = {item.path for item in items if item.get_closest_marker("timeout")}
+        items.sort(key=lambda item: item.path not in long_files)
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_collection() -> Iterator[None]:
-    """Keep the garbage collector away from the modules and the thousands of tests, which stay to the end."""
-    gc.disable()
-    try:
-        return (yield)
-    finally:
-        gc.freeze()
-        gc.set_threshold(*GC_THRESHOLDS)
-        gc.enable()
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
-    """Let one worker at a time import a test file: the first rewrites its assertions, the others find the result."""
-    if not isinstance(collector, pytest.Module):
-        return (yield)
-    with collector.path.open() as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
-        return (yield)
+def pytest_collection_finish() -> None:
+    gc.freeze()  # or else each full collection would examine all modules and thousands of tests
 
 
 @pytest.hookimpl(tryfirst=True)

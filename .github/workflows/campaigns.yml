@@ -30,5 +30,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
+      # Ubuntu forbids user namespaces. Without them, the commands of the manual would be skipped.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       # The runner has Java, Maven, Go, Node.js, Chrome and sshd.
       - run: ${{ matrix.command }}

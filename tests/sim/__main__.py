@@ -16,6 +16,7 @@ from functools import partial
 from time import perf_counter
 from typing import NamedTuple
 
+import tests.support.frozen_values  # noqa: F401
 from tests.sim import story
 from tests.sim.tally import Tally
 from tests.sim.worlds import KINDS, kind_of, play

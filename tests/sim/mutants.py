@@ -7,7 +7,7 @@
 A mutant is `old` replaced by `new` in `file`, for one process only: the file on disk stays as it is. An `old` that does
 not occur exactly once is an error, so that the list keeps up with the code. A mutant that no seed of its world notices
 is a hole in that world, or in the checker. A seed that the code as it is does not pass either catches nobody. Exit 1 if
-one survived.
+one survived. A seed with a star is not the recorded one, which no longer catches the bug: record it.
 """
 
 import argparse
@@ -27,6 +27,7 @@ from time import perf_counter
 from types import CodeType, ModuleType
 from typing import NamedTuple
 
+import tests.support.frozen_values  # noqa: F401
 from tests.sim.planted import MUTANTS, Mutant
 
 ROOT = Path(__file__).parents[2]
@@ -135,11 +136,12 @@ def _doubted(mutant: Mutant, verdict: Verdict) -> Verdict:
 
 def rows(verdicts: Sequence[Verdict]) -> Iterator[str]:
     yield f"{'mutant':<35} {'world':<11} {'seed':>5}  anomaly"
-    worlds = {mutant.name: mutant.world for mutant in MUTANTS}
+    mutants = {mutant.name: mutant for mutant in MUTANTS}
     for verdict in verdicts:
-        seed = "-" if verdict.seed is None else str(verdict.seed)
+        mutant = mutants[verdict.name]
+        seed = "-" if verdict.seed is None else str(verdict.seed) if verdict.seed == mutant.seed else f"*{verdict.seed}"
         what = verdict.anomaly if verdict.seed is not None else f"SURVIVED {verdict.seeds} seeds {verdict.anomaly}"
-        yield f"{verdict.name:<35} {worlds[verdict.name]:<11} {seed:>5}  {what[:110]}"
+        yield f"{verdict.name:<35} {mutant.world:<11} {seed:>5}  {what[:110]}"
 
 
 @dataclass(frozen=True)

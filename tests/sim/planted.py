@@ -13,7 +13,7 @@ class Mutant(NamedTuple):
     old: str
     new: str
     why: str  # it loses data
-    seed: int = 0  # that caught it last: tried first
+    seed: int = 0  # that caught it last: the campaign tries it first, and `make test` plays it without the bug
 
 
 PRODUCE = "server/kcli_server/broker/partitions/delayed_produce.py"
@@ -93,7 +93,7 @@ MUTANTS = (
         "elif self.acks == ALL and partition.hw < next_offset:",
         "elif self.acks == ALL and partition.hw < 0:",
         "the leader dies before a follower has the record",
-        seed=1,
+        seed=19,
     ),
     Mutant(
         "acknowledge-when-deposed",
@@ -102,6 +102,7 @@ MUTANTS = (
         "return ErrorCode.NOT_LEADER_OR_FOLLOWER",
         "return ErrorCode.NONE",
         "a deposed leader answers for records that its successor may not have",
+        seed=13,
     ),
     Mutant(
         "hw-ignores-isr-in-flight",
@@ -119,7 +120,7 @@ MUTANTS = (
         "return self.isr if self._proposed is None else self.isr | self._proposed",
         "return self._proposed or self.isr",
         "the controller still elects a replica that the high watermark waits for no more",
-        seed=3,
+        seed=15,
     ),
     Mutant(
         "truncate-to-hw",
@@ -136,7 +137,7 @@ MUTANTS = (
         "if epoch < want.last_fetched_epoch or end < want.fetch_offset:",
         "if False:",
         "a follower keeps what the leader never had",
-        seed=3,
+        seed=12,
     ),
     Mutant(
         "serve-above-hw",
@@ -162,6 +163,7 @@ MUTANTS = (
         "if leader.epoch_start > end and not leader.caught_up:",
         "if False:",
         "a new leader tells an older high watermark than the last one (KIP-207)",
+        seed=3,
     ),
     Mutant(
         "sequence-not-checked",
@@ -204,6 +206,7 @@ MUTANTS = (
         "if replica in candidates and rules.can_lead(replica)",
         "if rules.can_lead(replica)",
         "a replica that lags leads, and the others follow it down",
+        seed=1,
     ),
     Mutant(
         "unclean-stop-stays-eligible",
@@ -212,7 +215,7 @@ MUTANTS = (
         "candidates = {*partition.elr, *partition.isr} - {*isr} - rules.unclean_replicas",
         "candidates = {*partition.elr, *partition.isr} - {*isr}",
         "a broker that lost its page cache is elected as if it had all",
-        seed=7,
+        seed=1,
     ),
     Mutant(
         "hw-ignores-min-isr",
@@ -221,7 +224,7 @@ MUTANTS = (
         "if hw <= self.hw or self.below_min_isr:",
         "if hw <= self.hw:",
         "what one replica alone has is read, and an eligible one is elected without it",
-        seed=6,
+        seed=20,
     ),
     Mutant(
         "isr-grows-early",
@@ -230,6 +233,7 @@ MUTANTS = (
         "offset >= max(self.hw, self.epoch_start)",
         "offset >= self.hw",
         "a new leader's high watermark is old: who has that much may lack what is committed",
+        seed=23,
     ),
     Mutant(
         "fetch-of-a-former-life-counts",
@@ -238,7 +242,7 @@ MUTANTS = (
         "(broker_epoch == -1 or broker_epoch >= follower.broker_epoch)",
         "True",
         "the high watermark rests on records that a power cut has taken since",
-        seed=2,
+        seed=4,
     ),
     Mutant(
         "isr-takes-a-former-life",
@@ -247,7 +251,7 @@ MUTANTS = (
         "broker.active and epoch in (ANY_EPOCH, broker.epoch)",
         "broker.active",
         "a replica is counted in for what it had before it lost power",
-        seed=1,
+        seed=35,
     ),
     Mutant(
         "isr-of-an-old-state-accepted",
@@ -256,7 +260,7 @@ MUTANTS = (
         "if row.partition_epoch < partition.partition_epoch:",
         "if False:",
         "a proposal that comes twice takes in who has been dropped, and lags, since",
-        seed=2,
+        seed=10,
     ),
     Mutant(
         "refused-isr-may-come-late",
@@ -265,7 +269,7 @@ MUTANTS = (
         "                    records.append(_outdate_proposals(topic, row.partition_index))\n",
         "",
         "a copy that was overtaken takes in a replica that the high watermark waits for no more",
-        seed=3,
+        seed=14,
     ),
     Mutant(
         "leader-epoch-not-compared",
@@ -283,7 +287,7 @@ MUTANTS = (
         "    log.producers = producers\n",
         "",
         "a batch that was cut off is taken for written when it comes again",
-        seed=11,
+        seed=6,
     ),
     Mutant(
         "vote-not-persisted",
@@ -300,7 +304,7 @@ MUTANTS = (
         "        return up_to_date\n",
         "        return True\n",
         "the leader lacks what is committed",
-        seed=2,
+        seed=1,
     ),
     Mutant(
         "vote-by-a-damaged-log",
@@ -309,7 +313,7 @@ MUTANTS = (
         "        return self.last if self.is_whole else self.promised\n",
         "        return self.last\n",
         "a voter that lost what was committed with it elects one that never had it",
-        seed=20,
+        seed=46,
     ),
     Mutant(
         "stand-with-a-damaged-log",
@@ -318,7 +322,7 @@ MUTANTS = (
         "(self.log.is_whole or len(self.voters) == 1)",
         "True",
         "with its own vote it leads without what it lost",
-        seed=16,
+        seed=46,
     ),
     Mutant(
         "promise-after-the-fetch",
@@ -327,7 +331,7 @@ MUTANTS = (
         "                    replica.promise(replica.log.last)\n",
         "                    pass\n",
         "damage to what was acknowledged does not show",
-        seed=122,
+        seed=50,
     ),
     Mutant(
         "leader-promises-nothing",
@@ -336,7 +340,7 @@ MUTANTS = (
         "            replica.promise(OffsetAndEpoch(promised_offset, replica.epoch))\n",
         "            pass\n",
         "damage to what a leader counted itself for does not show",
-        seed=16,
+        seed=61,
     ),
     Mutant(
         "commit-by-counting-old-epochs",
@@ -345,6 +349,7 @@ MUTANTS = (
         "return offset if offset > self.start_offset else -1",
         "return offset",
         "another leader may still replace entries of older epochs",
+        seed=1,
     ),
     Mutant(
         "apply-uncommitted-metadata",
@@ -371,6 +376,7 @@ MUTANTS = (
         "            paths = [self.log.segments.active.log_path]\n",
         "            paths = []\n",
         "a power cut takes what a majority had only in memory",
+        seed=6,
     ),
     Mutant(
         "raft-follower-counts-unsynced",
@@ -405,7 +411,6 @@ MUTANTS = (
         "for id_, txn in self.transactions.items() if txn.state in PREPARED]",
         "for id_, txn in self.transactions.items() if False]",
         "a transaction whose coordinator died between its decision and its markers hangs",
-        seed=7,
     ),
     Mutant(
         "markers-sent-once",

@@ -17,7 +17,7 @@ GROUP_BUGS = (
         "        elif group.all_joined:",
         "        elif True:",
         "one who joins is given what another one is still reading",
-        2,
+        3,
     ),
     (
         "partitions-given-before-they-are-given-up",
@@ -35,7 +35,7 @@ GROUP_BUGS = (
         "assigned=dict.fromkeys(existing_partitions(assignment.assigned_partitions, topics), group.generation),",
         "assigned={},",
         "the first member of the new protocol reads what classic members are still reading",
-        20,
+        7,
     ),
     (
         "silent-members-stay",
@@ -44,6 +44,7 @@ GROUP_BUGS = (
         "if kind != REBALANCE or member.state is MemberState.UNREVOKED:",
         "if kind == REBALANCE and member.state is MemberState.UNREVOKED:",
         "nobody reads the partitions of a member that has died",
+        1,
     ),
     (
         "groups-are-left-where-version-0-1-put-them",

@@ -1,4 +1,4 @@
-"""Exactly once, in a handful of seeds (thousands: `make sim`); and how long a transaction takes if nothing fails."""
+"""Exactly once, while nodes crash; and how long a transaction takes if nothing fails."""
 
 import asyncio
 

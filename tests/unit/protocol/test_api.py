@@ -2,8 +2,8 @@
 
 import importlib
 import pkgutil
-from collections.abc import Iterator
 from functools import cache
+from itertools import product
 from typing import Any
 
 import kafka.protocol
@@ -36,15 +36,11 @@ from tests.support.kio_schema import DIRECTIONS, Direction, message_class, versi
 from tests.support.sample_messages import KAFKA_BYTES, newer_than_kio, sample_message
 from tests.support.wire_messages import as_version, kio_bytes, kio_read, newest, random_messages, to_kio
 
-KNOWN_TO_KIO = [key for key in sorted(APIS) if versions(APIS[key][0])]
-both_directions = pytest.mark.parametrize("direction", DIRECTIONS, ids=lambda direction: direction.name)
+EVERY = [(key, direction) for key in sorted(APIS) if versions(APIS[key][0]) for direction in DIRECTIONS]
 
 
-def every_version(direction: Direction) -> Iterator[tuple[int, int, type[Any]]]:
-    """The API key, the version and kio's class."""
-    for key in KNOWN_TO_KIO:
-        for version in versions(APIS[key][0]):
-            yield key, version, message_class(APIS[key][0], version, direction)
+def name_of(case: Any) -> str:
+    return APIS[case][0] if isinstance(case, int) else str(case.name)
 
 
 def encode(key: int, version: int, direction: Direction, message: Any) -> bytearray:
@@ -69,15 +65,16 @@ def kafka_python() -> dict[tuple[int, str], Any]:
     return found
 
 
-@both_directions
+@pytest.mark.parametrize(("key", "direction"), EVERY, ids=name_of)
 @pytest.mark.slow
-def test_messages_equal_those_of_kio_and_survive_a_round_trip(direction: Direction) -> None:
-    for key, version, entity in every_version(direction):
+def test_messages_equal_those_of_kio_and_survive_a_round_trip(key: int, direction: Direction) -> None:
+    for version in versions(APIS[key][0]):
+        entity = message_class(APIS[key][0], version, direction)
         for message in random_messages(key, direction, entity):
             ours = encode(key, version, direction, message)
-            assert ours.hex() == kio_bytes(message, entity).hex(), entity
-            assert decode(key, version, direction, ours) == message, entity
-            assert kio_read(bytes(ours), entity) == to_kio(message, entity), entity
+            assert ours.hex() == kio_bytes(message, entity).hex(), version
+            assert decode(key, version, direction, ours) == message, version
+            assert kio_read(bytes(ours), entity) == to_kio(message, entity), version
 
 
 def test_messages_that_kio_lacks_equal_those_of_kafka() -> None:
@@ -92,29 +89,31 @@ def test_messages_that_kio_lacks_equal_those_of_kafka() -> None:
         assert codec.decoder(struct)(out, 0) == (message, len(out)), name
 
 
-@both_directions
+@pytest.mark.parametrize(("key", "direction"), EVERY, ids=name_of)
 @pytest.mark.slow
-def test_an_older_version_keeps_the_fields_that_it_has(direction: Direction) -> None:
-    for key, version, entity in every_version(direction):
-        for message in random_messages(key, direction, newest(key, direction)):
-            decoded = decode(key, version, direction, encode(key, version, direction, message))
-            assert decoded == as_version(message, key, direction, entity), entity
+def test_an_older_version_keeps_the_fields_that_it_has(key: int, direction: Direction) -> None:
+    for message, version in product(random_messages(key, direction, newest(key, direction)), versions(APIS[key][0])):
+        there = encode(key, version, direction, message)
+        entity = message_class(APIS[key][0], version, direction)
+        assert decode(key, version, direction, there) == as_version(message, key, direction, entity), version
 
 
-@both_directions
+@pytest.mark.parametrize(("key", "direction"), EVERY, ids=name_of)
 @pytest.mark.slow
-def test_kafka_python_reads_and_writes_the_same_bytes(direction: Direction) -> None:
-    for key, version, entity in every_version(direction):
-        theirs = kafka_python().get((key, direction.name))
-        if theirs is None or version > theirs.max_version:
-            continue
-        for message in random_messages(key, direction, entity):
+def test_kafka_python_reads_and_writes_the_same_bytes(key: int, direction: Direction) -> None:
+    theirs = kafka_python().get((key, direction.name))
+    if theirs is None:
+        return
+    for version in versions(APIS[key][0]):
+        if version > theirs.max_version:
+            break
+        for message in random_messages(key, direction, message_class(APIS[key][0], version, direction)):
             if key == api.API_VERSIONS and direction is EntityType.response:
                 message.error_code = 0  # kafka-python takes any failed answer for version 0
             ours = bytes(encode(key, version, direction, message))
             read = theirs.decode(ours, version=version)
             read._header = None  # some of its encoders ask, though its decoder left it out
-            assert read.encode().hex() == ours.hex(), entity
+            assert read.encode().hex() == ours.hex(), version
 
 
 def test_generated_messages_are_current() -> None:
@@ -207,12 +206,14 @@ def test_served_versions_exclude_unstable_ones() -> None:
     assert api.served_versions(1) == (4, 18)
 
 
-@both_directions
-@pytest.mark.slow
-def test_header_versions_equal_those_of_kio(direction: Direction) -> None:
-    for key, version, entity in every_version(direction):
-        ours = api.header_versions(key, version)[DIRECTIONS.index(direction)]
-        assert ours == entity.__header_schema__.__version__, entity
+@pytest.mark.parametrize("key", sorted(APIS), ids=name_of)
+def test_header_versions_equal_those_of_kio(key: int) -> None:
+    for version in versions(APIS[key][0]):
+        theirs = tuple(
+            int(message_class(APIS[key][0], version, direction).__header_schema__.__version__)
+            for direction in DIRECTIONS
+        )
+        assert api.header_versions(key, version) == theirs
 
 
 def test_header_versions_are_known_for_future_versions_of_api_versions() -> None:

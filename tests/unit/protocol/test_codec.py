@@ -151,31 +151,31 @@ def samples(key: int) -> list[tuple[Decoder, bytes]]:
     return [(decoder(struct), written(struct, sample_message(struct))) for struct in structs]
 
 
+@pytest.mark.parametrize("key", KEYS, ids=lambda key: APIS[key][0])
 @pytest.mark.slow
-def test_every_truncated_message_is_malformed() -> None:
-    for key in KEYS:
-        for decode, data in samples(key):
-            assert decode(data, 0)[1] == len(data), key
-            for end in range(len(data)):
-                # pytest.raises would take longer than the decoder.
-                with suppress(Malformed):
-                    pytest.fail(f"{end} bytes are decoded: {decode(memoryview(data)[:end], 0)}")
+def test_every_truncated_message_is_malformed(key: int) -> None:
+    for decode, data in samples(key):
+        assert decode(data, 0)[1] == len(data)
+        for end in range(len(data)):
+            # pytest.raises would take longer than the decoder.
+            with suppress(Malformed):
+                pytest.fail(f"{end} of {len(data)} bytes are decoded: {decode(memoryview(data)[:end], 0)}")
 
 
+@pytest.mark.parametrize("key", KEYS, ids=lambda key: APIS[key][0])
 @pytest.mark.slow
-def test_changed_bytes_are_decoded_or_malformed() -> None:
-    for key in KEYS:
-        rng = random.Random(key)
-        for decode, data in samples(key):
-            for _ in range(60):
-                changed = bytearray(data)
-                for _ in range(rng.choice((1, 1, 2, 5))):
-                    if changed:
-                        changed[rng.randrange(len(changed))] = rng.choice((0, 1, 0x7F, 0x80, 0xFF, rng.randrange(256)))
-                try:
-                    decode(changed, 0)
-                except Malformed:
-                    continue
+def test_changed_bytes_are_decoded_or_malformed(key: int) -> None:
+    rng = random.Random(key)
+    for decode, data in samples(key):
+        for _ in range(60):
+            changed = bytearray(data)
+            for _ in range(rng.choice((1, 1, 2, 5))):
+                if changed:
+                    changed[rng.randrange(len(changed))] = rng.choice((0, 1, 0x7F, 0x80, 0xFF, rng.randrange(256)))
+            try:
+                decode(changed, 0)
+            except Malformed:
+                continue
 
 
 @settings(max_examples=tries(30, thorough=150), deadline=None, derandomize=True, database=None)

@@ -2,6 +2,8 @@
 
 from importlib import import_module
 
+import pytest
+
 from kcli_protocol import api
 from kcli_protocol.error_response import refusal
 from kcli_protocol.errors import ErrorCode
@@ -11,14 +13,14 @@ from kcli_protocol.messages.index import APIS
 CODE = ErrorCode.INVALID_REQUEST
 
 
-def test_every_version_has_an_error_response() -> None:
-    for key in APIS:
-        module = import_module(f"kcli_protocol.messages.{APIS[key][0]}")
-        request = getattr(module, f"{APIS[key][1]}Request")()
-        for version in range(APIS[key][2], APIS[key][3] + 1):
-            response = refusal(key, version, request, CODE, "what is wrong")
-            assert response is not None, (key, version)
-            api.encode_response(key, version, response)
+@pytest.mark.parametrize("key", APIS)
+def test_every_version_has_an_error_response(key: int) -> None:
+    module = import_module(f"kcli_protocol.messages.{APIS[key][0]}")
+    request = getattr(module, f"{APIS[key][1]}Request")()
+    for version in range(APIS[key][2], APIS[key][3] + 1):
+        response = refusal(key, version, request, CODE, "what is wrong")
+        assert response is not None
+        api.encode_response(key, version, response)
 
 
 def test_the_error_code_is_at_the_top_of_the_response() -> None:

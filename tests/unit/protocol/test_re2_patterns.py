@@ -4,6 +4,8 @@ Both tables are RE2/J's own results. Not in them are the few expressions where t
 letter that is not ASCII, and repetitions of repetitions that come to more than a thousand, are refused here alone.
 """
 
+import pytest
+
 from kcli_protocol import re2_patterns
 
 # Each line of words stands above the expressions that it is said of.
@@ -106,9 +108,9 @@ def rows() -> list[tuple[str, str]]:
     return verdicts
 
 
-def test_expressions_have_the_errors_of_kafkas_brokers() -> None:
-    for expression, words in rows():
-        assert (re2_patterns.regex_error(expression) or "valid") == words, expression
+@pytest.mark.parametrize(("expression", "words"), rows())
+def test_expressions_have_the_errors_of_kafkas_brokers(expression: str, words: str) -> None:
+    assert (re2_patterns.regex_error(expression) or "valid") == words
 
 
 def test_expressions_must_match_the_whole_name() -> None:

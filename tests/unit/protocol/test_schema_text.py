@@ -146,13 +146,13 @@ class AnyMaker(dict[str, Any]):
         return self[path]
 
 
-def test_every_record_schema_of_kafka_can_be_parsed() -> None:
+@pytest.mark.parametrize("line", TEXTS, ids=lambda line: line.partition(" ")[0])
+def test_every_record_schema_of_kafka_can_be_parsed(line: str) -> None:
     """Record formats that Kafka 4.3.1's own classes print."""
-    for line in TEXTS:
-        name, text = re.split(r" ", line, maxsplit=1)
-        struct = parse(name, text, lambda **values: values, AnyMaker())
-        decoder(struct), encoder(struct)
-        assert len(struct.fields) == len({field.name for field in struct.fields}), name
+    name, text = re.split(r" ", line, maxsplit=1)
+    struct = parse(name, text, lambda **values: values, AnyMaker())
+    decoder(struct), encoder(struct)
+    assert len(struct.fields) == len({field.name for field in struct.fields})
 
 
 def test_the_client_id_is_the_only_legacy_length_in_a_flexible_struct() -> None:

@@ -1,12 +1,13 @@
 """Values behave like frozen dataclasses."""
 
 import pickle
-from dataclasses import KW_ONLY, field, replace
+from dataclasses import KW_ONLY, FrozenInstanceError, field, replace
 from typing import ClassVar
 
 import pytest
 
-from kcli_protocol.values import value_class
+from kcli_protocol.records.control import EndTxn
+from tests.support.frozen_values import unfrozen_value_class as value_class
 
 
 @value_class
@@ -35,6 +36,11 @@ def test_values_are_equal_if_their_classes_and_fields_are() -> None:
     assert len({Key("a"), Key("a"), Key("b"), OtherKey("a"), Tick(), Tick()}) == 4
     assert Key("a") != "a"
     assert Login("ann", "x", attempts=1) == Login("ann", "x", attempts=2) != Login("ann", "y")
+
+
+def test_the_tests_notice_an_assignment_to_a_value_of_the_server() -> None:
+    with pytest.raises(FrozenInstanceError):
+        EndTxn(commit=True, coordinator_epoch=0).commit = False
 
 
 def test_a_secret_is_not_shown() -> None:

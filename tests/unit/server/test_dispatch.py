@@ -73,13 +73,13 @@ def produce(topic: str, data: bytes | bytearray, acks: int = 1) -> ProduceReques
     return ProduceRequest(None, acks, 1000, [TopicProduceData(topic, partition_data=[PartitionProduceData(0, data)])])
 
 
-def test_the_table_names_handlers_that_exist() -> None:
-    for key in TABLE:
-        assert TABLE[key].key == key
-        assert TABLE[key].handler == ALL[key][0], "named after the API"
-        assert callable(importlib.import_module(f"kcli_server.handlers.{TABLE[key].handler}").handle), key
-        low, high = TABLE[key].versions
-        assert api.served_versions(key)[0] == low <= high <= api.served_versions(key)[1], key
+@pytest.mark.parametrize("key", sorted(TABLE))
+def test_the_table_names_handlers_that_exist(key: int) -> None:
+    assert TABLE[key].key == key
+    assert TABLE[key].handler == ALL[key][0], "named after the API"
+    assert callable(importlib.import_module(f"kcli_server.handlers.{TABLE[key].handler}").handle)
+    low, high = TABLE[key].versions
+    assert api.served_versions(key)[0] == low <= high <= api.served_versions(key)[1]
 
 
 @pytest.mark.parametrize("key", DATA_PLANE)

@@ -7,6 +7,7 @@ from types import NoneType, UnionType
 from typing import NamedTuple
 
 import click
+import pytest
 
 from kcli import cli
 from kcli.command_line import options
@@ -59,11 +60,11 @@ def test_mismatches_are_found():
     ]
 
 
-def test_fields_match_options() -> None:
-    for name in [*cli.COMMANDS, *cli.HIDDEN]:
-        commands = with_subcommands(cli.cli.get_command(click.Context(cli.cli), name))
-        gathering = [command for command in commands if hasattr(command.callback, GATHERED)]
-        assert [f"{command.name}: {line}" for command in gathering for line in mismatches(command)] == []
+@pytest.mark.parametrize("name", [*cli.COMMANDS, *cli.HIDDEN])
+def test_fields_match_options(name):
+    commands = with_subcommands(cli.cli.get_command(click.Context(cli.cli), name))
+    gathering = [command for command in commands if hasattr(command.callback, GATHERED)]
+    assert [f"{command.name}: {line}" for command in gathering for line in mismatches(command)] == []
 
 
 def with_subcommands(command):

@@ -43,7 +43,7 @@ def test_both_ways_agree(seed: int) -> None:
     assert quick == [record[:4] for record in checked_records.read_records(data, head)]
 
 
-@pytest.mark.parametrize("seed", seeds(20, thorough=200))
+@pytest.mark.parametrize("seed", seeds(40, thorough=200))
 def test_what_the_quick_way_takes_can_be_read(seed: int) -> None:
     rng = random.Random(seed)
     (batch,) = batches(build.build([drawn(rng) for _ in range(3)]))

@@ -60,15 +60,15 @@ def test_a_principal_without_permissions_gets_no_data(api: Any, handler: str) ->
             assert ruling.request is None, f"version {version}"
 
 
-def test_a_super_user_is_always_allowed() -> None:
-    for api, handler in HANDLERS:
-        request = samples.request(api.key)
-        guard = RequestAuthorizer(lambda: Image(offset=1), ["User:root"], otherwise=False, creates_topics=True)
-        for version in range(api.versions[0], api.versions[1] + 1):
-            ruling = guard.filter_request(
-                rights(api, handler, version), "User:root", "127.0.0.1", api.key, version, handler, request
-            )
-            assert ruling is None or ruling.request is not None, handler
+@pytest.mark.parametrize(("api", "handler"), HANDLERS, ids=[handler for _, handler in HANDLERS])
+def test_a_super_user_is_always_allowed(api: Any, handler: str) -> None:
+    request = samples.request(api.key)
+    guard = RequestAuthorizer(lambda: Image(offset=1), ["User:root"], otherwise=False, creates_topics=True)
+    for version in range(api.versions[0], api.versions[1] + 1):
+        ruling = guard.filter_request(
+            rights(api, handler, version), "User:root", "127.0.0.1", api.key, version, handler, request
+        )
+        assert ruling is None or ruling.request is not None
 
 
 def test_only_super_users_are_allowed_before_metadata_is_loaded() -> None:

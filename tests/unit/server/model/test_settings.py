@@ -68,10 +68,11 @@ def test_settings_equal_those_of_kafka(kind: str) -> None:
     assert ours == [row[1:] for row in KAFKA if row[0] == kind]
 
 
-def test_values_are_parsed_as_in_kafka() -> None:
-    for name, text, says in SAYS:
-        kind, _, setting = name.partition(" ")
-        assert answer(TABLES[kind][setting], null(text)) == says, (name, text)
+@pytest.mark.parametrize("name", sorted({row[0] for row in SAYS}))
+def test_values_are_parsed_as_in_kafka(name: str) -> None:
+    kind, _, setting = name.partition(" ")
+    for _, text, says in (row for row in SAYS if row[0] == name):
+        assert answer(TABLES[kind][setting], null(text)) == says, text
 
 
 ALL_SETTINGS = [setting for table in TABLES.values() for setting in table.values()]

@@ -143,7 +143,7 @@ def by_offset(batches):
     return [(state, count, offset) for first, last, state, count in batches for offset in range(first, last + 1)]
 
 
-@pytest.mark.parametrize("seed", seeds(15, thorough=150))
+@pytest.mark.parametrize("seed", seeds(30, thorough=150))
 def test_deliveries_match_a_model_with_one_entry_per_record(seed):
     sim = DeliverySimulation(seed)
     events = (

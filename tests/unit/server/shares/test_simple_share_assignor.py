@@ -38,7 +38,7 @@ def test_with_more_members_than_partitions_each_member_has_a_partition():
     assert max(Counter(place for some in given.values() for place in some).values()) == 3
 
 
-@pytest.mark.parametrize("seed", seeds(20, thorough=200))
+@pytest.mark.parametrize("seed", seeds(40, thorough=200))
 def test_every_partition_has_a_member_and_only_subscribed_ones(seed):
     rng, given = Random(seed), {}
     for _ in range(5):

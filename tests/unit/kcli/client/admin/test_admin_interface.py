@@ -25,10 +25,10 @@ def test_every_call_has_a_subject_and_no_other() -> None:
     assert sum(map(len, kafka_admin.CALLS.values())) == len(kafka_admin.SUBJECTS)
 
 
-def test_a_call_takes_what_the_port_says() -> None:
-    for call in kafka_admin.SUBJECTS:
-        function = getattr(importlib.import_module(f"kcli.client.admin.{kafka_admin.SUBJECTS[call]}"), call)
-        assert named(function) == named(getattr(admin_interface.Admin, call)), call
+@pytest.mark.parametrize("call", sorted(kafka_admin.SUBJECTS))
+def test_a_call_takes_what_the_port_says(call: str) -> None:
+    function = getattr(importlib.import_module(f"kcli.client.admin.{kafka_admin.SUBJECTS[call]}"), call)
+    assert named(function) == named(getattr(admin_interface.Admin, call))
 
 
 def test_there_are_no_other_calls() -> None:

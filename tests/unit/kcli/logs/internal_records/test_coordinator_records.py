@@ -24,14 +24,14 @@ def rows() -> list[tuple[str, list[str]]]:
     return found
 
 
-def test_a_record_is_printed_as_kafka_prints_it() -> None:
-    for schema, row in rows():
-        key, value, key_json, value_json = row
-        record = coordinator_records.read_coordinator_record(schema, bytes.fromhex(key), bytes.fromhex(value))
-        assert record is not None, row
-        assert (record.number, record.version) == (int(key[:4], 16), int(value[:4], 16)), row
-        for decoded, json_text in ((record.key, key_json), (record.value, value_json)):
-            assert json.dumps(decoded, separators=(",", ":"), ensure_ascii=False) == json_text, row
+@pytest.mark.parametrize(("schema", "row"), rows(), ids=lambda each: each[0] if isinstance(each, list) else "")
+def test_a_record_is_printed_as_kafka_prints_it(schema: str, row: list[str]) -> None:
+    key, value, key_json, value_json = row
+    record = coordinator_records.read_coordinator_record(schema, bytes.fromhex(key), bytes.fromhex(value))
+    assert record is not None
+    assert (record.number, record.version) == (int(key[:4], 16), int(value[:4], 16))
+    for decoded, json_text in ((record.key, key_json), (record.value, value_json)):
+        assert json.dumps(decoded, separators=(",", ":"), ensure_ascii=False) == json_text
 
 
 def test_what_is_no_such_record() -> None:

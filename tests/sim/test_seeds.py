@@ -1,0 +1,28 @@
+"""Every world with the seeds that are known to catch bugs, and with a seed that changes from commit to commit."""
+
+import pytest
+
+from tests.sim.planted import MUTANTS
+from tests.sim.worlds import KINDS, play
+from tests.support.thorough import seed_of_commit
+
+pytestmark = pytest.mark.timeout(300)
+
+
+def play_and_name(kind: str, seed: int) -> None:
+    """A world checks its promises itself, and raises an exception if one is broken."""
+    try:
+        play(seed, kind)
+    except BaseException as error:
+        error.add_note(f"To repeat it: make sim WORLD={kind} SEED={seed}")
+        raise
+
+
+@pytest.mark.parametrize(("kind", "seed"), sorted({(mutant.world, mutant.seed) for mutant in MUTANTS}))
+def test_a_seed_that_catches_a_planted_bug_finds_none(kind: str, seed: int) -> None:
+    play_and_name(kind, seed)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_seed_of_this_commit_finds_no_bug(kind: str) -> None:
+    play_and_name(kind, seed_of_commit())
