@@ -20,6 +20,7 @@ jobs:
           - make thorough
           - make sim SEEDS=2000
           - make sim-mutants
+          - make guard-mutants
           - make chaos SECONDS=540
           - make conformance
           - make browser

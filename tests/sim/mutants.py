@@ -22,15 +22,14 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
-from pathlib import Path
 from time import perf_counter
 from types import CodeType, ModuleType
 from typing import NamedTuple
 
 import tests.support.frozen_values  # noqa: F401
 from tests.sim.planted import MUTANTS, Mutant
+from tests.support.planting import ROOT, Unplantable, mutated
 
-ROOT = Path(__file__).parents[2]
 SEEDS = 400
 PROCESSES = 2
 SECONDS = 400
@@ -44,18 +43,6 @@ class Verdict(NamedTuple):
     anomaly: str
     seeds: int
     seconds: float
-
-
-class Unplantable(Exception):
-    """The text that the mutant replaces is not in the code exactly once."""
-
-
-def mutated(mutant: Mutant) -> str:
-    """The text of the file with the bug. Raises Unplantable."""
-    text = (ROOT / mutant.file).read_text()
-    if text.count(mutant.old) != 1:
-        raise Unplantable(f"{mutant.name}: {mutant.file} holds {mutant.old!r} {text.count(mutant.old)} times, not once")
-    return text.replace(mutant.old, mutant.new)
 
 
 def _module(mutant: Mutant) -> str:

@@ -419,7 +419,7 @@ MUTANTS = (
         "                self._retry_later(ending, partitions)\n            return\n",
         "                pass\n            return\n",
         "a transaction hangs where a leader did not answer when its marker came",
-        seed=10,
+        seed=52,
     ),
     Mutant(
         "overdue-transactions-stay-open",
@@ -428,7 +428,7 @@ MUTANTS = (
         "return is_misplaced or txn.is_timed_out(timestamp_ms)",
         "return is_misplaced",
         "what a copier left open holds up readers for ever",
-        seed=7,
+        seed=9,
     ),
     Mutant(
         "aborted-transactions-not-told",

@@ -38,6 +38,7 @@ READER_BUGS = (
         """    def stop(self, keys: Collection[TopicPartition]) -> None:
         pass""",
         "two members print the same records",
+        8,
     ),
     (
         "who-leaves-does-not-wait-for-a-rebalance",

@@ -3,9 +3,10 @@
 import pytest
 
 from tests.sim import mutants
-from tests.sim.mutants import Unplantable, hunt_apart, mutated
+from tests.sim.mutants import hunt_apart
 from tests.sim.planted import MUTANTS, Mutant
 from tests.sim.worlds import KINDS
+from tests.support.planting import Unplantable, mutated
 
 QUICK = ("serve-above-hw", "elect-from-outside-the-isr", "commit-by-counting-old-epochs")
 LEAST = 20
