@@ -11,7 +11,7 @@ import click
 
 from kcli import KAFKA_VERSION, __version__
 from kcli.client.transport import request_trace
-from kcli.command_line import kafka_scripts
+from kcli.command_line import guesses, kafka_scripts
 from kcli.command_line.conventions import ALIASES
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
 from kcli.text import spelling
@@ -275,9 +275,9 @@ def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Fai
 
 
 def _normalize(args: Sequence[str]) -> list[str]:
-    """Write `help topics` and `version` as options; a class of `run-class` and Confluent's scripts as commands."""
+    """Write `help topics` and `version` as options; `run-class`, Confluent's scripts and guesses as commands."""
     if args[:1] == ["help"]:
-        return [*args[1:], "--help"]
+        return _normalize([*args[1:], "--help"])
     if args and _command_name(args[0]) == "run-class":
         return kafka_scripts.command_of_class(args[1:])
     if args and "-console-" in (name := _command_name(args[0])):
@@ -285,7 +285,12 @@ def _normalize(args: Sequence[str]) -> list[str]:
 
         if name in confluent_scripts.COMMANDS:
             return confluent_scripts.command_line(name, args[1:])
-    return ["--version"] if args == ["version"] else list(args)
+    if args == ["version"]:
+        return ["--version"]
+    if not args or kafka_scripts.is_script_call() or "_KCLI_COMPLETE" in os.environ:
+        return list(args)
+    words = guesses.in_own_words(args, {*COMMANDS, *ALIASES})
+    return [*words, "list"] if len(words) == 1 and words[0] in guesses.LISTS and sys.stdout.isatty() else words
 
 
 def _command_name(typed: str) -> str:
@@ -351,10 +356,10 @@ def _report(failure: Failure, debug: bool) -> int:
         import traceback  # not for every start
 
         traceback.print_exception(failure)
-    from kcli.command_line.printing import print_safely
+    from kcli.command_line.printing import fit_notice, print_safely
 
     try:
-        print_safely(failure.message, err=not failure.stdout)
+        print_safely(failure.message if failure.stdout else fit_notice(failure.message), err=not failure.stdout)
     except OSError as error:  # the message belongs on standard output, which is full or closed
         _discard_output()
         print_safely(f"{failure.message}\nCannot write: {error.strerror}", err=True)
@@ -366,7 +371,7 @@ def _report(failure: Failure, debug: bool) -> int:
 
         advice = default_cluster.bootstrap_advice(failure.message) or advice
     if advice:
-        print_safely(advice, err=True)
+        print_safely(fit_notice(advice), err=True)
     return failure.exit_code or FAILED
 
 
@@ -376,6 +381,8 @@ def _suggest_command(name: str, rest: Sequence[str]) -> str:
     from kcli.command_line import old_names
     from kcli.text import shell_commands
 
+    if hint := guesses.WORD_HINTS[""].get(name):
+        return hint
     command = old_names.COMMON_GUESSES.get(name) or spelling.nearest(name, [*COMMANDS, *ALIASES])
     if command is None:
         return "Try 'kcli --help'."

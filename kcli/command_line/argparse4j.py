@@ -21,7 +21,7 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import jopt_simple, options
-from kcli.command_line.jopt_simple import Given
+from kcli.command_line.jopt_simple import Given, UnknownWord
 from kcli.command_line.options import Body, Decorator
 from kcli.errors import Failure, Setup, Usage
 from kcli.text import spelling
@@ -39,9 +39,8 @@ class _Argparse4jCommand(jopt_simple.KafkaCommand):
     def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
         try:
             return super()._find_option(by_spelling, token)
-        except Usage as usage:
-            if usage.message.endswith("is not a recognized option"):
-                raise Usage(f"unrecognized arguments: '{token.partition('=')[0]}'", usage.advice) from usage
+        except UnknownWord as unknown:
+            unknown.message = f"unrecognized arguments: '{token.partition('=')[0]}'"
             raise
 
     def _take_value(self, option: click.Option, token: str, rest: list[str], given: Given) -> str:
@@ -146,7 +145,9 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         if matches:
             raise Usage(f"ambiguous command: {typed} could match {', '.join(matches)}")
         choices = ", ".join(f"'{name}'" for name in names)
-        raise Usage(f"invalid choice: '{typed}' (choose from {choices})", spelling.did_you_mean(typed, names))
+        message = f"invalid choice: '{typed}' (choose from {choices})"
+        unknown = UnknownWord(message, spelling.did_you_mean(typed, names), f"command '{typed}'")
+        raise unknown.for_reader(click.get_current_context())
 
     def invoke(self, ctx: click.Context) -> Any:
         try:

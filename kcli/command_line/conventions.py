@@ -14,12 +14,14 @@ ALIASES = {
 }
 SUBCOMMAND_ALIASES = {"reassign-partitions": {"undo": "rollback"}}
 
-# Short spellings with the options that they stand for. A command has at most one of these options.
+# Short spellings with the options that they stand for. The first one that a command has counts.
 SHORT_OPTIONS = {
     "-b": ("--bootstrap-server",),
     "-t": ("--topic",),
     "-g": ("--group", "--group-id"),
-    "-p": ("--partition",),
+    "-p": ("--partition", "--partitions"),
+    "-k": ("--key",),
+    "-H": ("--header",),
     "-o": ("--offset",),
     "--max": ("--max-messages",),
 }

@@ -17,6 +17,7 @@ import click
 from kcli import KAFKA_VERSION
 from kcli.client.connection import contexts, properties
 from kcli.command_line import conventions, suggestions
+from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.printing import table_layout
 from kcli.errors import Failure, Setup, Usage
 from kcli.text import spelling
@@ -36,6 +37,23 @@ DRY_RUN, YES = "kcli.dry_run", "kcli.yes"
 # The key for whether the line has a short form.
 SHORT_FORM = "kcli.short_form"
 EXPLAIN_HELP = "If brokers refuse, print the commands that add the missing ACLs."
+
+
+class UnknownWord(Usage):
+    """An option, action or subcommand that a command does not have. `message` has the words of Kafka's parser.
+
+    what  the same in kcli's words, which are those of all commands: "option --tail"
+    """
+
+    def __init__(self, message: str, advice: str | None, what: str) -> None:
+        super().__init__(message, advice)
+        self.what = what
+
+    def for_reader(self, ctx: click.Context) -> Usage:
+        """In kcli's words for a person at a terminal, and unchanged for a script."""
+        if not sys.stderr.isatty() or is_script_call():
+            return self
+        return Usage(f"{ctx.command_path} has no {self.what}", self.advice)
 
 
 class Given:
@@ -212,7 +230,9 @@ class KafkaCommand(click.Command):
         except Failure as failure:
             if failure.command:
                 suggestions.remember_cluster(given.values)
-            raise self._complete_failure(ctx, failure, (given.values("output") or ["text"])[-1]) from failure
+            has_kafkas_syntax = self.purpose and args and args[0][:2] == "--" and ctx.info_name == self.name
+            shown = failure.for_reader(ctx) if isinstance(failure, UnknownWord) and not has_kafkas_syntax else failure
+            raise self._complete_failure(ctx, shown, (given.values("output") or ["text"])[-1]) from failure
         if self.actions:
             chosen = [name for name in self.actions if ctx.params.pop(name.replace("-", "_"), False)]
             ctx.params["action"] = chosen[0] if chosen else None
@@ -300,11 +320,13 @@ class KafkaCommand(click.Command):
                 given.has_short_form = True
                 return normalized + self._normalize(ctx, named, given)
             advice = self._explain_second_value(previous, words[0], given) if previous else None
+            advice = short_forms.explain_word(ctx, words[0]) or advice
             stray = next((word for word in words if "=" in word), words[0])
-            raise Usage(
-                f"'{properties.hide_secrets(stray)}' is not understood here",
-                advice or self._suggest_option(stray, by_spelling, given),
-            )
+            message = f"'{properties.hide_secrets(stray)}' is not understood here"
+            advice = advice or self._suggest_option(stray, by_spelling, given)
+            if self.actions and not any(map(given.has, self.actions)) and "=" not in stray:
+                raise UnknownWord(message, advice, f"action '{stray}'")
+            raise Usage(message, advice)
         return [*normalized, "--", *words] if words else normalized
 
     def _option_or_short_form(
@@ -322,7 +344,7 @@ class KafkaCommand(click.Command):
             # A line in Kafka's own spelling does not need the short forms.
             from kcli.command_line import short_forms
 
-            if (long_form := short_forms.long_form(ctx, token, by_spelling)) is None:
+            if (long_form := short_forms.long_form(ctx, token, rest, by_spelling)) is None:
                 raise
             given.has_short_form |= short_forms.is_short_spelling(token)
             rest[:0] = long_form
@@ -375,10 +397,12 @@ class KafkaCommand(click.Command):
         name = spelled.lstrip("-")
         known = [name for name in by_spelling if name.startswith("--")]
         current = old_names.current_option(name, known)
-        advice = f"--{name} is {current} now." if current else short_forms.explain_missing_option(spelled, known)
-        raise Usage(
+        advice = short_forms.explain_missing_option(click.get_current_context(), spelled, known)
+        advice = advice or (current and f"--{name} is {current} now.")
+        raise UnknownWord(
             f"{name} is not a recognized option",
             advice or spelling.did_you_mean(name, known) or old_names.REMOVED.get(name),
+            f"option {spelled}",
         )
 
     def _take_value(self, option: click.Option, token: str, rest: list[str], given: Given) -> str:

@@ -6,6 +6,7 @@ from errno import EIO, EPIPE
 import click
 
 from kcli.client.pipeline.nonblocking_output import NonblockingOutput
+from kcli.command_line.printing import fit_notice
 
 STDERR = 2
 
@@ -13,7 +14,7 @@ STDERR = 2
 def warn(text: str) -> None:
     try:
         sys.stdout.flush()
-        click.echo(text, err=True)
+        click.echo(fit_notice(text), err=True)
     except OSError as error:
         # These errors mean that the terminal was closed.
         if error.errno not in (EIO, EPIPE):
@@ -28,7 +29,7 @@ class PendingNotices:
         self._pending = b""
 
     def warn(self, text: str) -> None:
-        self._pending += f"{text}\n".encode()
+        self._pending += f"{fit_notice(text)}\n".encode()
         self.write_pending(0)
 
     def write_pending(self, wait_ms: float) -> bool:

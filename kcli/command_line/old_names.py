@@ -67,20 +67,14 @@ REMOVED = {
     "zookeeper": _NO_ZOOKEEPER,
 }
 
-# What users type who do not know the commands' names.
+# Guesses that may mean something else, and are only suggested. `guesses` has what is accepted.
 COMMON_GUESSES = {
-    "consumer": "consume",
     "down": "cluster down",
-    "group": "consumer-groups",
-    "producer": "produce",
-    "read": "consume",
-    "send": "produce",
     "start": "cluster up",
     "status": "cluster status",
     "stop": "cluster down",
-    "tail": "consume",
+    "tail": "consume --last 10 --follow",
     "up": "cluster up",
-    "write": "produce",
 }
 
 

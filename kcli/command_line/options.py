@@ -45,7 +45,7 @@ from kcli.command_line.jopt_simple import (
     ToolWithSubcommands,
     long_name,
 )
-from kcli.command_line.printing import print_safely
+from kcli.command_line.printing import fit_notice, print_safely
 from kcli.errors import FAILED, SUCCESS, Setup
 from kcli.report import Report, printable_json
 
@@ -73,6 +73,7 @@ __all__ = [
     "gathered",
     "group_names",
     "is_short_form",
+    "is_short_form_on_terminal",
     "long_name",
     "now_ms",
     "open_admin",
@@ -120,7 +121,7 @@ def output(body: Callable[..., Report]) -> Body:
         for failure in report.failures:
             print_safely(failure, err=True)
         if report.advice:
-            print_safely(report.advice, err=True)
+            print_safely(fit_notice(report.advice), err=True)
         return report.exit_code or (FAILED if report.failures or report.failed else SUCCESS)
 
     choice = click.Choice(["text", "json", "yaml"])
@@ -149,9 +150,14 @@ def is_short_form() -> bool:
     return context is not None and SHORT_FORM in context.meta
 
 
+def is_short_form_on_terminal() -> bool:
+    """Whether a person reads the output of a short form: then Kafka's notices and counts are left out."""
+    return is_short_form() and sys.stdout.isatty()
+
+
 def shows_terminal_view() -> bool:
     """Whether kcli's own text takes the place of Kafka's: for a short form whose text goes to a terminal."""
-    return is_short_form() and sys.stdout.isatty() and output_format() == "text"
+    return is_short_form_on_terminal() and output_format() == "text"
 
 
 def _serialize(data: object, output: str) -> str:
@@ -214,11 +220,11 @@ def check_timestamp(
     if doubt := doubtful_text(text, offset_option):
         if changes:
             raise Setup(doubt.message, doubt.advice)
-        click.echo(f"Warning: {doubt.message} {doubt.advice}", err=True)
+        click.echo(fit_notice(f"Warning: {doubt.message} {doubt.advice}"), err=True)
         return
     utc_offset_min = 0 if moment.has_zone else time.localtime(moment.ms / 1000).tm_gmtoff // 60
     for line in timestamp_notes(text, moment, now_ms(), utc_offset_min):
-        click.echo(line, err=True)
+        click.echo(fit_notice(line), err=True)
 
 
 def print_notice(text: str) -> None:

@@ -8,6 +8,7 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 
 import click
 
+from kcli.command_line.kafka_scripts import is_script_call
 from kcli.report import printable
 
 USUAL_COLUMNS = 80
@@ -28,16 +29,28 @@ def print_safely(text: str, *, nl: bool = True, err: bool = False, alarms: Seque
     click.echo(text, nl=nl, err=err, color=True)
 
 
-def terminal_columns() -> int | None:
-    """The width of the terminal that shows standard output; None if a program reads it, so that lines stay whole."""
-    if not sys.stdout.isatty():
+def fit_notice(text: str) -> str:
+    """Sentences for standard error. On a terminal they are wrapped between words, except under a script's name."""
+    columns = terminal_columns(err=True)
+    if columns is None or len(text) <= columns or is_script_call():
+        return text
+    # Scripts do not wait for this import.
+    from kcli.text.wrapping import wrap_notice
+
+    return wrap_notice(text, columns)
+
+
+def terminal_columns(*, err: bool = False) -> int | None:
+    """The width of the terminal that shows standard output, or standard error; None if a program reads it."""
+    stream = sys.stderr if err else sys.stdout
+    if not stream.isatty():
         return None
     # As shutil.get_terminal_size, which is slow to import.
     with suppress(KeyError, ValueError):
         if (columns := int(os.environ["COLUMNS"])) > 0:
             return columns
     with suppress(OSError):
-        return os.get_terminal_size(sys.stdout.fileno()).columns or USUAL_COLUMNS
+        return os.get_terminal_size(stream.fileno()).columns or USUAL_COLUMNS
     return USUAL_COLUMNS
 
 

@@ -6,12 +6,15 @@ from collections.abc import Collection, Container, Mapping, Sequence
 
 import click
 
-from kcli.command_line import conventions
+from kcli.command_line import conventions, guesses
+from kcli.command_line.kafka_scripts import is_script_call
 from kcli.errors import Usage
-from kcli.text import quantities
+from kcli.text import quantities, spelling
 
-# As in kcat: -p0 -o-5
-ATTACHED_NUMBER = re.compile(r"(-[po])(-?[0-9]+)")
+# As in kcat: -p0 -o-5 -K:
+ATTACHED_VALUE = re.compile(r"(-[A-Za-z])([^A-Za-z=].*)")
+# Other programs choose the format of their output with these options.
+FORMAT_OPTIONS, FORMATS = ("-o", "--format"), ("json", "yaml")
 
 
 def command_name(ctx: click.Context) -> str:
@@ -23,15 +26,32 @@ def command_name(ctx: click.Context) -> str:
     return " ".join(words)
 
 
-def long_form(ctx: click.Context, token: str, by_spelling: Mapping[str, click.Option]) -> list[str] | None:
-    """The tokens that an unknown option stands for, or None. An old spelling gets a notice on standard error."""
+def long_form(
+    ctx: click.Context, token: str, rest: list[str], by_spelling: Mapping[str, click.Option]
+) -> list[str] | None:
+    """The tokens that an unknown option stands for, or None. An old spelling gets a notice on standard error.
+
+    rest  the tokens that follow; a value is removed from them if the result contains it
+    """
     spelled, equals, value = token.partition("=")
-    if token == conventions.JSON and prints_json(by_spelling.get("--output")):
+    if attached := ATTACHED_VALUE.fullmatch(token):
+        spelled, equals, value = attached[1], "=", attached[2]
+    output = by_spelling.get("--output")
+    if token == conventions.JSON and prints_json(output):
         return ["--output=json"]
+    if spelled in FORMAT_OPTIONS and prints_json(output) and (value if equals else "".join(rest[:1])) in FORMATS:
+        return [f"--output{equals}{value}"]
     if option := short_option(spelled, by_spelling):
         return [f"{option}{equals}{value}"]
-    if (attached := ATTACHED_NUMBER.fullmatch(token)) and (option := short_option(attached[1], by_spelling)):
-        return [f"{option}={attached[2]}"]
+    guessed = None if is_script_call() else guesses.option_words(command_name(ctx), spelled)
+    if guessed is not None and all(word == "--yes" or word.partition("=")[0] in by_spelling for word in guessed):
+        if not any("{}" in word for word in guessed):
+            # With a value, such as -y=false, it may mean the opposite.
+            return None if equals else guessed
+        if not (equals or rest):
+            raise Usage(f"Option {spelled.lstrip('-')} requires an argument")
+        value = value if equals else rest.pop(0)
+        return [word.replace("{}", value) for word in guessed]
     old_spellings = conventions.OLD_SPELLINGS.get(command_name(ctx), {})
     if spelled not in old_spellings:
         return None
@@ -43,7 +63,9 @@ def long_form(ctx: click.Context, token: str, by_spelling: Mapping[str, click.Op
 def is_short_spelling(token: str) -> bool:
     """Whether a token with a long form makes its line a short form. Old spellings are Kafka's; -b is like --context."""
     spelled = token.partition("=")[0]
-    return spelled != "-b" and not any(spelled in old for old in conventions.OLD_SPELLINGS.values())
+    return spelled not in guesses.LEADING_OPTIONS and not any(
+        spelled in old for old in conventions.OLD_SPELLINGS.values()
+    )
 
 
 def short_option(spelled: str, options: Container[str]) -> str | None:
@@ -56,8 +78,10 @@ def prints_json(output: click.Option | None) -> bool:
     return output is not None and isinstance(output.type, click.Choice) and "json" in output.type.choices
 
 
-def explain_missing_option(spelled: str, options: Container[str]) -> str | None:
-    """Advice for an option of the conventions that a command lacks."""
+def explain_missing_option(ctx: click.Context, spelled: str, options: Container[str]) -> str | None:
+    """Advice for an option of the conventions, or of other programs, that a command lacks."""
+    if hint := guesses.OPTION_HINTS.get(command_name(ctx), {}).get(spelled):
+        return hint
     if spelled == "--dry-run":
         return f"This command has no dry run. {conventions.NOTHING_CHANGED}"
     if spelled not in conventions.SHORT_OPTIONS:
@@ -66,7 +90,7 @@ def explain_missing_option(spelled: str, options: Container[str]) -> str | None:
     advice = f"{spelled} is short for {name}, which this command does not have."
     if spelled == "-o" and "--output" in options:
         return f"{advice} For JSON, write {conventions.JSON}."
-    return f"{advice} Did you mean {name}s?" if f"{name}s" in options else advice
+    return advice
 
 
 def older_options(ctx: click.Context, matches: Collection[click.Option]) -> list[click.Option]:
@@ -85,27 +109,65 @@ def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str])
     command = command_name(ctx)
     flags = conventions.ACTION_FLAGS.get(command, ())
     actions = [*flags, *getattr(ctx.command, "actions", ())]
+    action = next((action for action in actions if action in typed), None)
     tokens = []
-    if not any(action in typed for action in actions):
+    if action is None:
         if words[0] in flags:
             tokens, words = [f"--{words[0]}"], words[1:]
+        elif _is_name_without_action(ctx, words, actions):
+            tokens = [f"--{guesses.DEFAULT_ACTIONS[command]}"]
         elif flags[1:] or actions[len(flags) :]:
             # The word is more likely a mistyped action. A tool with only one action does not need it.
             return None
-    if not words:
-        return tokens
+    pairs = [word for word in words if "=" in word]
+    if pairs and (pair_option := guesses.PAIR_OPTIONS.get((command, action or ""))) and not is_script_call():
+        tokens += _pair_tokens(ctx, pair_option, pairs)
+        words = [word for word in words if word not in pairs]
+    main_tokens = _main_tokens(ctx, words, action, typed) if words else []
+    return None if main_tokens is None else [*tokens, *main_tokens]
+
+
+def _main_tokens(
+    ctx: click.Context, words: Sequence[str], action: str | None, typed: Container[str]
+) -> list[str] | None:
+    """The main option for these words; None if they cannot be its values. Raises Usage: there are too many."""
+    command = command_name(ctx)
     name = conventions.MAIN_OPTIONS.get(command)
     option = next((param for param in ctx.command.params if name in param.opts), None)
     if option is None or any(spelled.lstrip("-") in typed for spelled in option.opts):
         return None
     if any("=" in word or not word for word in words):
         return None
+    if command == "topics" and action in ("list", "describe"):
+        words = [",".join(words)]
     if words[1:] and not option.multiple:
         advice = f"'{words[0]}' is the value of {name}, which takes only one."
-        if command == "topics" and "create" not in typed:
+        if command == "topics" and action != "create":
             advice += f" For several: {name} {shlex.quote(','.join(words))}"
+        elif command == "console-producer":
+            advice += f" To send a record: --value {shlex.quote(' '.join(words[1:]))}"
         raise Usage(f"'{words[1]}' is not understood here", advice)
-    return [*tokens, *(f"{name}={word}" for word in words)]
+    return [f"{name}={word}" for word in words]
+
+
+def explain_word(ctx: click.Context, word: str) -> str | None:
+    """Advice for a plain word that is an action in other programs."""
+    return guesses.WORD_HINTS.get(command_name(ctx), {}).get(word)
+
+
+def _is_name_without_action(ctx: click.Context, words: Sequence[str], actions: Sequence[str]) -> bool:
+    """Whether the line has only the name of something to describe, which cannot be meant as an action."""
+    if command_name(ctx) not in guesses.DEFAULT_ACTIONS or words[1:] or is_script_call():
+        return False
+    known = [*actions, *getattr(ctx.command, "subcommands", ())]
+    (word,) = words
+    return not (word in (*known, *guesses.VERBS, "help") or explain_word(ctx, word) or spelling.nearest(word, known))
+
+
+def _pair_tokens(ctx: click.Context, name: str, pairs: Sequence[str]) -> list[str]:
+    """The option for plain words like retention.ms=1h. One that cannot be repeated takes them as a list."""
+    is_repeatable = any(name in param.opts and param.multiple for param in ctx.command.params)
+    return [f"{name}={pair}" for pair in (pairs if is_repeatable else [",".join(pairs)])]
 
 
 def plain_value(option: click.Option, value: str) -> str:

@@ -15,7 +15,12 @@ def timestamp_notes(text: str, timestamp: TypedTimestamp, now_ms: int, minutes_a
     minutes_ahead  how far local time was ahead of UTC at that time
     """
     notes = []
-    if not timestamp.has_zone and minutes_ahead:
+    if timestamp.is_informal:
+        notes.append(f"{text} is read as {format_utc(timestamp.ms, 'seconds')}.")
+        if not timestamp.has_zone and minutes_ahead:
+            with_time = text if ":" in text else f"{text} 00:00"
+            notes.append(f"That is UTC. For local time write '{with_time}{format_zone(minutes_ahead)}'.")
+    elif not timestamp.has_zone and minutes_ahead:
         with_time = text if "T" in text or " " in text else f"{text}T00:00"
         notes.append(f"{text} is read as UTC. For local time write {with_time}{format_zone(minutes_ahead)}.")
     if timestamp.ms > now_ms:

@@ -4,6 +4,9 @@
     2026-01-31T12:00:00.000+01:00         with a time zone; without one it is UTC, as in Kafka's tools
     1769860800000                         milliseconds since 1970
     -5m, -1w, -1d12h                      before now, by a duration as `quantities` reads it
+    2h ago                                the same
+    07:00, 07:00+01:00                    the last time that the clock showed this
+    today, yesterday, yesterday 07:00     the start of that day, or a time of it
     now
 
 One or two digits after the decimal point are milliseconds, as in Java's SimpleDateFormat.
@@ -23,9 +26,12 @@ DATE = r"(?P<year>\d{4})(?P<dash>-?)(?P<month>\d\d)(?P=dash)(?P<day>\d\d)"
 TIME = r"(?P<hour>\d\d)(?::?(?P<minute>\d\d)(?::?(?P<second>\d\d)(?:[.,](?P<fraction>\d{1,9}))?)?)?"
 ZONE = r"(?P<zone>Z|(?P<sign>[+-])(?P<hours>\d\d)(?::?(?P<minutes>\d\d))?)"
 DATE_AND_TIME = re.compile(f"{DATE}(?:[T ]{TIME}{ZONE}?)?", re.ASCII)
+TIME_OF_DAY = r"(?P<hour>[01]?\d|2[0-3]):(?P<minute>[0-5]\d)(?::(?P<second>[0-5]\d))?"
+INFORMAL = f"(?:(?P<day>today|yesterday)[ T]?)?(?:{TIME_OF_DAY}{ZONE}?)?"
+DAY_MS = 86_400_000
 MILLISECONDS = re.compile(r"\d{1,18}", re.ASCII)
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-END_OF_1970_MS = 365 * 86_400_000
+END_OF_1970_MS = 365 * DAY_MS
 DATE_WITHOUT_DASHES = re.compile(r"((?:19|20)\d\d)(\d\d)(\d\d)(?:(\d\d)(\d\d)(\d\d)?)?")
 # From 2000 to 2100.
 LIKELY_SECONDS = range(946_684_800, 4_102_444_800)
@@ -39,9 +45,12 @@ def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
         return TypedTimestamp(now_ms)
     if text.startswith("-"):
         return _time_ago(text.removeprefix("-"), now_ms)
+    if text.lower().endswith(" ago"):
+        timestamp = _time_ago(text[: -len(" ago")], now_ms)
+        return timestamp and timestamp._replace(is_informal=True)
     parts = DATE_AND_TIME.fullmatch(text)
     if parts is None:
-        return None
+        return _informal_time(text, now_ms)
     names = ("year", "month", "day", "hour", "minute", "second", "hours", "minutes")
     year, month, day, hour, minute, second, zone_hours, zone_minutes = (int(parts[name] or 0) for name in names)
     try:
@@ -91,6 +100,19 @@ def _time_ago(duration: str, now_ms: int) -> TypedTimestamp | None:
     except ValueError:
         return None
     return TypedTimestamp(now_ms - duration_ms) if duration_ms <= MAX_LONG else None
+
+
+def _informal_time(text: str, now_ms: int) -> TypedTimestamp | None:
+    parts = re.fullmatch(INFORMAL, text, re.ASCII | re.IGNORECASE)
+    if parts is None or not (parts["day"] or parts["hour"]):
+        return None
+    names = ("hour", "minute", "second", "hours", "minutes")
+    hour, minute, second, zone_hours, zone_minutes = (int(parts[name] or 0) for name in names)
+    zone_ms = (zone_hours * 60 + zone_minutes) * (-60_000 if parts["sign"] == "-" else 60_000)
+    midnight_ms = (now_ms + zone_ms) // DAY_MS * DAY_MS - zone_ms
+    ms = midnight_ms + ((hour * 60 + minute) * 60 + second) * 1000
+    is_yesterday = parts["day"].lower() == "yesterday" if parts["day"] else ms > now_ms
+    return TypedTimestamp(ms - DAY_MS * is_yesterday, has_zone=parts["zone"] is not None, is_informal=True)
 
 
 def _spelled_date(number: int) -> str | None:

@@ -21,6 +21,7 @@ MILLISECONDS = {
         (3_600_000, "h hour hours"),
         (86_400_000, "d day days"),
         (604_800_000, "w week weeks"),
+        (31_536_000_000, "y year years"),  # of 365 days
     )
     for name in names.split()
 }

@@ -14,7 +14,7 @@ def format_size(count: int) -> str:
 
 
 def format_duration(seconds: float, max_units: int = 2) -> str:
-    """A duration by its largest units: 0.2 s, 42 s, 3m 20s, 5h 1m, 2d 4h."""
+    """A duration by its largest units: 0.2 s, 42 s, 3m 20s, 5h 1m, 2d 4h. A terminal gets 7d for 7d 0h."""
     if seconds < 60:
         return f"{seconds:.1f} s" if 0 < seconds < 10 and seconds % 1 else f"{seconds:.0f} s"
     parts, rest = list[str](), int(seconds)
@@ -22,7 +22,11 @@ def format_duration(seconds: float, max_units: int = 2) -> str:
         count, rest = divmod(rest, size)
         if count or parts:
             parts.append(f"{count}{unit}")
-    return " ".join(parts[:max_units])
+    # Not at the top: a list of topics starts without the tables.
+    from kcli.text.tables import is_on_terminal
+
+    shown = parts[:max_units]
+    return " ".join(part for part in shown if part[0] != "0") if is_on_terminal() else " ".join(shown)
 
 
 def count_of(number: int, noun: str) -> str:

@@ -4,6 +4,7 @@ import re
 from textwrap import wrap
 
 SHELL_WORD = re.compile(r"""(?:\$'(?:\\.|[^'\\])*'|'[^']*'|"[^"]*"|\S)+""")
+FINAL_COMMAND = re.compile(r"(?<=[:.]) (kcli .*[^.?])$")
 CONTINUED = " \\"
 
 
@@ -12,6 +13,27 @@ def wrap_sentence(line: str, columns: int | None, indent: str = "") -> list[str]
     if columns is None or len(line) <= columns:
         return [line]
     return wrap(line, columns, subsequent_indent=indent, break_on_hyphens=False, break_long_words=False)
+
+
+def wrap_notice(text: str, columns: int) -> str:
+    """Sentences for a terminal. A command at the end of a line that is too long gets its own lines, and can be pasted.
+
+    Rows of tables stay as they are.
+    """
+    lines = []
+    for line in text.split("\n"):
+        content = line.lstrip(" ")
+        indent = line.removesuffix(content)
+        if len(line) <= columns or "  " in content or "\t" in content:
+            lines.append(line)
+        elif content.startswith("kcli ") and not content.endswith((".", "?")):
+            lines += wrap_command(content, columns, indent)
+        elif command := FINAL_COMMAND.search(line):
+            lines += wrap_sentence(line[: command.start()], columns, indent)
+            lines += wrap_command(command[1], columns, f"{indent}  ")
+        else:
+            lines += wrap_sentence(line, columns, indent)
+    return "\n".join(lines)
 
 
 def wrap_command(command: str, columns: int | None, indent: str = "") -> list[str]:

@@ -1,19 +1,22 @@
 """Shared by tests of the console tools: kcli as a process, with a small cluster that can misbehave."""
 
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 from kcli.client.pipeline.encoding import OpenBatch
 from tests.support.broker import ROOT
 from tests.support.calls import Calls
 from tests.support.log_broker import LogCluster
+from tests.support.terminal import Terminal
 
 SCHEMAS = ROOT / "schemas" / "output"
 SECONDS = 60
+END_MARK = b"(end)"
 
 
 class Kcli:
@@ -34,10 +37,23 @@ class Kcli:
     def consume(self, options: str, *more: str) -> tuple[bytes, str, int]:
         return self(f"console-consumer --topic t {options}", b"", *more)
 
+    def on_terminal(self, line: str, until_shown: bytes | None = None) -> tuple[list[str], int]:
+        """The lines that a terminal of 80 columns shows, and the exit code. Ctrl-C follows `until_shown`."""
+        with closing(Terminal()) as terminal, os.fdopen(terminal.theirs, "wb") as screen:
+            with self.running(line, stdin=subprocess.DEVNULL, stdout=screen, stderr=screen) as process:
+                if until_shown is not None:
+                    terminal.shows(until_shown)
+                    process.send_signal(signal.SIGINT)
+                code = process.wait(SECONDS)
+            screen.write(END_MARK)
+            screen.flush()
+            terminal.shows(END_MARK)
+            return terminal.shown.removesuffix(END_MARK).decode().splitlines(), code
+
     @contextmanager
     def running(self, line: str, **streams: object) -> Iterator["subprocess.Popen[bytes]"]:
         args = [sys.executable, "-m", "kcli", *line.split(), "--bootstrap-server", self.cluster.bootstrap]
-        environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+        environment = {**os.environ, "PYTHONPATH": str(ROOT), "COLUMNS": "80"}
         chosen = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | streams
         with subprocess.Popen(args, cwd=self._work, env=environment, **chosen) as process:  # type: ignore[call-overload]
             try:
@@ -46,11 +62,17 @@ class Kcli:
                 process.kill()
 
 
-def fill(cluster: LogCluster, *rows: tuple[bytes | None, bytes | None], topic: str = "t", partition: int = 0) -> None:
-    """Append one batch; times count from 1000."""
-    batch = OpenBatch(1000)
+def fill(
+    cluster: LogCluster,
+    *rows: tuple[bytes | None, bytes | None],
+    topic: str = "t",
+    partition: int = 0,
+    first_ms: int = 1000,
+) -> None:
+    """Append one batch; the timestamps of its records count from `first_ms`."""
+    batch = OpenBatch(first_ms)
     for index, (key, value) in enumerate(rows):
-        batch.add(key, value, (), 1000 + index)
+        batch.add(key, value, (), first_ms + index)
     cluster.logs[topic, partition].append(b"".join(batch.close(0).pieces()))
 
 

@@ -34,15 +34,17 @@ from kcli.records.consoles.options import PrintingOptions
 from kcli.records.plan import console as plan
 from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges import options as range_options
+from kcli.records.ranges.source import RangeSource
 from kcli.records.serialization import InvalidValue
 from kcli.records.serialization.formats import Format
 from kcli.text import parse_timestamps as timestamps
 
 CLIENT_ID = "console-consumer"
 EXAMPLES = """
-    kcli consume orders --last 5
+    kcli consume orders --last 5 --follow
     kcli consume orders -g billing
-    kcli consume orders --since -1d --until latest --grep 4711
+    kcli consume orders --grep 4711 --since -1d --until latest
+    kcli consume users --key d7 --newest 1
     kcli consume orders --from-beginning --until latest --json
     kcli consume orders -p 0 -o 1000 --max 1
     kcli consume orders --last 5 --format '%T %p/%o %k %h %s\\n'
@@ -56,6 +58,8 @@ DEPRECATED = {
 }
 # The formats of keys whose bytes follow from --key.
 NUMBER_FORMATS, TEXT_FORMATS = ("int", "long", "double"), (None, "auto", "text", "bytes", "uuid")
+# These records are held in memory until the search ends.
+MAX_NEWEST = 1_000_000
 GROUP_ADVICE = "A group starts at its committed offsets, and reads on without an end."
 
 
@@ -71,6 +75,8 @@ class ConsumerRequest(NamedTuple):
     since: str | None
     until: str | None
     last: int | None
+    newest: int | None
+    follow: bool
     from_offset: int | None
     until_offset: int | None
     isolation_level: str | None
@@ -90,6 +96,11 @@ class ConsumerRequest(NamedTuple):
     enable_systest_events: bool
     printing: PrintingOptions
 
+    @property
+    def has_end(self) -> bool:
+        """Whether an option chooses records up to an end. Then reading starts at the beginning by default."""
+        return any(bound is not None for bound in (self.until, self.until_offset, self.last, self.newest))
+
 
 def check_options(given: Given) -> None:
     """Kafka's rules of usage, in its order."""
@@ -101,6 +112,8 @@ def check_options(given: Given) -> None:
         raise Usage("Options from-beginning and offset cannot be specified together.")
     given.exclude(("since", "from-beginning", "offset", "from-offset"))
     given.forbid("last", "offset")
+    given.forbid("newest", "last", "offset", "include")
+    given.forbid("follow", "until", "until-offset")
     offset = given.values("offset")
     if offset and not given.has("partition") and plan.is_offset_of_kafka(offset[0]):
         everywhere = f"--from-offset {offset[0]}" if offset[0].isdigit() else f"--since {offset[0]}"
@@ -111,7 +124,7 @@ def check_options(given: Given) -> None:
     for old, new in DEPRECATED.items():
         if given.has(new) and given.has(old):
             raise Usage(f"Options --{old} and --{new} cannot be specified together.")
-        if given.has(old):
+        if given.has(old) and not options.is_short_form_on_terminal():
             # Where the output is JSON, a notice goes to standard error.
             is_json = given.values("output")[-1:] == ["json"] or {*given.values("formatter")} & {*FORMATTERS}
             click.echo(
@@ -140,6 +153,7 @@ def _group(request: ConsumerRequest) -> str | None:
         "since": request.since,
         "until": request.until,
         "last": request.last,
+        "newest": request.newest,
         "from-offset": request.from_offset,
         "until-offset": request.until_offset,
     }
@@ -168,6 +182,13 @@ def _group(request: ConsumerRequest) -> str | None:
     "a zone is added, ms, or -5m for five minutes ago) for records from a time on, in each partition. Default: latest.",
 )
 @click.option("--last", type=LONG, metavar="N", help="Print the last N records of each partition, and end.")
+@click.option(
+    "--newest",
+    type=click.IntRange(1, MAX_NEWEST),
+    metavar="N",
+    help="Print the N newest matching records of the whole topic, and end.",
+)
+@click.option("--follow", is_flag=True, help="After --last or --newest, continue with new records.")
 @click.option("--from-beginning", is_flag=True, help="Start at the first record.")
 @click.option(
     "--since", metavar="TIME", help=f"Start at the first record of this time or later: {timestamps.EXAMPLES}."
@@ -175,7 +196,8 @@ def _group(request: ConsumerRequest) -> str | None:
 @click.option(
     "--until",
     metavar="TIME",
-    help="Stop before the first record of this time or later; latest: at the end of the log as it was at the start.",
+    help="Stop before the first record of this time or later; latest: at the end of the log as it was at the start. "
+    "Alone, it reads from the first record.",
 )
 @click.option("--from-offset", type=LONG, metavar="N", help="Start at this offset or the next one, in each partition.")
 @click.option(
@@ -212,13 +234,18 @@ def command(request: ConsumerRequest) -> int:
     connection = connection._replace(settings=_settings(connection.settings, request))
     if group is not None:
         guard.approve_change(connection)
-    return _run(_task(request, connection, group), connection)
+    return _run(_task(request, connection, group), connection, request.newest)
 
 
-def _run(task: ReadTask, connection: Connection) -> int:
+def _run(task: ReadTask, connection: Connection, newest: int | None) -> int:
     """Read and print; return the exit code. Raises Failure."""
     try:
         with stop_on_signals():
+            if newest is not None:
+                from kcli.commands.console_consumer.newest_reader import NewestReader  # few runs need it
+
+                with RangeSource(connection, committed=task.settings.committed, notice=warn) as source:
+                    return NewestReader(task, source, newest).run()
             if task.group is None:
                 with Network(connection, notice=warn) as network:
                     network.start()
@@ -251,7 +278,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
     )
     max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
     until = request.until
-    until_end = any(bound is not None for bound in (until, request.until_offset, request.last))
+    until_end = request.has_end and not request.follow
     starts_at_time = (request.offset or "").startswith(plan.TIME_PREFIXES)
     formatter = formatter_options.create_formatter(
         request.printing, connection, request.topic, starts_at_time=starts_at_time
@@ -307,8 +334,8 @@ def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str
         )
     if request.from_beginning:
         merged["auto.offset.reset"] = "earliest"
-    has_start = any(bound is not None for bound in (request.since, request.from_offset, request.last))
-    if has_start or (request.offset or "").startswith((*plan.TIME_PREFIXES, "-")):
+    has_start = any(bound is not None for bound in (request.since, request.from_offset))
+    if has_start or request.has_end or (request.offset or "").startswith((*plan.TIME_PREFIXES, "-")):
         # After records were deleted, the rest is still read.
         merged.setdefault("auto.offset.reset", "earliest")
     return merged
@@ -324,7 +351,7 @@ def _start(request: ConsumerRequest, settings: FetchSettings) -> plan.StartOffse
         )
     if request.offset is not None:
         return plan.parse_start_offset(request.offset)
-    if request.from_offset is not None or request.until_offset is not None or request.last is not None:
+    if request.from_offset is not None or (request.has_end and not request.from_beginning):
         return plan.StartOffset(at_least=request.from_offset or 0)
     if request.partition is not None:
         # With a partition, Kafka's tool ignores auto.offset.reset.

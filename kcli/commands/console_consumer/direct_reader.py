@@ -5,12 +5,14 @@ import select
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.topic_subscription import Subscription
 from kcli.client.pipeline.network import Network
+from kcli.command_line import options
 from kcli.commands.console_consumer.printer import STDOUT, Printer
 from kcli.commands.console_consumer.reader import START_TIMEOUT_MS, ReadTask, TaskReader
 from kcli.commands.console_consumer.searched_records import Coverage
 from kcli.records.ranges.leaderless import LeaderlessPartitions
 
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when only its end is missing
+WAITING = "Waiting for new records. For older ones: --from-beginning, or --last 5."
 
 
 class DirectReader(TaskReader):
@@ -51,6 +53,8 @@ class DirectReader(TaskReader):
             now_ms = network.now_ms()
             if not has_started and fetcher.has_positions:
                 has_started, idle_since_ms = True, now_ms
+                if read_range.waits_for_new_records and options.is_short_form_on_terminal():
+                    network.notice(WAITING)
             timeout_ms = task.timeout_ms
             if not has_started and (subscription.seen or not subscription.known):
                 timeout_ms = max(timeout_ms, START_TIMEOUT_MS)

@@ -11,6 +11,7 @@ from kcli.errors import Failure
 from kcli.records.consoles.runs import UnprintableRecord
 from kcli.records.plan.record_filter import RecordFilter, header_fields
 from kcli.records.render.console import Formatter, Record, original
+from kcli_protocol.records.batch import Record as BatchRecord
 
 STDOUT = 1
 FLUSH_BYTES = 1 << 18
@@ -39,7 +40,7 @@ class Printer:
             return
         if self._formatter.values_only and self._filter.selects_all and self._print_values(batch):
             return
-        matching = self._matching_records(batch)
+        matching = self.matching_records(batch)
         records = self._formatter.decoded(matching[: self.remaining], batch.topic, batch.partition)
         self._count_hidden_matches(records)
         next_offset = batch.end if len(matching) <= len(records) else records[-1].offset + 1
@@ -49,6 +50,20 @@ class Printer:
             self._print_one_by_one(batch, records, next_offset)
         else:
             self._add(batch, text, next_offset, len(records), records)
+
+    def print_record(self, topic: str, partition: int, has_append_time: bool, record: Record) -> None:
+        """Print one matching record, unless the limit is reached. Raises UnprintableRecord, unless it is skipped."""
+        if self.remaining <= 0:
+            return
+        records = self._formatter.decoded([record], topic, partition)
+        self._count_hidden_matches(records)
+        try:
+            self._append(self._formatter.records(topic, partition, has_append_time, records), count=1)
+        except Failure as failure:
+            self.write()
+            if not self._skip:
+                raise _unprintable(failure, topic, partition, record) from failure
+            warn(_skipped(failure, topic, partition, record))
 
     def _print_values(self, batch: FetchedBatch) -> bool:
         """The fast way, without objects for records. Returns False if a value has to be decoded."""
@@ -64,7 +79,8 @@ class Printer:
         self._add(batch, text, next_offset, len(printed), None)
         return True
 
-    def _matching_records(self, batch: FetchedBatch) -> Sequence[Record]:
+    def matching_records(self, batch: FetchedBatch) -> Sequence[BatchRecord]:
+        """The records of a batch that the filter selects; the batch counts as searched."""
         if self._filter.selects_all:
             return batch.records()
         self.searched.add(batch)
@@ -113,6 +129,9 @@ class Printer:
 
         If `records` is None, they are all records of the batch before `next_offset`.
         """
+        self._append(text, count)
+
+    def _append(self, text: bytes, count: int) -> None:
         self.count += count
         self.remaining -= count
         self._texts.append(text)
@@ -125,15 +144,14 @@ class Printer:
         printed, texts, skipped = list[Record](), list[bytes](), list[str]()
         unprintable: Failure | None = None
         for record in records:
-            position = f"{batch.topic}-{batch.partition} at offset {record.offset}"
             try:
                 texts.append(self._text(batch, record))
             except Failure as failure:
                 if not self._skip:
-                    advice = f"It is the record of {position}. --skip-message-on-error leaves it out."
-                    unprintable, next_offset = UnprintableRecord(failure.message, advice), record.offset
+                    unprintable = _unprintable(failure, batch.topic, batch.partition, record)
+                    next_offset = record.offset
                     break
-                skipped.append(f"Skipped the record of {position}: {failure.message}")
+                skipped.append(_skipped(failure, batch.topic, batch.partition, record))
             printed.append(record)
         if printed:
             self._add(batch, b"".join(texts), next_offset, len(printed), printed)
@@ -146,3 +164,12 @@ class Printer:
 
     def _text(self, batch: FetchedBatch, record: Record) -> bytes:
         return self._formatter.records(batch.topic, batch.partition, batch.head.has_append_time, [record])
+
+
+def _unprintable(failure: Failure, topic: str, partition: int, record: Record) -> UnprintableRecord:
+    position = f"{topic}-{partition} at offset {record.offset}"
+    return UnprintableRecord(failure.message, f"It is the record of {position}. --skip-message-on-error leaves it out.")
+
+
+def _skipped(failure: Failure, topic: str, partition: int, record: Record) -> str:
+    return f"Skipped the record of {topic}-{partition} at offset {record.offset}: {failure.message}"

@@ -18,7 +18,8 @@ from kcli.client.producer.partitioner import partition_for_key
 from kcli.errors import Setup
 from kcli.records.plan import console as plan
 from kcli.records.ranges.last_records import LastRecords
-from kcli.records.ranges.options import parse_time
+from kcli.records.ranges.offset_range import Bounds
+from kcli.records.ranges.options import SINCE_WORDS, parse_time
 from kcli.records.ranges.source import describe_open_transactions
 
 END_WITH_OPEN_TRANSACTIONS = -100  # a key among the lookups; the others are timestamps, as in Kafka's protocol
@@ -62,6 +63,7 @@ class ReadRange:
         self._requested: set[TopicPartition] = set()  # partitions whose lookups are not complete
         self._last = LastRecords(last or start.last or 0)
         self._only_last = last is not None
+        self.last_count = start.last if last is None else last  # of each partition, if reading is limited to these
         self._ends: dict[TopicPartition, int] = {}  # of partitions that are not read to their ends yet
 
     @property
@@ -73,6 +75,17 @@ class ReadRange:
     def new_partition_start(self) -> int:
         """The start of partitions that are added later."""
         return EARLIEST if self._start.offset is None else self._start.offset
+
+    @property
+    def waits_for_new_records(self) -> bool:
+        """Whether reading starts at the end of each partition."""
+        return self._start.word == plan.LATEST and not self._until_end
+
+    def bounds(self) -> Bounds:
+        """The same start and end, for a `RangeSource`."""
+        start = self._start
+        since_ms = self._time_ms if start.when else SINCE_WORDS.get(start.word or plan.EARLIEST)
+        return Bounds(since_ms, self._end_ms, from_offset=start.at_least, until_offset=self._until_offset)
 
     def starts(self, fetcher: Fetcher, keys: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
         """The start offsets, if they need no lookup; otherwise start the lookups, which `look_up` completes."""
@@ -138,7 +151,7 @@ class ReadRange:
     def _start_of_last(self, key: TopicPartition) -> int:
         """Where to begin to count the last records between the start and the end."""
         first = self._start_offset(key)
-        return self._last.start(key, self._offset(first, key) if first < 0 else first, self._ends[key])
+        return self._last.start(key, self._offset(first, key) if first < 0 else first, self._end_offset(key))
 
     def _start_offset(self, key: TopicPartition) -> int:
         start = self._start

@@ -61,13 +61,20 @@ class TaskReader(ConsoleReader):
             self.printer.close_output()
         if self._task.systest:
             self.printer.write_line(b"shutdown_complete\n")
-        self._network.notice(render.summary(self.printer.count))
-        if not self._task.filter.selects_all:
-            searched, is_limited = self.printer.searched, self.printer.remaining <= 0
-            self._network.notice(searched.summary(self.printer.count, self._coverage(), is_limited=is_limited))
+        for line in self._closing_lines():
+            self._network.notice(line)
         for line in self._task.formatter.problems():
             self._network.notice(line)
         return SUCCESS
+
+    def _closing_lines(self) -> list[str]:
+        task, count = self._task, self.printer.count
+        lines = self._count_lines(count, is_explained=not task.filter.selects_all)
+        if not task.filter.selects_all:
+            lines.append(self.printer.searched.summary(count, self._coverage(), is_limited=self.printer.remaining <= 0))
+            if not count and (last := task.range.last_count):
+                lines.append(f"--last filters the end of each partition. For the last matches, use --newest {last}.")
+        return lines
 
     def _coverage(self) -> Coverage:
         return Coverage()

@@ -15,11 +15,12 @@ from kcli.text.units import count_of
 class Coverage(NamedTuple):
     """How far the partitions were read.
 
-    partitions  all that were to be read; empty: only those with records are known
-    unfinished  those that were not read to the end that --until has set
-    leaderless  those that had no leader at the end
-    deleted     how many offsets of a partition were skipped, because its next record had been deleted
-    first       those that were read before the others, because of --key
+    partitions   all that were to be read; empty: only those with records are known
+    unfinished   those that were not read to the end that --until has set
+    leaderless   those that had no leader at the end
+    deleted      how many offsets of a partition were skipped, because its next record had been deleted
+    first        those that were read before the others, because of --key
+    skips_older  whether --newest had its matches before all records were searched
     """
 
     partitions: Collection[TopicPartition] = ()
@@ -27,6 +28,7 @@ class Coverage(NamedTuple):
     leaderless: Collection[TopicPartition] = ()
     deleted: Mapping[TopicPartition, int] = {}
     first: Collection[TopicPartition] = ()
+    skips_older: bool = False
 
 
 class SearchedRecords:
@@ -70,6 +72,8 @@ class SearchedRecords:
         if coverage.first:
             names = partition_names(sorted(coverage.first))
             sentences.append(f"Read first, because the default partitioner puts this key there: {names}.")
+        if coverage.skips_older:
+            sentences.append("Older records were not searched.")
         if is_limited:
             sentences.append("--max-messages ended the search.")
         elif unfinished := sorted({*coverage.unfinished} - {*coverage.leaderless}):

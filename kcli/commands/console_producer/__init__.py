@@ -15,14 +15,17 @@ from kcli.client.connection import Connection, properties
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.command_line import confluent_scripts, options
 from kcli.command_line.console_properties import PROPERTIES
+from kcli.command_line.jopt_simple import YES
 from kcli.command_line.options import INT, LONG, Given
 from kcli.commands.console_producer.sender import LineSender
-from kcli.errors import Setup, Usage
+from kcli.errors import Failure, Setup, Usage
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import FormatOptions
 from kcli.records.plan import console as plan
 from kcli.records.registry.completed_subjects import subjects_or_files
 from kcli.report import Report
+from kcli.text import shell_commands
+from kcli.text.spelling import did_you_mean
 
 if TYPE_CHECKING:
     from kcli.records.serialization.encoder import Encoder
@@ -30,13 +33,16 @@ if TYPE_CHECKING:
 CLIENT_ID = "console-producer"
 LINE_READERS = ("org.apache.kafka.tools.LineMessageReader", "LineMessageReader")
 EXAMPLES = """
-    echo hello | kcli produce orders --key k --header env=prod
+    echo hello | kcli produce orders -k a -H env=prod -p 1
+    kcli produce users -k d7 --null                            # a tombstone
+    kcli produce blobs --file photo.jpg
     seq 1 1000 | kcli produce numbers --compression-codec zstd
     kcli produce orders --schema orders-value < orders.jsonl   # with a schema
     kcli produce copy --input json < printed.jsonl             # whole records
     kcli produce orders --command-property transactional.id=load < orders.txt
     kcli console-producer --topic orders --reader-property parse.key=true --reader-property key.separator=: < orders.txt
 """
+WITHOUT_NUMBERS = str.maketrans("", "", "0123456789")
 DEPRECATED = {
     "property": "reader-property",
     "producer-property": "command-property",
@@ -69,6 +75,10 @@ class ProducerRequest(NamedTuple):
     bootstrap_server: str | None
     key: str | None
     header: tuple[str, ...]
+    partition: int | None
+    value: str | None
+    file: str | None
+    null: bool
     sync: bool
     input: str
     ignore_partitions: bool
@@ -96,10 +106,14 @@ def check_options(given: Given) -> None:
             raise Usage(f"Options --{new} and --{old} cannot be specified together.")
     if given.has("ignore-partitions") and given.values("input")[-1:] != ["json"]:
         raise Usage("--ignore-partitions goes with --input json")
+    given.exclude(("value", "file", "null"))
+    given.forbid("partition", "ignore-partitions")
+    if given.has("null") and not given.has("key"):
+        raise Usage("--null needs the key that the tombstone deletes", "Add --key KEY.")
     # If the output is data, notices go to standard error.
     is_data = given.values("output")[-1:] not in ([], ["text"])
     for old, new in DEPRECATED.items():
-        if given.has(old):
+        if given.has(old) and not options.is_short_form_on_terminal():
             until = "in a future version" if new != "batch-size" else "in Apache Kafka 5.0"
             click.echo(f"Warning: --{old} is deprecated and will be removed {until}. Use --{new} instead.", err=is_data)
 
@@ -114,6 +128,12 @@ def check_options(given: Given) -> None:
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @click.option("--key", metavar="TEXT", help="The key of every record. Default: none.")
 @click.option("--header", metavar="NAME=VALUE", multiple=True, help="A header of every record; repeatable.")
+@click.option(
+    "--partition", type=click.IntRange(0), metavar="N", help="The partition of every record. Default: by the key."
+)
+@click.option("--value", metavar="TEXT", help="Send one record with this value, instead of standard input.")
+@click.option("--file", metavar="FILE", help="Send one record whose value is this whole file.")
+@click.option("--null", is_flag=True, help="Send one record without a value: a tombstone for --key.")
 @click.option("--sync", is_flag=True, help="Wait for each record before the next is read.")
 @click.option(
     "--compression-codec",
@@ -202,8 +222,11 @@ def command(request: ProducerRequest) -> Report:
     )
     connection = connection._replace(settings=_settings(connection.settings, request.tuning))
     settings = ProducerSettings.of(connection.settings, transactions=True)
+    value = _single_value(request, settings)
     if not request.dry_run:
         guard.approve_change(connection)
+        if options.is_short_form_on_terminal() and not click.get_current_context().meta[YES]:
+            _reject_mistyped_topic(connection, request.topic)
     texts = (properties.load(request.reader_config) if request.reader_config else {}) | {"topic": request.topic}
     texts |= properties.parse_pairs((*request.reader_property, *request.old_property))
     encoders = _encoders(request, texts, format_options.take_registry_settings(connection, texts))
@@ -211,11 +234,47 @@ def command(request: ProducerRequest) -> Report:
         texts["topic"],
         _parser(request, texts, encoders),
         request.sync,
+        single_value=value,
+        partition=request.partition,
         skips_invalid=request.skip_message_on_error,
         prints_offsets=request.print_offsets,
         reports_json=options.output_format() == "json",
     )
     return sender.check() if request.dry_run else sender.run(connection, settings)
+
+
+def _single_value(request: ProducerRequest, settings: ProducerSettings) -> bytes | None:
+    """What takes the place of standard input, if anything does. Raises Setup."""
+    if request.value is not None:
+        return request.value.encode()
+    if request.file is None:
+        return b"" if request.null else None
+    try:
+        with open(request.file, "rb") as file:
+            content = file.read(settings.max_request + 1)
+    except OSError as error:
+        raise Setup(f"Cannot read {request.file}: {error.strerror}") from error
+    if len(content) > settings.max_request:
+        raise Setup(
+            f"{request.file} is larger than max.request.size, {settings.max_request} bytes",
+            f"For a record for each line: < {shell_commands.quoted(request.file)}. "
+            "For one large record, raise it with --command-property, and max.message.bytes of the topic.",
+        )
+    return content
+
+
+def _reject_mistyped_topic(connection: Connection, topic: str) -> None:
+    """Raise Failure if the topic does not exist and resembles one that does: brokers might create it.
+
+    Names that differ only in their numbers, such as test-1 and test-2, are not taken for mistakes.
+    """
+    with options.open_admin(connection) as admin:
+        names = [listed.name for listed in admin.list_topics()]
+    if topic in names:
+        return
+    stem = topic.translate(WITHOUT_NUMBERS)
+    if suggestion := did_you_mean(topic, (name for name in names if name.translate(WITHOUT_NUMBERS) != stem)):
+        raise Failure(f"Topic {topic} does not exist", f"{suggestion} To produce to a new topic, add --yes.")
 
 
 def _encoders(request: ProducerRequest, texts: Mapping[str, str], connection: Connection) -> "Mapping[str, Encoder]":
@@ -247,14 +306,22 @@ def _parser(request: ProducerRequest, texts: Mapping[str, str], encoders: "Mappi
     if request.key is not None and (text_parser.parse_key or request.input == "json"):
         other = "parse.key=true" if text_parser.parse_key else "--input json"
         raise Usage(f"--key gives all records one key, and {other} reads one from each line", "Leave one of them out.")
+    is_single = request.value is not None or request.file is not None or request.null
+    if is_single and (not text_parser.plain or request.input == "json"):
+        raise Usage(
+            "--value, --file and --null give the value of one record, which is not parsed",
+            "Pass lines that have keys, headers or whole records on standard input.",
+        )
     parser: plan.LineParser = text_parser
     if request.input == "json":
         from kcli.records.plan.json_records import JsonRecordParser
 
         as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
         parser = JsonRecordParser(keeps_partitions=not request.ignore_partitions, encoded=as_json)
-    if request.key is not None or request.header:
-        parser = plan.FixedPartsParser(parser, request.key, request.header)
+    if request.key is not None or request.header or request.partition is not None:
+        parser = plan.FixedPartsParser(
+            parser, request.key, request.header, partition=request.partition, is_null=request.null
+        )
     if not encoders:
         return parser
     from kcli.commands.console_producer.encoding import EncodingParser

@@ -6,6 +6,7 @@ the reason is printed. A second signal gives up the rest.
 
 import os
 import threading
+from collections.abc import Iterable
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import ProducerSettings
@@ -15,7 +16,7 @@ from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_sig
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
-from kcli.command_line import dry_runs
+from kcli.command_line import dry_runs, options
 from kcli.command_line.notices import warn
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
@@ -31,6 +32,8 @@ EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
 class LineSender:
     """Sends the lines of standard input as records.
 
+    single_value    the only "line", which may contain anything; then standard input is not read
+    partition       the partition that `lines` gives all records, if it does
     skips_invalid   whether invalid lines are left out
     prints_offsets  whether standard error gets a line for each record that a broker has confirmed
     reports_json    whether --output json was given, which is the format of the report
@@ -42,6 +45,8 @@ class LineSender:
         lines: plan.LineParser,
         sync: bool,
         *,
+        single_value: bytes | None = None,
+        partition: int | None = None,
         skips_invalid: bool = False,
         prints_offsets: bool = False,
         reports_json: bool = False,
@@ -49,12 +54,14 @@ class LineSender:
         self._topic = topic
         self._lines = lines
         self._sync = sync
+        self._single_value = single_value
+        self._partition = partition
         self._skips_invalid = skips_invalid
         self._prints_offsets = prints_offsets
         self._reports_json = reports_json
         self._read = self._sent = self._failed = self._invalid = self._line_number = 0
         self._is_stopping = False
-        self._is_typed = os.isatty(line_editor.STDIN)
+        self._is_typed = single_value is None and os.isatty(line_editor.STDIN)
         self._has_invalid_line = False  # it has ended the run
         self._explain_timer: threading.Timer | None = None
         self._editor: Editor | None = None
@@ -64,7 +71,7 @@ class LineSender:
         """Send standard input, up to its end or to the first error that ends the run. Raises Failure, SystemExit."""
         try:
             with stop_on_signals(), Network(connection, notice=self._warn) as network:
-                self._editor = Editor() if line_editor.is_supported() else None
+                self._editor = Editor() if self._is_typed and line_editor.is_supported() else None
                 network.start()
                 transactions = PeriodicTransactions(
                     network,
@@ -98,7 +105,8 @@ class LineSender:
     def check(self) -> Report:
         """The dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
         count = 0
-        for line in standard_input.all_lines(self._lines.splitter, warn):
+        value = self._single_value
+        for line in standard_input.all_lines(self._lines.splitter, warn) if value is None else [value]:
             self._line_number += 1
             if record := self._parse(line):
                 count += 1
@@ -111,8 +119,7 @@ class LineSender:
         producer = transactions.producer
         transactions.before_send(network.now_ms())
         try:
-            splitter, stopped = self._lines.splitter, lambda: self._is_stopping
-            for lines in standard_input.lines(network, producer, splitter, stopped, self._warn, self._editor):
+            for lines in self._input_lines(network, producer):
                 if lines and not self._read and isinstance(self._lines, plan.RecordParser):
                     self._check_for_printed_records(lines[0])
                 self._send(producer, lines)
@@ -133,6 +140,12 @@ class LineSender:
                 if not self._has_invalid_line and not isinstance(failure, Refused):
                     self._report_unsent()
             raise
+
+    def _input_lines(self, network: Network, producer: Producer) -> Iterable[list[bytes]]:
+        if self._single_value is not None:
+            return [[self._single_value]]
+        splitter, stopped = self._lines.splitter, lambda: self._is_stopping
+        return standard_input.lines(network, producer, splitter, stopped, self._warn, self._editor)
 
     def _check_for_printed_records(self, first_line: bytes) -> None:
         """Warn that whole printed records become values. Raises Failure: --output json shows a misunderstanding."""
@@ -168,7 +181,9 @@ class LineSender:
     def report(self) -> Report:
         data = {"topic": self._topic, "sent": self._sent, "failed": self._failed}
         self._count_left_out()
-        return Report("", data, (self._summary,) if self._failed > 1 else (), failed=self._failed > 0)
+        is_confirmed = options.is_short_form_on_terminal() and not self._failed
+        text = f"Produced {count_of(self._sent, 'record')} to {self._topic}.\n" if is_confirmed else ""
+        return Report(text, data, (self._summary,) if self._failed > 1 else (), failed=self._failed > 0)
 
     def _count_left_out(self) -> None:
         if self._invalid > MAX_REPORTED:
@@ -232,6 +247,8 @@ class LineSender:
     def _check_partition(self, producer: Producer, partition: int | None) -> None:
         if partition is not None and partition >= (count := producer.partitions(self._topic)):
             self._has_invalid_line = True
+            if self._partition is not None:
+                raise Failure(f"Topic {self._topic} has no partition {partition}: its last is {count - 1}")
             raise Failure(
                 f"Line {self._line_number} is for partition {partition}, and topic {self._topic} has only {count}",
                 "--ignore-partitions lets the producer choose the partitions.",

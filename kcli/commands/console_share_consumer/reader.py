@@ -107,7 +107,8 @@ class ShareGroupReader(ConsoleReader):
         except Failure as failure:
             self._warn(failure)
             code = FAILED
-        self._network.notice(render.summary(self.printer.count))
+        for line in self._count_lines(self.printer.count):
+            self._network.notice(line)
         for line in self._task.formatter.problems():
             self._network.notice(line)
         return code

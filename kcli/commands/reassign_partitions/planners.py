@@ -30,7 +30,7 @@ DRAIN_EXAMPLES = """
     kcli reassign drain 3 --execute --throttle 50MB --watch
 """
 SET_RF_EXAMPLES = """
-    kcli reassign set-rf --topic orders 3
+    kcli reassign set-rf orders 3
     kcli reassign set-rf --topic 'orders.*' 3 --plan-file plan.json
     kcli reassign set-rf --topic orders 2 --yes
 """
@@ -98,22 +98,27 @@ def drain(admin: Admin | None, places: Cordons, successor: int | None, plan_opti
 
 
 @click.command("set-rf", cls=options.Tool, examples=SET_RF_EXAMPLES)
+@click.argument("words", metavar="[TOPIC]", nargs=-1, shell_complete=options.topic_names)
 @click.argument("factor", metavar="N", type=options.INT)
 @click.option(
     "--topic",
     metavar="REGEX",
-    required=True,
     shell_complete=options.topic_names,
     help="The topics: a regular expression for whole names.",
 )
 @planner_options
-def set_rf(admin: Admin | None, factor: int, topic: str, plan_options: PlanOptions) -> Report:
+def set_rf(
+    admin: Admin | None, words: tuple[str, ...], factor: int, topic: str | None, plan_options: PlanOptions
+) -> Report:
     """Change the replication factor of topics, with as few copies as possible."""
+    if len(words) + (topic is not None) != 1:
+        raise Usage("Specify the topics once, before the number or with --topic", "For several topics: orders,pays")
+    expression = words[0] if topic is None else topic
 
     def make_moves(layout: ReplicaLayout) -> Moves:
-        return replica_placement.set_replication_factor(layout, topic, factor)
+        return replica_placement.set_replication_factor(layout, expression, factor)
 
-    planner = Planner("set-rf", f"Replication factor {factor} for {topic}", make_moves)
+    planner = Planner("set-rf", f"Replication factor {factor} for {expression}", make_moves)
     return show_and_execute(admin, planner, plan_options)
 
 

@@ -8,17 +8,16 @@ many, and up to which time. `cursor` continues the search after this event; it i
 import time
 from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterator, Sequence
-from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.errors import Usage, few_of
 from kcli.monitor.json_output import Row
 from kcli.monitor.monitored_cluster import MonitoredCluster
-from kcli.monitor.records.merge import ROUND_BYTES, Match, Merge
 from kcli.monitor.records.rows import RecordRows
 from kcli.monitor.records.selection import LIVE, NEWEST, PAGE_SIZE, Selection
 from kcli.records.plan.record_filter import record_filter
+from kcli.records.ranges.matches import FoundRecord, MatchSearch
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.options import parse_bounds
 from kcli.records.ranges.source import RangeSource
@@ -29,18 +28,9 @@ from kcli_protocol.records.batch import Record
 EVENT_INTERVAL_S = 0.25  # also without news: the caller can stop a search only between two events
 SEARCH_LIMIT_S, LIVE_LIMIT_S = 60.0, 1800.0  # so that a forgotten page does not read for ever
 LIVE_BYTES_PER_S = 20_000_000
-MIN_FETCH_BYTES = 1 << 14  # of a partition
 MAX_DIGITS = 18  # of a number in a cursor
 TIMEOUT = {"default.api.timeout.ms": "15000"}
 MakeRow = Callable[[int, bool, Record], Row]
-
-
-class _Found(NamedTuple):
-    """A matching record without its batch, which would keep a whole response in memory."""
-
-    partition: int
-    has_append_time: bool
-    record: Record
 
 
 class RecordSearch:
@@ -106,9 +96,8 @@ class RecordSearch:
         return [key for key in keys if key[1] not in self._leaderless], left_out
 
     def _search(self, source: RangeSource, total: int, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
-        merge = Merge[_Found](ranges, self._limit, backwards=self._selection.order == NEWEST)
-        source.limit_fetches(max(MIN_FETCH_BYTES, ROUND_BYTES // max(1, len(ranges))))
-        needed, deadline_s = self._limit, time.monotonic() + SEARCH_LIMIT_S
+        search = MatchSearch(source, ranges, self._limit, self._matching, backwards=self._selection.order == NEWEST)
+        merge, deadline_s = search.merge, time.monotonic() + SEARCH_LIMIT_S
 
         def event(records: Sequence[Row]) -> Row:
             remaining = merge.remaining()
@@ -122,34 +111,16 @@ class RecordSearch:
             }
 
         yield event([])
-        while needed and time.monotonic() < deadline_s and (pieces := merge.next_pieces()):
-            for _ in self._read_pieces(source, pieces, merge, needed):
-                yield event([])
-            records = [self._make_row(*match) for match in merge.take(needed)]
-            needed -= len(records)
-            yield event(records)
-
-    def _read_pieces(
-        self, source: RangeSource, pieces: Sequence[OffsetRange], merge: Merge[_Found], needed: int
-    ) -> Iterator[None]:
-        """Read pieces into the merge; yields whenever an event is due."""
-        backwards = self._selection.order == NEWEST
-        unfinished = {piece.key: _Piece(piece, needed, backwards=backwards) for piece in pieces}
-        reader, due_s = source.read(pieces), time.monotonic() + EVENT_INTERVAL_S
-        while unfinished:
-            for batch in reader.poll(1000 * EVENT_INTERVAL_S):
-                unfinished[batch.topic, batch.partition].add(batch, self._matching(batch))
-            for key in [key for key, piece in unfinished.items() if reader.position(key) >= piece.offsets.end]:
-                unfinished.pop(key).hand_over(merge)
-            if time.monotonic() >= due_s:
-                yield
-                due_s = time.monotonic() + EVENT_INTERVAL_S
+        for matches in search.rounds():
+            yield event([self._make_row(*match) for match in matches or ()])
+            if matches is not None and time.monotonic() >= deadline_s:
+                return
 
     def _follow(self, source: RangeSource, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
         """Of more matches than a page between two events, the older ones are counted as `skipped`."""
         reader = source.read(ranges, follow=True, rate=LIVE_BYTES_PER_S)
         deadline_s, skipped = time.monotonic() + LIVE_LIMIT_S, 0
-        matches: deque[_Found] = deque(maxlen=PAGE_SIZE)
+        matches: deque[FoundRecord] = deque(maxlen=PAGE_SIZE)
         while True:
             records = [self._make_row(*match) for match in sorted(matches, key=lambda match: match.record.timestamp)]
             searched = reader.progress().records
@@ -162,7 +133,9 @@ class RecordSearch:
                 for batch in reader.poll(1000 * wait_s):
                     matching = self._matching(batch)
                     skipped += max(0, len(matches) + len(matching) - PAGE_SIZE)
-                    matches.extend(_Found(batch.partition, batch.head.has_append_time, record) for record in matching)
+                    matches.extend(
+                        FoundRecord(batch.partition, batch.head.has_append_time, record) for record in matching
+                    )
 
     def _matching(self, batch: FetchedBatch) -> list[Record]:
         if self._filter.selects_all:
@@ -175,40 +148,6 @@ class RecordSearch:
         notices = [*self._notices]
         self._notices.clear()
         return notices
-
-
-class _Piece:
-    """What was read of a range. Only the `needed` matches at its near end are kept; the rest stays unread."""
-
-    def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:
-        self.offsets, self._needed, self._backwards = offsets, needed, backwards
-        self.matches: deque[_Found] = deque(maxlen=needed)
-        self._reached_ms: int | None = None
-        self.size = 0
-
-    def add(self, batch: FetchedBatch, matching: Sequence[Record]) -> None:
-        self.size += batch.head.size * batch.count // batch.head.count
-        if not self._backwards:
-            matching = matching[: self._needed - len(self.matches)]
-            self._reached_ms = batch.head.max_timestamp if batch.is_whole else batch.records()[-1].timestamp
-        elif self._reached_ms is None:
-            self._reached_ms = batch.records()[0].timestamp
-        self.matches.extend(_Found(batch.partition, batch.head.has_append_time, record) for record in matching)
-
-    def hand_over(self, merge: Merge[_Found]) -> None:
-        covered, reached_ms = self._covered()
-        matches = [Match(match.record.offset, match.record.timestamp, match) for match in self.matches]
-        merge.add(covered, matches, reached_ms, self.size)
-
-    def _covered(self) -> tuple[OffsetRange, int | None]:
-        """The part whose matches are all kept, and the time at its far end."""
-        if len(self.matches) < self._needed:
-            return self.offsets, self._reached_ms
-        last = self.matches[0 if self._backwards else -1].record
-        part = (
-            self.offsets._replace(start=last.offset) if self._backwards else self.offsets._replace(end=last.offset + 1)
-        )
-        return part, last.timestamp
 
 
 def _cursor(total: int, remaining: Sequence[OffsetRange]) -> str:

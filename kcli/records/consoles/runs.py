@@ -5,8 +5,9 @@ from typing import Protocol
 
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CLOSED
-from kcli.command_line import suggestions
+from kcli.command_line import options, suggestions
 from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.records.render import console as render
 
 
 class UnprintableRecord(Failure):
@@ -22,6 +23,7 @@ class ConsoleReader(ABC):
 
     def __init__(self, network: Network) -> None:
         self._network = network
+        self._has_failed = False
 
     def run(self) -> int:
         """Read and print; return the exit code. Raises UnprintableRecord, Stopped."""
@@ -31,6 +33,7 @@ class ConsoleReader(ABC):
         except UnprintableRecord:
             raise
         except Failure as failure:
+            self._has_failed = True
             self._on_failure(failure)
             code = FAILED
         except OSError as error:
@@ -47,6 +50,15 @@ class ConsoleReader(ABC):
     @abstractmethod
     def _close(self) -> int:
         """Write what has been printed, and report the number of records; return the exit code."""
+
+    def _count_lines(self, count: int, *, is_explained: bool = False) -> list[str]:
+        """Kafka's last line. Whoever typed a short form sees the records, and is told only if there were none.
+
+        is_explained  whether another line says why there are no records
+        """
+        if not options.is_short_form_on_terminal():
+            return [render.summary(count)]
+        return [] if count or is_explained or self._has_failed else ["No records were read."]
 
     def _on_failure(self, failure: Failure) -> None:
         self._warn(failure)

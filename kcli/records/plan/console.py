@@ -13,8 +13,8 @@ from kcli.text.spelling import did_you_mean
 
 Headers = tuple[tuple[str, bytes | None], ...]
 EARLIEST, LATEST = "earliest", "latest"
-# --offset also takes kcat's words, and its `s@` before a time.
-KCAT_WORDS = {"beginning": EARLIEST, "end": LATEST}
+# --offset also takes the words of kcat, rpk and kafkactl, and kcat's `s@` before a time.
+POSITION_WORDS = {"beginning": EARLIEST, "start": EARLIEST, "oldest": EARLIEST, "end": LATEST, "newest": LATEST}
 TIME_PREFIXES = ("@", "s@")
 FLAGS = ("parse.", "print.", "ignore.error")
 
@@ -183,7 +183,7 @@ class LineParser(Protocol):
 
 
 class FixedPartsParser:
-    """Gives the records of another parser the key of --key, and adds the headers of --header.
+    """Gives the records of another parser what --key, --header, --partition and --null specify.
 
     headers  NAME=VALUE texts
     raises   Setup: one of them is not
@@ -191,23 +191,38 @@ class FixedPartsParser:
 
     plain = False
 
-    def __init__(self, parser: LineParser, key: str | None, headers: Sequence[str]) -> None:
+    def __init__(
+        self,
+        parser: LineParser,
+        key: str | None,
+        headers: Sequence[str],
+        *,
+        partition: int | None = None,
+        is_null: bool = False,
+    ) -> None:
         self.splitter = parser.splitter
         self._parser = parser
         self._key = None if key is None else key.encode()
         self._headers = tuple(map(_typed_header, headers))
+        self._partition = partition
+        self._is_null = is_null
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         record = self._parser.parse(line, number)
         if record is None:
             return None
-        key = record.key if self._key is None else self._key
-        return record._replace(key=key, headers=(*record.headers, *self._headers))
+        return record._replace(
+            key=record.key if self._key is None else self._key,
+            value=None if self._is_null else record.value,
+            headers=(*record.headers, *self._headers),
+            partition=record.partition if self._partition is None else self._partition,
+        )
 
 
 def _typed_header(text: str) -> tuple[str, bytes]:
-    name, equals, value = text.partition("=")
-    if not name or not equals:
+    # rpk and kafkactl write NAME:VALUE.
+    name, separator, value = text.partition("=" if "=" in text else ":")
+    if not name or not separator:
         raise Setup(f"--header {text} is not NAME=VALUE", "Write it as --header env=prod.")
     return name, value.encode()
 
@@ -233,13 +248,13 @@ class StartOffset(NamedTuple):
 def is_offset_of_kafka(text: str) -> bool:
     """Whether Kafka's tool also supports this value of --offset. Raises Setup."""
     start = parse_start_offset(text)
-    return start.last is None and start.when is None and text.strip().lower() not in KCAT_WORDS
+    return start.last is None and start.when is None and text.strip().lower() not in POSITION_WORDS
 
 
 def parse_start_offset(text: str) -> StartOffset:
     """Parse --offset. Raises Setup."""
     word = text.strip().lower()
-    word = KCAT_WORDS.get(word, word)
+    word = POSITION_WORDS.get(word, word)
     if word in (EARLIEST, LATEST):
         return StartOffset(word=word)
     if text.startswith(TIME_PREFIXES) and (when := text.partition("@")[2]):
@@ -250,9 +265,7 @@ def parse_start_offset(text: str) -> StartOffset:
     raise Setup(
         f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative "
         "long.",
-        "-o is short for --offset. For JSON, write --json."
-        if word == "json"
-        else "Or, with kcli: -N for the last N records, @2026-01-31T12:00 for the first record at or after a time.",
+        "Or, with kcli: -N for the last N records, @2026-01-31T12:00 for the first record at or after a time.",
     )
 
 

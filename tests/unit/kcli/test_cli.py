@@ -288,10 +288,10 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
-        ("tail orders --context x", "Did you mean 'kcli consume orders --context x'?"),
+        ("tail orders --context x", "Did you mean 'kcli consume --last 10 --follow orders --context x'?"),
         ("tpoics --list", "Did you mean 'kcli topics --list'?"),
         ("frobnicate", "Try 'kcli --help'."),
-        ("topics orders", "Name an action before it: list, describe, create, alter, delete."),
+        ("topics erase orders", "Name an action before it: list, describe, create, alter, delete."),
         ("topics descibe", "Did you mean describe?"),
         ("acls --list orders", "Did you mean --topic orders?"),
         ("topics --list --broker-list a:1", "--broker-list is --bootstrap-server now."),

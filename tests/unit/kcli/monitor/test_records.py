@@ -124,7 +124,7 @@ def test_a_selection_is_a_command_of_the_console_consumer(fields: dict[str, str]
         ({"partition": "3"}, "has no partition 3"),
         ({"partition": "9" * 5000}, "not a whole number"),
         ({"offset": "3"}, "An offset needs a partition"),
-        ({"since": "yesterday"}, "yesterday is not a time"),
+        ({"since": "tuesday"}, "tuesday is not a time"),
         ({"header": "a"}, "no name and value"),
         ({"cursor": "1,2"}, "not the cursor of a search"),
     ],

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcli.text.format_timestamps import format_utc
+from kcli.text.format_timestamps import format_utc, timestamp_notes
 from kcli.text.parse_timestamps import doubtful_number, doubtful_text, parse_timestamp
 from kcli.text.typed_timestamp import TypedTimestamp
 
@@ -19,6 +19,29 @@ NOW = MS + 10
 def test_iso_timestamps_are_parsed(ms: int, zone_minutes: int) -> None:
     time = (EPOCH + timedelta(milliseconds=ms)).astimezone(timezone(timedelta(minutes=zone_minutes)))
     assert parse_timestamp(time.isoformat(timespec="milliseconds"), NOW) == TypedTimestamp(ms)
+
+
+@pytest.mark.parametrize(
+    ("text", "utc"),
+    [
+        ("07:00", "2023-11-14T07:00:00Z"),
+        ("7:00:30", "2023-11-14T07:00:30Z"),
+        ("23:00", "2023-11-13T23:00:00Z"),
+        ("07:00+08:00", "2023-11-13T23:00:00Z"),
+        ("06:00+08:00", "2023-11-14T22:00:00Z"),
+        ("today", "2023-11-14T00:00:00Z"),
+        ("Yesterday", "2023-11-13T00:00:00Z"),
+        ("yesterday 07:00-05:00", "2023-11-13T12:00:00Z"),
+        ("2 hours ago", "2023-11-14T20:13:20Z"),
+    ],
+)
+def test_times_as_people_say_them_are_shown_as_they_were_read(text: str, utc: str) -> None:
+    assert timestamp_notes(text, parse_timestamp(text, NOW), NOW, 0) == (f"{text} is read as {utc}.",)
+
+
+def test_a_time_of_day_is_in_utc_and_the_notes_say_how_to_write_local_time() -> None:
+    notes = timestamp_notes("yesterday", parse_timestamp("yesterday", NOW), NOW, 60)
+    assert notes[1] == "That is UTC. For local time write 'yesterday 00:00+01:00'."
 
 
 @pytest.mark.parametrize("zone", ["Z", "+00:00", "+00", "-0000"])

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli.text.shell_commands import line
-from kcli.text.wrapping import wrap_command, wrap_sentence
+from kcli.text.wrapping import wrap_command, wrap_notice, wrap_sentence
 
 
 def test_a_sentence_breaks_only_between_words():
@@ -29,3 +29,15 @@ def test_a_command_breaks_before_an_option():
 def test_a_wrapped_command_has_the_same_words(words, columns):
     pasted = "\n".join(wrap_command(line(words), columns, "  ")).replace(" \\\n", " ")
     assert shlex.split(pasted) == ["kcli", *words]
+
+
+def test_a_notice_breaks_between_words_and_its_command_can_still_be_pasted():
+    notice = "There is nothing to undo here. To see all changes: kcli history --bootstrap-server localhost:9092"
+    row = "orders-0  a row of a table is left as it is"
+    assert wrap_notice(f"{notice}\n{row}", 40).splitlines() == [
+        "There is nothing to undo here. To see",
+        "all changes:",
+        "  kcli history \\",
+        "    --bootstrap-server localhost:9092",
+        row,
+    ]

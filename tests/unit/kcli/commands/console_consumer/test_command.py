@@ -19,7 +19,8 @@ from tests.support.waiting import until
     ("options", "expected"),
     [
         ("--from-beginning --until latest", range(20)),
-        ("--until latest", []),
+        ("--until latest", range(20)),
+        ("--since latest --until latest", []),
         ("--from-beginning --max-messages 3", range(3)),
         ("--from-beginning --max-messages 0", []),
         ("--partition 0 --offset 17 --max-messages 2", [17, 18]),
@@ -43,7 +44,6 @@ from tests.support.waiting import until
         ("--until-offset 0", []),
         ("--partition 0 --offset 5 --until-offset 6", [5]),
         ("--from-beginning --until now", range(20)),
-        ("--since latest --until latest", []),
         ("--from-beginning --timeout-ms 300", range(20)),
         ("--from-beginning --until latest --command-property fetch.max.bytes=10", range(20)),
     ],
@@ -308,8 +308,8 @@ def test_until_latest_does_not_wait_for_a_topic(kcli: Kcli) -> None:
         ("--topic t --offset 3", "The partition is required when offset is specified."),
         ("--topic t --offset abc --partition 0", "The provided offset value 'abc' is incorrect. Valid values are "
          "'earliest', 'latest', or a non-negative long."),
-        ("--topic t --offset @yesterday", "yesterday is not a time"),
-        ("--topic t --since yesterday", "yesterday is not a time"),
+        ("--topic t --offset @tuesday", "tuesday is not a time"),
+        ("--topic t --since tuesday", "tuesday is not a time"),
         ("--topic t --since -1h --from-beginning", 'Option "[since]" can\'t be used with option "[from-beginning]"'),
         ("--topic t --group g --since -1h", "Options group and since cannot be specified together."),
         ("--topic t --format %k --output json", 'Option "[format]" can\'t be used with option "[output]"'),

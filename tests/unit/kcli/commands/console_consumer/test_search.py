@@ -1,7 +1,11 @@
 """Searches of kcli console-consumer: what is read first, and what the closing sentences admit."""
 
+import re
+
+import pytest
+
 from kcli.client.producer.partitioner import partition_for_key
-from tests.support.consoles import fill, numbers
+from tests.support.consoles import SECONDS, fill, numbers
 from tests.support.log_broker import OUT_OF_RANGE
 
 SECOND = "written from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z"
@@ -66,3 +70,61 @@ def test_a_search_that_ends_early_says_so(kcli):
 def test_an_empty_window_is_refused(kcli):
     _, err, code = kcli.consume("--since -1h --until -2h")
     assert (err.splitlines()[0], code) == ("The start -1h is after --until -2h", 1)
+
+
+@pytest.mark.parametrize("end", ["--until latest", "--until now", "--until latest -p 0", "-e"])
+def test_a_search_with_an_end_and_no_start_begins_at_the_beginning(kcli, end):
+    fill(kcli.cluster, *numbers(20))
+    assert kcli.consume(f"--grep 7 {end}")[::2] == (b"7\n17\n", 0)
+
+
+def test_the_newest_matches_of_all_partitions_are_printed_in_the_order_of_their_timestamps(kcli):
+    fill(kcli.cluster, (b"d7", b"first"), (b"d7", b"third"), topic="two", partition=0, first_ms=1000)
+    fill(kcli.cluster, (b"d7", b"oldest"), topic="two", partition=1, first_ms=500)
+    fill(kcli.cluster, (b"d7", b"present"), *numbers(300), topic="two", partition=1, first_ms=2000)
+    assert kcli("consume two --key d7 --newest 1")[::2] == (b"present\n", 0)
+    assert kcli("consume two --key d7 --newest 3")[0] == b"first\nthird\npresent\n"
+    assert kcli("consume two --key d7 --newest 9 --until 1970-01-01T00:00:02Z -p 1")[0] == b"oldest\n"
+    assert kcli("consume two --newest 2")[0] == b"298\n299\n"
+
+
+def test_newest_reads_only_the_end_of_a_long_partition(kcli):
+    for first_ms in range(1000, 11_000, 1000):
+        fill(kcli.cluster, *numbers(100), first_ms=first_ms)
+    out, err, code = kcli.consume("--grep 97 --newest 1")
+    assert (out, code) == (b"97\n", 0)
+    assert re.fullmatch(
+        r"Searched 10 records .*: 1 record matches. Older records were not searched.", err.splitlines()[-1]
+    )
+
+
+def test_last_names_newest_if_its_filter_leaves_nothing(kcli):
+    fill(kcli.cluster, (b"d7", b"a"), (b"d8", b"b"))
+    out, err, code = kcli.consume("--key d7 --last 1")
+    assert (out, code) == (b"", 0)
+    assert err.splitlines()[-1] == "--last filters the end of each partition. For the last matches, use --newest 1."
+
+
+@pytest.mark.parametrize("start", ["--last 2", "--newest 2", "--last 2 --since 0"])
+def test_follow_continues_with_new_records(kcli, start):
+    fill(kcli.cluster, *numbers(5))
+    with kcli.running(f"consume t {start} --follow --max 3") as process:
+        assert [process.stdout.readline(), process.stdout.readline()] == [b"3\n", b"4\n"]
+        kcli.produce("", b"new\n")
+        assert (process.stdout.read(), process.wait(SECONDS)) == (b"new\n", 0)
+
+
+def test_on_a_terminal_a_short_form_has_no_count_and_wraps_its_sentences(kcli):
+    fill(kcli.cluster, *numbers(3))
+    assert kcli.on_terminal("consume t --last 1 --property print.offset=true") == (["Offset:2\t2"], 0)
+    assert kcli.on_terminal("consume t --grep 1 --until latest")[0] == [
+        "1",
+        "Searched 3 records of 1 partition, written from 1970-01-01T00:00:01Z to",
+        "1970-01-01T00:00:01Z: 1 record matches.",
+    ]
+    assert kcli.on_terminal("console-consumer --topic t --last 1")[0] == ["2", "Processed a total of 1 messages"]
+
+
+def test_on_a_terminal_a_consumer_without_a_start_says_that_it_waits(kcli):
+    lines, _ = kcli.on_terminal("consume t", until_shown=b"Waiting")
+    assert lines == ["Waiting for new records. For older ones: --from-beginning, or --last 5.", "No records were read."]

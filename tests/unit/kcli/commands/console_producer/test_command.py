@@ -298,3 +298,39 @@ def test_invalid_producer_options_are_errors(kcli: Kcli, options: str, words: st
     out, err, code = kcli.produce(options, b"x\n")
     assert (out, err.splitlines()[0], code) == (b"", words, 1)
     assert kcli.cluster.values() == []
+
+
+def test_one_record_can_come_from_an_option_or_a_whole_file(kcli: Kcli, tmp_path: Path) -> None:
+    photo = tmp_path / "photo.jpg"
+    photo.write_bytes(b"\xff\xfe\r\n\0\n")
+    for options in (f"--file {photo}", "-k d7 --null", "--value hello"):
+        assert kcli.produce(options, b"is not read\n") == (b"", "", 0)
+    assert kcli.cluster.values() == [photo.read_bytes(), None, b"hello"]
+
+
+def test_records_go_to_the_partition_of_the_option(kcli: Kcli) -> None:
+    assert kcli("produce two -k a -H env:prod -p 1", b"one\ntwo\n") == (b"", "", 0)
+    assert kcli("consume two --last 9 -f %p,%k,%h,%s;")[0] == b"1,a,env=prod,one;1,a,env=prod,two;"
+    assert kcli("produce two -p 2", b"one\n") == (b"", "Topic two has no partition 2: its last is 1\n", 1)
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("--null", "--null needs the key that the tombstone deletes"),
+        ("--file missing.jpg", "Cannot read missing.jpg: No such file or directory"),
+        ("--file /dev/zero", "/dev/zero is larger than max.request.size, 1048576 bytes"),
+        ("--value a:b -K:", "--value, --file and --null give the value of one record, which is not parsed"),
+    ],
+)
+def test_a_single_record_that_cannot_be_meant_is_rejected(kcli: Kcli, options: str, message: str) -> None:
+    _, err, code = kcli.produce(options, b"")
+    assert (err.splitlines()[0], code, kcli.cluster.values()) == (message, 1, [])
+
+
+def test_on_a_terminal_a_short_form_says_what_it_has_produced_and_creates_no_mistyped_topic(kcli: Kcli) -> None:
+    assert kcli.on_terminal("produce two --value a") == (["Produced 1 record to two."], 0)
+    assert kcli.on_terminal("produce twoo --value a") == (
+        ["Topic twoo does not exist", "Did you mean two? To produce to a new topic, add --yes."],
+        1,
+    )

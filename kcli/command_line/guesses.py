@@ -1,0 +1,225 @@
+"""What users type who guess, or who know kcat, kcl, kafkactl or rpk, with what it means in kcli.
+
+A guess counts only where the line would otherwise be rejected. It is accepted if its meaning is clear. Otherwise, and
+if it would delete something, the error names the right line. Help and completion offer only kcli's own spellings.
+"""
+
+from collections.abc import Container, Mapping, Sequence
+
+# Other names of commands. kcat has a flag for each mode.
+COMMANDS = {
+    "topic": "topics",
+    "group": "groups",
+    "consumer-group": "consumer-groups",
+    "consumergroups": "consumer-groups",
+    "share-group": "share-groups",
+    "config": "configs",
+    "broker": "brokers",
+    "acl": "acls",
+    "schema": "schemas",
+    "contexts": "context",
+    "offsets": "get-offsets",
+    "health": "doctor",
+    **dict.fromkeys(("consumer", "read", "cat", "-C"), "consume"),
+    **dict.fromkeys(("producer", "write", "send", "-P"), "produce"),
+    **dict.fromkeys(("list", "ls"), "topics list"),
+    **dict.fromkeys(("describe", "metadata", "-L"), "topics describe"),
+    "create": "topics create",
+}
+# Other words for actions. Each also works before the command, as in kafkactl's "describe topic".
+VERBS = {
+    **dict.fromkeys(("list", "ls"), "list"),
+    **dict.fromkeys(("describe", "desc", "show", "info", "get"), "describe"),
+    **dict.fromkeys(("create", "add", "new"), "create"),
+    **dict.fromkeys(("alter", "set", "edit", "update"), "alter"),
+    **dict.fromkeys(("delete", "del", "rm", "remove"), "delete"),
+    **dict.fromkeys(("reset", "seek"), "reset"),
+}
+_GROUP_PHRASES = {"lag": "lag", "members": "groups describe --members"}
+# For a command and the next word, the words that take their place. That word may also be one of VERBS.
+PHRASES: Mapping[str, Mapping[str, str]] = {
+    "topics": {
+        **{action: f"topics {action}" for action in ("list", "describe", "create", "alter", "delete")},
+        **dict.fromkeys(("size", "sizes", "count", "stats"), "topics list --sizes"),
+        **dict.fromkeys(("config", "configs"), "configs describe"),
+        "add-partitions": "topics alter",
+        "alter-config": "configs alter",
+        "offsets": "get-offsets",
+        "consume": "consume",
+        "produce": "produce",
+    },
+    "configs": {"list": "configs describe", "describe": "configs describe", "alter": "configs alter"},
+    "groups": {
+        **_GROUP_PHRASES,
+        **{action: f"groups {action}" for action in ("list", "describe")},
+        **{action: f"consumer-groups {action}" for action in ("reset-offsets", "delete-offsets", "copy")},
+        "offsets": "groups describe",
+        "--describe": "groups describe",
+    },
+    "consumer-groups": {
+        **_GROUP_PHRASES,
+        **{action: f"consumer-groups {action}" for action in ("list", "describe", "delete")},
+    },
+    "brokers": {"list": "brokers", "describe": "brokers"},
+    "cluster": {"describe": "brokers", "metadata": "brokers", "brokers": "brokers", "health": "doctor"},
+    "acls": {"list": "acls list", "create": "acls add"},
+    "schemas": {"list": "schemas list", "describe": "schemas show"},
+    "context": {"list": "context list", "current": "context list", "create": "context set", "delete": "context delete"},
+}
+# In a line with one of these, the word after the command is a name, even if it is one of PHRASES.
+ACTIONS = ("list", "describe", "create", "alter", "delete", "add", "remove", "reset-offsets", "delete-offsets")
+# Other programs take these before the command.
+LEADING_OPTIONS = ("-b", "--bootstrap-server", "--brokers", "--context")
+# What these commands do with a single plain word that is no action.
+DEFAULT_ACTIONS = dict.fromkeys(("topics", "configs", "consumer-groups"), "describe")
+# On a terminal, these list if nothing follows them.
+LISTS = ("topics", "groups", "consumer-groups", "share-groups", "streams-groups", "acls", "schemas", "context")
+# The option for plain words like retention.ms=1h, by command and action.
+PAIR_OPTIONS = {("configs", "alter"): "--add-config", ("topics", "create"): "--config"}
+
+# In those tools, a number of records is counted from the beginning, unless the line has another start.
+_COUNT = "--command-property=auto.offset.reset=earliest --max-messages={}"
+_PRINT = "--formatter-property=print.{}=true"
+_PARSE_KEY = "--reader-property=parse.key=true"
+# For each command, options with the words that take their place; {} is the value. "*" stands for all commands.
+# A guess counts only if the command has the options of these words.
+OPTIONS: Mapping[str, Mapping[str, str]] = {
+    "*": {
+        "--brokers": "--bootstrap-server={}",
+        "-X": "--command-property={}",
+        "-J": "--output=json",
+        "--yaml": "--output=yaml",
+        "-y": "--yes",
+    },
+    "console-consumer": {
+        **dict.fromkeys(("-e", "--exit", "--exit-on-eof", "--to-end", "--until-end"), "--until=latest"),
+        **dict.fromkeys(("-n", "-c", "--num", "--count", "--limit", "--max-records"), _COUNT),
+        **dict.fromkeys(("--first", "--head"), "--until=latest --max-messages={}"),
+        **dict.fromkeys(("--beginning", "--earliest", "--from-start", "--from-earliest"), "--from-beginning"),
+        **dict.fromkeys(("--from", "--from-time", "--from-timestamp", "--after"), "--since={}"),
+        **dict.fromkeys(("--to", "--to-time", "--to-timestamp", "--before"), "--until={}"),
+        **dict.fromkeys(("--search", "--filter", "--contains"), "--grep={}"),
+        **{
+            f"--{verb}{part}{plural}": _PRINT.format(part)
+            for verb in ("print-", "show-", "with-")
+            for part in ("key", "timestamp", "partition", "offset")
+            for plural in ("", "s")
+        },
+        **dict.fromkeys(("--print-headers", "--show-headers", "--with-headers", "--headers"), _PRINT.format("headers")),
+        **dict.fromkeys(("-K", "--key-separator"), _PRINT.format("key") + " --formatter-property=key.separator={}"),
+        "--keys": _PRINT.format("key"),
+        "--all": "--until=latest",
+        "--tail": "--last={}",
+        "--to-offset": "--until-offset={}",
+        "--partitions": "--partition={}",
+        "--timeout": "--timeout-ms={}",
+        "--read-committed": "--isolation-level=read_committed",
+        "-G": "--group={}",
+        "-i": "--ignore-case",
+        "-C": "",
+    },
+    "console-producer": {
+        **dict.fromkeys(("-K", "--key-separator", "--separator"), _PARSE_KEY + " --reader-property=key.separator={}"),
+        **dict.fromkeys(("-v", "-m", "--message"), "--value={}"),
+        **dict.fromkeys(("--tombstone", "--null-value"), "--null"),
+        **dict.fromkeys(("-z", "--compression"), "--compression-codec={}"),
+        "--parse-key": _PARSE_KEY,
+        "--headers": "--header={}",
+        "--acks": "--request-required-acks={}",
+        "-Z": "--reader-property=null.marker=",
+        "-P": "",
+    },
+    "topics": {
+        **dict.fromkeys(("-r", "--rf", "--replicas", "--replication"), "--replication-factor={}"),
+        **dict.fromkeys(("--partition", "--num-partitions"), "--partitions={}"),
+        **dict.fromkeys(("-c", "--configs", "--topic-config"), "--config={}"),
+        **dict.fromkeys(("--retention", "--retention-ms"), "--config=retention.ms={}"),
+        **dict.fromkeys(("--compact", "--compacted"), "--config=cleanup.policy=compact"),
+        **dict.fromkeys(("-l", "-v", "--long", "--size", "--verbose", "--detailed", "--details"), "--sizes"),
+        **dict.fromkeys(("-a", "-i", "--all", "--include-internal"), "--internal"),
+        **dict.fromkeys(("--urp", "--under-replicated"), "--under-replicated-partitions"),
+        "--cleanup-policy": "--config=cleanup.policy={}",
+        "--unavailable": "--unavailable-partitions",
+    },
+    "configs": {
+        **dict.fromkeys(("-c", "--set", "--add"), "--add-config={}"),
+        **dict.fromkeys(("--unset", "--delete", "--remove"), "--delete-config={}"),
+        "-a": "--all",
+    },
+    "lag": {
+        **dict.fromkeys(("-w", "-f", "--follow"), "--watch"),
+        **dict.fromkeys(("-v", "--verbose"), "--partitions"),
+        **dict.fromkeys(("-a", "--all", "--all-groups"), ""),
+    },
+    "groups describe": dict.fromkeys(("--all", "--all-groups", "--offsets", "--lag", "--state"), ""),
+}  # fmt: skip
+
+_YES = "To go ahead without the prompt: --yes"
+_ALTER_CONFIGS = "To change configs: kcli configs alter TOPIC --add-config NAME=VALUE"
+# Advice for options that are not accepted, because they have several meanings, or there is no such option.
+OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
+    "console-consumer": {
+        **dict.fromkeys(("--latest", "--newest-first", "--reverse"), "For the latest records: --newest N"),
+        **dict.fromkeys(("-r", "--regex"), "For topics: --include REGEX. For keys: --key-regex REGEX."),
+        **dict.fromkeys(("--pretty", "--pretty-print"), "To indent JSON values, pipe them into jq."),
+        **dict.fromkeys(("-q", "--quiet"), "Only records go to standard output. To hide the rest: 2>/dev/null"),
+        "--value": "To search values: --grep TEXT",
+    },
+    "console-producer": {
+        **dict.fromkeys(("-f", "-l"), "For a record for each line: < FILE. For one record: --file FILE."),
+        "--timestamp": 'A line of --input json can have one: {"timestamp": 1769860800000, "value": "a"}',
+    },
+    "topics": {"--set": _ALTER_CONFIGS, "--add-config": _ALTER_CONFIGS, "-f": _YES, "--force": _YES},
+    "configs": {"--config": "To set it: --add-config NAME=VALUE"},
+}
+_EMPTY_TOPIC = "To delete all records: kcli delete-records TOPIC --before latest"
+_SEARCH = "To search: kcli consume TOPIC --grep TEXT --until latest"
+# Advice for words that are no command, or no action of a command.
+WORD_HINTS: Mapping[str, Mapping[str, str]] = {
+    "": {
+        **dict.fromkeys(("purge", "empty", "truncate"), _EMPTY_TOPIC),
+        **dict.fromkeys(("search", "grep", "find"), _SEARCH),
+        **dict.fromkeys(("delete", "rm"), "Type: kcli topics delete NAME, or kcli groups delete NAME"),
+    },
+    "topics": {
+        **dict.fromkeys(("purge", "empty", "truncate", "clear", "trim", "trim-prefix"), _EMPTY_TOPIC),
+        **dict.fromkeys(("search", "grep"), _SEARCH),
+        **dict.fromkeys(
+            ("copy", "clone", "rename"), "To copy a topic: kcli copy --topic TOPIC --to-topic NEW --create"
+        ),
+        "tail": "To follow a topic: kcli consume TOPIC --last 10 --follow",
+    },
+    "configs": dict.fromkeys(("unset", "delete", "reset", "rm"), "Type: kcli configs alter TOPIC --delete-config NAME"),
+}
+
+
+def in_own_words(args: Sequence[str], commands: Container[str]) -> list[str]:
+    """A command line whose first words are kcli's, if they were guesses. `commands` has the names that exist."""
+    words = [*args]
+    leading: list[str] = []
+    while words[1:] and words[0].partition("=")[0] in LEADING_OPTIONS:
+        count = 1 if "=" in words[0] else 2
+        leading, words = [*leading, *words[:count]], words[count:]
+    if not words or "--" in words:
+        return [*args]
+    if words[1:] and words[0] in VERBS and COMMANDS.get(words[1], words[1]) in PHRASES:
+        # kafkactl lists with `get topics`, and describes with `get topic NAME`.
+        is_list = words[0] in ("get", "show") and words[1].endswith("s") and not _has_name(words[2:])
+        words[:2] = words[1], "list" if is_list else words[0]
+    if words[0] not in commands and words[0] in COMMANDS:
+        words[:1] = COMMANDS[words[0]].split()
+    phrases = PHRASES.get(words[0], {})
+    if words[1:] and not any(word.lstrip("-") in ACTIONS for word in words[2:]):
+        phrase = phrases.get(words[1]) or phrases.get(VERBS.get(words[1], ""))
+        words[:2] = phrase.split() if phrase else words[:2]
+    return [*words, *leading] if words[0] in commands or not leading else [*args]
+
+
+def option_words(command: str, spelled: str) -> list[str] | None:
+    """The words for which an option of a command stands; None if it is no known guess."""
+    replacement = OPTIONS.get(command, {}).get(spelled, OPTIONS["*"].get(spelled))
+    return None if replacement is None else replacement.split()
+
+
+def _has_name(words: Sequence[str]) -> bool:
+    return bool(words) and not words[0].startswith("-")

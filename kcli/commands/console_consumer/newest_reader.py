@@ -1,0 +1,55 @@
+"""The console consumer with --newest: it searches the partitions backwards, until it has enough matches."""
+
+from kcli.commands.console_consumer.printer import Printer
+from kcli.commands.console_consumer.reader import ReadTask, TaskReader
+from kcli.commands.console_consumer.searched_records import Coverage
+from kcli.records.ranges.matches import MatchSearch
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.source import RangeSource
+
+
+class NewestReader(TaskReader):
+    """Prints the newest `count` matches of all partitions, the oldest of them first."""
+
+    def __init__(self, task: ReadTask, source: RangeSource, count: int) -> None:
+        super().__init__(task, source.network)
+        self.printer = Printer(task.formatter, task.filter, task.max_records, skip=task.skip)
+        self._source = source
+        self._count = count
+        self._covered = Coverage()
+
+    def _coverage(self) -> Coverage:
+        return self._covered
+
+    def _read(self) -> None:
+        task, source = self._task, self._source
+        topic, partition = task.selection.topic, task.selection.partition
+        assert topic is not None, "--newest needs --topic"
+        keys = source.partitions([topic], () if partition is None else [partition])
+        ranges = source.resolve(keys, task.range.bounds())
+        self._covered = Coverage(keys, unfinished=keys)
+        search = MatchSearch(source, ranges, self._count, self.printer.matching_records, backwards=True)
+        newest_first = [match for matches in search.rounds() for match in matches or ()]
+        self._covered = Coverage(keys, skips_older=bool(search.merge.remaining()))
+        for match in reversed(newest_first):
+            self.printer.print_record(topic, *match)
+        self.printer.write()
+        if task.until_end:
+            for line in source.open_transactions(keys):
+                self._network.notice(line)
+        else:
+            self._follow([part._replace(start=part.end) for part in ranges])
+
+    def _follow(self, ends: list[OffsetRange]) -> None:
+        network, printer = self._network, self.printer
+        reader = self._source.read(ends, follow=True)
+        idle_since_ms = network.now_ms()
+        while printer.remaining > 0 and not reader.is_finished:
+            batches = reader.poll(max(0, idle_since_ms + self._task.timeout_ms - network.now_ms()))
+            for batch in batches:
+                printer.print_batch(batch)
+            printer.write()
+            if batches:
+                idle_since_ms = network.now_ms()
+            elif network.now_ms() >= idle_since_ms + self._task.timeout_ms:
+                return

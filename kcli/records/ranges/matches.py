@@ -1,0 +1,101 @@
+"""Reads the pieces of partitions that a `Merge` asks for, and hands it their matching records."""
+
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.records.ranges.merge import ROUND_BYTES, Match, Merge
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.source import RangeSource
+from kcli_protocol.records.batch import Record
+
+MIN_FETCH_BYTES = 1 << 14  # of a partition
+PAUSE_INTERVAL_S = 0.25
+
+
+class FoundRecord(NamedTuple):
+    """A matching record without its batch, which would keep a whole response in memory."""
+
+    partition: int
+    has_append_time: bool
+    record: Record
+
+
+class MatchSearch:
+    """Finds the first or, `backwards`, the last matches in ranges of one topic, in the order of their timestamps.
+
+    limit     the number of matches that are needed
+    matching  returns the matching records of a batch
+    """
+
+    def __init__(
+        self,
+        source: RangeSource,
+        ranges: Sequence[OffsetRange],
+        limit: int,
+        matching: Callable[[FetchedBatch], Sequence[Record]],
+        *,
+        backwards: bool,
+    ) -> None:
+        self._source = source
+        self._needed = limit
+        self._matching = matching
+        self._backwards = backwards
+        self.merge = Merge[FoundRecord](ranges, limit, backwards=backwards)
+        source.limit_fetches(max(MIN_FETCH_BYTES, ROUND_BYTES // max(1, len(ranges))))
+
+    def rounds(self) -> Iterator[list[FoundRecord] | None]:
+        """Yield the matches that are certain after each round of reading, and None at intervals within a long round."""
+        while self._needed and (pieces := self.merge.next_pieces()):
+            yield from self._read_pieces(pieces)
+            matches = self.merge.take(self._needed)
+            self._needed -= len(matches)
+            yield matches
+
+    def _read_pieces(self, pieces: Sequence[OffsetRange]) -> Iterator[None]:
+        unfinished = {piece.key: _Piece(piece, self._needed, backwards=self._backwards) for piece in pieces}
+        reader, due_s = self._source.read(pieces), time.monotonic() + PAUSE_INTERVAL_S
+        while unfinished:
+            for batch in reader.poll(1000 * PAUSE_INTERVAL_S):
+                unfinished[batch.topic, batch.partition].add(batch, self._matching(batch))
+            for key in [key for key, piece in unfinished.items() if reader.position(key) >= piece.offsets.end]:
+                unfinished.pop(key).hand_over(self.merge)
+            if time.monotonic() >= due_s:
+                yield None
+                due_s = time.monotonic() + PAUSE_INTERVAL_S
+
+
+class _Piece:
+    """What was read of a range. Only the `needed` matches at its near end are kept; the rest stays unread."""
+
+    def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:
+        self.offsets, self._needed, self._backwards = offsets, needed, backwards
+        self.matches: deque[FoundRecord] = deque(maxlen=needed)
+        self._reached_ms: int | None = None
+        self.size = 0
+
+    def add(self, batch: FetchedBatch, matching: Sequence[Record]) -> None:
+        self.size += batch.head.size * batch.count // batch.head.count
+        if not self._backwards:
+            matching = matching[: self._needed - len(self.matches)]
+            self._reached_ms = batch.head.max_timestamp if batch.is_whole else batch.records()[-1].timestamp
+        elif self._reached_ms is None:
+            self._reached_ms = batch.records()[0].timestamp
+        self.matches.extend(FoundRecord(batch.partition, batch.head.has_append_time, record) for record in matching)
+
+    def hand_over(self, merge: Merge[FoundRecord]) -> None:
+        covered, reached_ms = self._covered()
+        matches = [Match(match.record.offset, match.record.timestamp, match) for match in self.matches]
+        merge.add(covered, matches, reached_ms, self.size)
+
+    def _covered(self) -> tuple[OffsetRange, int | None]:
+        """The part whose matches are all kept, and the time at its far end."""
+        if len(self.matches) < self._needed:
+            return self.offsets, self._reached_ms
+        last = self.matches[0 if self._backwards else -1].record
+        part = (
+            self.offsets._replace(start=last.offset) if self._backwards else self.offsets._replace(end=last.offset + 1)
+        )
+        return part, last.timestamp

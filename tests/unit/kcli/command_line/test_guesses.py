@@ -1,0 +1,119 @@
+"""Lines that users guess, or know from kcat, kcl, kafkactl and rpk: they work, or their error names the right line."""
+
+import contextlib
+import shlex
+
+import pytest
+
+from kcli import cli
+from kcli.command_line import conventions, guesses, help_page
+from tests.support.parsing import parse
+from tests.support.reference import command_contexts
+from tests.support.terminal import TerminalText
+
+CONTEXTS = dict(command_contexts())
+EARLIEST = "--command-property auto.offset.reset=earliest"
+
+
+@pytest.mark.parametrize(
+    ("guess", "line"),
+    [
+        ("topic ls", "topics --list"),
+        ("get topics -o json", "topics --list --output json"),
+        ("get topic orders", "topics --describe --topic orders"),
+        ("topics orders", "topics --describe --topic orders"),
+        ("describe topic orders pays", "topics --describe --topic orders,pays"),
+        ("--context prod topics list", "topics --list --context prod"),
+        ("-L -b a:1", "topics --describe --bootstrap-server a:1"),
+        (
+            "topic create orders -p 3 -r 2 -c segment.ms=1h --retention 7d",
+            "topics --create --topic orders --partitions 3 --replication-factor 2 --config segment.ms=1h "
+            "--config retention.ms=7d",
+        ),
+        ("topic rm orders -y", "topics --delete --topic orders --yes"),
+        ("config set orders a=1 b=2", "configs --alter --topic orders --add-config a=1,b=2"),
+        ("topic alter-config orders --set a=1", "configs --alter --topic orders --add-config a=1"),
+        ("topic consume orders -n 2", f"console-consumer --topic orders {EARLIEST} --max-messages 2"),
+        (
+            "-C -t orders -e -J -o start",
+            "console-consumer --topic orders --until latest --output json --offset start",
+        ),
+        (
+            "consume orders --tail 1 -K:",
+            "console-consumer --topic orders --last 1 --formatter-property print.key=true "
+            "--formatter-property key.separator=:",
+        ),
+        ("produce orders -k a -H b=c -p1", "console-producer --topic orders --key a --header b=c --partition 1"),
+        (
+            "produce orders -K=,",
+            "console-producer --topic orders --reader-property parse.key=true --reader-property key.separator=,",
+        ),
+        ("describe group billing", "groups describe --group billing"),
+        ("group lag billing -w", "lag --group billing --watch"),
+        ("cluster info", "brokers"),
+    ],
+)
+def test_a_guess_with_a_clear_meaning_works(guess, line):
+    assert parse(line).command is not None
+    assert parse(guess) == parse(line)
+
+
+@pytest.mark.parametrize(
+    ("line", "values"),
+    [
+        ("topics consume --describe", {"action": "describe", "topic": "consume"}),
+        ("topics ls describe", {"action": "describe", "topic": "ls"}),
+        ("lag list", {"group": ("list",)}),
+        ("consume orders -o 5 -p 0 --format json", {"offset": "5", "format": "json", "output": "text"}),
+    ],
+)
+def test_a_line_that_had_a_meaning_keeps_it(line, values):
+    assert values.items() <= parse(line).values.items()
+
+
+@pytest.mark.parametrize(
+    ("guess", "advice"),
+    [
+        ("topics purge orders", "To delete all records: kcli delete-records TOPIC --before latest"),
+        ("search orders 4711", "To search: kcli consume TOPIC --grep TEXT --until latest"),
+        ("consume orders --latest", "For the latest records: --newest N"),
+        ("produce orders -l lines.txt", "For a record for each line: < FILE. For one record: --file FILE."),
+        (
+            "produce orders hello world",
+            "'orders' is the value of --topic, which takes only one. To send a record: --value 'hello world'",
+        ),
+        ("topics delete orders -y=false", "Try 'kcli topics --help'."),
+        ("kafka-topics.sh --create --topic orders --rf 3", "Try 'kcli topics --help'."),
+    ],
+)
+def test_another_guess_is_rejected_with_the_right_line(guess, advice):
+    parsed = parse(guess)
+    assert (parsed.command, parsed.err.splitlines()[-1]) == (None, advice)
+
+
+def test_guesses_are_free_spellings_that_stand_for_existing_ones():
+    for name, guessed in guesses.OPTIONS.items():
+        if name != "*":
+            options = help_page.options_by_spelling(CONTEXTS[name])
+            meant = {word.partition("=")[0] for words in guessed.values() for word in words.split()}
+            taken = {*guessed, *guesses.OPTION_HINTS.get(name, ())} & options.keys()
+            assert (meant - options.keys(), taken) == (set(), set()), name
+    assert not guesses.COMMANDS.keys() & {*cli.COMMANDS, *conventions.ALIASES}
+    lines = [*guesses.COMMANDS.values(), *(line for phrases in guesses.PHRASES.values() for line in phrases.values())]
+    assert [line for line in lines if parse(f"{line} --help").command is None] == []
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("consume orders --colour", "kcli consume has no option --colour"),
+        ("cluster up --colour", "kcli cluster up has no option --colour"),
+        ("topics erase orders", "kcli topics has no action 'erase'"),
+        ("cluster erase", "kcli cluster has no command 'erase'"),
+        ("topics --list --colour", "colour is not a recognized option"),
+    ],
+)
+def test_on_a_terminal_mistakes_have_one_voice_except_in_kafkas_syntax(line, message):
+    with contextlib.redirect_stderr(TerminalText()) as err:
+        assert cli.run(shlex.split(line)) == 1
+    assert err.getvalue().splitlines()[0] == message
